@@ -155,3 +155,10 @@ export function invalidWorkflow(problems: readonly SpecProblem[]): AppError {
   const more = problems.length > 1 ? ` (and ${problems.length - 1} more)` : "";
   return new AppError("invalid_workflow", `${messages[0]}${more}`, { problems });
 }
+
+/** For `catch`: an error with this code becomes undefined, and others are thrown again. */
+export function ignoring(code: ErrorCode): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof AppError) || error.code !== code) throw error;
+  };
+}

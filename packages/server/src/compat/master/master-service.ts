@@ -2,9 +2,7 @@
  * proto.MasterService: the client surface of the Raft-backed scheduler that Baton replaces, wire-compatible with it. Its
  * words are translated here; docs/compatibility.md says what differs.
  */
-import { BinaryReader } from "@bufbuild/protobuf/wire";
-import { strictDecoder } from "../../api/grpc/decode.ts";
-import { type MethodContext, type Methods, unary } from "../../api/grpc/methods.ts";
+import type { MethodContext, Methods } from "../../api/grpc/methods.ts";
 import type { Operations } from "../../app/operations.ts";
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
@@ -28,6 +26,7 @@ import {
   type RetryFromDLQResponse,
   SubmitJobRequest,
 } from "../gen/conductor/master.ts";
+import { unaryMethods } from "../unary-methods.ts";
 import { masterJobMessage, statesOf } from "./master-job.ts";
 import { createJobTotal, jobsAtOffset } from "./master-pages.ts";
 import { submitter } from "./master-submit.ts";
@@ -47,86 +46,59 @@ export interface MasterOptions {
 const JOBS_LIMIT_DEFAULT = 10_000;
 const DLQ_LIMIT_DEFAULT = 100;
 
-const decode = strictDecoder(BinaryReader);
-
 export function masterMethods(options: MasterOptions): Methods<typeof MasterServiceService> {
   const { context } = options;
   const service = MasterServiceService;
+  const method = unaryMethods(context);
   const submitJob = submitter(context, options.payloadBytesMax);
   const workers = new PushedWorkers(context, options.payloadBytesMax);
   const jobTotalIn = perNamespace((operations) => createJobTotal(operations));
   return {
-    submitJob: unary(context, service.submitJob, decode(SubmitJobRequest), submitJob),
-    getJobStatus: unary(
-      context,
+    submitJob: method(service.submitJob, SubmitJobRequest, submitJob),
+    getJobStatus: method(
       service.getJobStatus,
-      decode(GetJobStatusRequest),
+      GetJobStatusRequest,
       async ({ jobId }, operations) => ({ job: masterJobMessage(await operations.jobGet(jobId)) }),
     ),
-    listJobs: unary(
-      context,
-      service.listJobs,
-      decode(ListJobsRequest),
-      async (request, operations) => {
-        const states = statesOf(request.statusFilter);
-        const page = await jobsAtOffset(operations, states, request, JOBS_LIMIT_DEFAULT);
-        const total = await jobTotalIn(operations)(request.statusFilter, page);
-        return { jobs: [...page.jobs], total };
-      },
-    ),
-    cancelJob: unary(context, service.cancelJob, decode(CancelJobRequest), (request, operations) =>
+    listJobs: method(service.listJobs, ListJobsRequest, async (request, operations) => {
+      const states = statesOf(request.statusFilter);
+      const page = await jobsAtOffset(operations, states, request, JOBS_LIMIT_DEFAULT);
+      const total = await jobTotalIn(operations)(request.statusFilter, page);
+      return { jobs: [...page.jobs], total };
+    }),
+    cancelJob: method(service.cancelJob, CancelJobRequest, (request, operations) =>
       cancelJob(operations, request),
     ),
-    listDlq: unary(
-      context,
-      service.listDlq,
-      decode(ListDLQRequest),
-      async (request, operations) => {
-        const page = await jobsAtOffset(operations, ["dead"], request, DLQ_LIMIT_DEFAULT);
-        const total = await jobTotalIn(operations)("failed", page);
-        return { jobs: [...page.jobs], total };
-      },
+    listDlq: method(service.listDlq, ListDLQRequest, async (request, operations) => {
+      const page = await jobsAtOffset(operations, ["dead"], request, DLQ_LIMIT_DEFAULT);
+      const total = await jobTotalIn(operations)("failed", page);
+      return { jobs: [...page.jobs], total };
+    }),
+    retryFromDlq: method(service.retryFromDlq, RetryFromDLQRequest, (request, operations) =>
+      retryFromDlq(operations, request),
     ),
-    retryFromDlq: unary(
-      context,
-      service.retryFromDlq,
-      decode(RetryFromDLQRequest),
-      (request, operations) => retryFromDlq(operations, request),
-    ),
-    getClusterHealth: unary(
-      context,
+    getClusterHealth: method(
       service.getClusterHealth,
-      decode(GetClusterHealthRequest),
+      GetClusterHealthRequest,
       (_request, operations) => clusterHealth(operations, options),
     ),
-    listWorkers: unary(
-      context,
-      service.listWorkers,
-      decode(ListWorkersRequest),
-      async (request, operations) => {
-        const matches = workerStatusFilter(request.statusFilter);
-        const found = onePerWorker(await operations.workerList())
-          .filter(matches)
-          .map(masterWorkerMessage);
-        return { workers: found, total: found.length };
-      },
+    listWorkers: method(service.listWorkers, ListWorkersRequest, async (request, operations) => {
+      const matches = workerStatusFilter(request.statusFilter);
+      const found = onePerWorker(await operations.workerList())
+        .filter(matches)
+        .map(masterWorkerMessage);
+      return { workers: found, total: found.length };
+    }),
+    joinCluster: method(service.joinCluster, JoinClusterRequest, (request, operations) =>
+      joinCluster(operations, request),
     ),
-    joinCluster: unary(
-      context,
-      service.joinCluster,
-      decode(JoinClusterRequest),
-      (request, operations) => joinCluster(operations, request),
+    registerWorker: method(service.registerWorker, RegisterWorkerRequest, (...given) =>
+      workers.register(...given),
     ),
-    registerWorker: unary(
-      context,
-      service.registerWorker,
-      decode(RegisterWorkerRequest),
-      (...given) => workers.register(...given),
-    ),
-    heartbeat: unary(context, service.heartbeat, decode(HeartbeatRequest), (...given) =>
+    heartbeat: method(service.heartbeat, HeartbeatRequest, (...given) =>
       workers.heartbeat(...given),
     ),
-    reportResult: unary(context, service.reportResult, decode(ReportResultRequest), (...given) =>
+    reportResult: method(service.reportResult, ReportResultRequest, (...given) =>
       workers.report(...given),
     ),
   };

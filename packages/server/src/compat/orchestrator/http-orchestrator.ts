@@ -9,7 +9,7 @@ import { traceOf } from "../../api/rest/jobs/job-submit.ts";
 import { refusals } from "../../api/rest/refusals.ts";
 import type { Operations } from "../../app/operations.ts";
 import { PULL_QUEUE, PULL_SILENT_MS_MAX } from "../../app/domain/pull-queue.ts";
-import { AppError } from "../../base/errors.ts";
+import { ignoring } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
 import type { JobSpec } from "../../engine/domain/job-spec.ts";
 import type { JobState } from "../../engine/domain/job.ts";
@@ -115,12 +115,7 @@ export async function jobOrUndefined(
   operations: Operations,
   jobId: string,
 ): Promise<JobView | undefined> {
-  try {
-    return await operations.jobGet(jobId);
-  } catch (error) {
-    if (error instanceof AppError && error.code === "job_not_found") return undefined;
-    throw error;
-  }
+  return operations.jobGet(jobId).catch(ignoring("job_not_found"));
 }
 
 function statusJson(jobId: string, status: Status, result: string | undefined): string {

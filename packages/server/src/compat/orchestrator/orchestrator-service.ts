@@ -2,13 +2,12 @@
  * `orchestrator.Orchestrator`: the gRPC service of the orchestrator. Jobs of a task that no worker of Baton has wait in the queue
  * `orchestrator` for its workers, which pull them.
  */
-import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { status as Rpc, type ServerDuplexStream } from "@grpc/grpc-js";
 
-import { strictDecoder, type Decoded } from "../../api/grpc/decode.ts";
+import type { Decoded } from "../../api/grpc/decode.ts";
 import { requestOf, traceParentOf, type IncomingCall } from "../../api/grpc/entrance-request.ts";
 import { errorStatus } from "../../api/grpc/error-status.ts";
-import { messageOf, unary, type MethodContext, type Methods } from "../../api/grpc/methods.ts";
+import { messageOf, type MethodContext, type Methods } from "../../api/grpc/methods.ts";
 import type { Operations } from "../../app/operations.ts";
 import { PULL_QUEUE } from "../../app/domain/pull-queue.ts";
 import { AppError } from "../../base/errors.ts";
@@ -31,6 +30,7 @@ import {
   SubmitTaskRequest,
 } from "../gen/orchestrator/orchestrator.ts";
 import { plainJobId, PulledJobs } from "../master/pulled-jobs.ts";
+import { decode, unaryMethods } from "../unary-methods.ts";
 import { jobOrUndefined, statusOf, submitOrchestratorJob } from "./http-orchestrator.ts";
 
 /** Workers pull every few seconds: a job that comes meanwhile is there at once the next time. */
@@ -44,13 +44,12 @@ const TASK_STATUSES = {
   not_found: "not_found",
 } as const;
 
-const decode = strictDecoder(BinaryReader);
-
 export function orchestratorMethods(
   context: MethodContext,
   fallback: JobSpec["fallback"],
 ): Methods<typeof OrchestratorService> {
   const service = OrchestratorService;
+  const method = unaryMethods(context);
   const jobs = new PulledJobs();
   const submit = (
     task: string,
@@ -62,22 +61,15 @@ export function orchestratorMethods(
     return submitOrchestratorJob(operations, spec);
   };
   return {
-    submitJob: unary(
-      context,
-      service.submitJob,
-      decode(JobRequest),
-      async ({ task, args }, ...rest) => ({ jobId: await submit(task, args, ...rest) }),
+    submitJob: method(service.submitJob, JobRequest, async ({ task, args }, ...rest) => ({
+      jobId: await submit(task, args, ...rest),
+    })),
+    getJobStatus: method(service.getJobStatus, JobStatusRequest, async ({ jobId }, operations) =>
+      statusMessage(await find(operations, jobId)),
     ),
-    getJobStatus: unary(
-      context,
-      service.getJobStatus,
-      decode(JobStatusRequest),
-      async ({ jobId }, operations) => statusMessage(await find(operations, jobId)),
-    ),
-    registerWorker: unary(
-      context,
+    registerWorker: method(
       service.registerWorker,
-      decode(RegisterWorkerRequest),
+      RegisterWorkerRequest,
       async ({ workerId }, operations, call) => {
         // Its first pull makes it known.
         requireName(workerId);
@@ -88,10 +80,9 @@ export function orchestratorMethods(
         return { success: true };
       },
     ),
-    sendHeartbeat: unary(
-      context,
+    sendHeartbeat: method(
       service.sendHeartbeat,
-      decode(HeartbeatRequest),
+      HeartbeatRequest,
       async ({ workerId }, operations, call) => {
         requireName(workerId);
         await jobs.heartbeat(operations, {
@@ -101,10 +92,9 @@ export function orchestratorMethods(
         return { alive: true };
       },
     ),
-    pullJob: unary(
-      context,
+    pullJob: method(
       service.pullJob,
-      decode(PullJobRequest),
+      PullJobRequest,
       async ({ workerId: worker }, operations, call) => {
         requireName(worker);
         const queue = PULL_QUEUE;
@@ -120,17 +110,16 @@ export function orchestratorMethods(
         return { jobId: jobs.idOf(job), task: job.lane.task, args: argsOf(job.input), found: true };
       },
     ),
-    completeJob: unary(
-      context,
+    completeJob: method(
       service.completeJob,
-      decode(CompleteJobRequest),
+      CompleteJobRequest,
       async ({ jobId, result }, operations) => {
         const outcome = { kind: "succeeded", result: JSON.stringify(result) } as const;
         const ref = await jobs.refOf(operations, jobId);
         return { success: await jobs.finish(operations, ref, outcome) };
       },
     ),
-    listJobs: unary(context, service.listJobs, decode(ListJobsRequest), async (_, operations) => {
+    listJobs: method(service.listJobs, ListJobsRequest, async (_, operations) => {
       const { items } = await operations.jobList({ includePayloads: true, limit: LIST_MAX });
       return { jobs: items.map((job) => ({ jobId: job.id, ...statusMessage(job) })) };
     }),
@@ -145,16 +134,14 @@ export function orchestratorMethods(
         "bidi",
       );
     },
-    submitTask: unary(
-      context,
+    submitTask: method(
       service.submitTask,
-      decode(SubmitTaskRequest),
+      SubmitTaskRequest,
       async ({ taskType, args }, ...rest) => ({ taskId: await submit(taskType, args, ...rest) }),
     ),
-    getTaskStatus: unary(
-      context,
+    getTaskStatus: method(
       service.getTaskStatus,
-      decode(GetTaskStatusRequest),
+      GetTaskStatusRequest,
       async ({ taskId }, operations) => {
         const job = await find(operations, taskId);
         return { taskId, status: TASK_STATUSES[statusOf(job)], error: job?.error?.message ?? "" };

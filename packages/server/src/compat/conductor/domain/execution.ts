@@ -173,19 +173,23 @@ export function ofJob(job: JobView, attempts: readonly AttemptView[]): Work {
 
 /** The latest attempt of a job that a worker polls, as far as the job alone tells. */
 export function taskOfJob(job: JobView): ExecutedTask {
-  const { attempts, task, input, outputs } = ofJob(job, []);
-  const [attempt] = attempts;
-  if (attempt === undefined) throw new Error(`job ${job.id} has no attempt`);
-  return {
+  const [task] = tasksOfJob(job, [], job.step?.name ?? job.task);
+  if (task === undefined) throw new Error(`job ${job.id} has no attempt`);
+  return task;
+}
+
+function tasksOfJob(job: JobView, attempts: readonly AttemptView[], name: string): ExecutedTask[] {
+  const work = ofJob(job, attempts);
+  return work.attempts.map((attempt, index) => ({
     ...attempt,
-    taskType: task,
-    taskDefName: task,
-    referenceTaskName: job.step?.name ?? task,
-    inputData: asObject(input),
-    outputData: asObject(outputs.at(-1)),
+    taskType: job.task,
+    taskDefName: job.task,
+    referenceTaskName: name,
+    inputData: asObject(work.input),
+    outputData: asObject(work.outputs[index]),
     iteration: 0,
     loopOverTask: false,
-  };
+  }));
 }
 
 export function statusOfError(code: string | undefined): TaskStatus {
@@ -198,18 +202,7 @@ export function statusOfError(code: string | undefined): TaskStatus {
 export function plainTasks({ run, jobs, attempts }: ExecutionFacts): readonly ExecutedTask[] {
   return run.steps.flatMap((step) => {
     const job = jobs.get(step.jobId ?? "");
-    if (job === undefined) return [];
-    const work = ofJob(job, attempts.get(job.id) ?? []);
-    return work.attempts.map((attempt, index) => ({
-      ...attempt,
-      taskType: job.task,
-      taskDefName: job.task,
-      referenceTaskName: step.name,
-      inputData: asObject(work.input),
-      outputData: asObject(work.outputs[index]),
-      iteration: 0,
-      loopOverTask: false,
-    }));
+    return job === undefined ? [] : tasksOfJob(job, attempts.get(job.id) ?? [], step.name);
   });
 }
 

@@ -13,3 +13,10 @@ export const Payload = z.preprocess(rounded, z.record(z.string(), z.unknown()));
 
 /** `taskToDomain`: comma-separated domains by task type. */
 export const Domains = z.record(z.string(), z.string());
+
+// Parameters that many routes have.
+export const Named = z.object({ name: z.string() });
+export const Id = z.object({ id: z.string() });
+export const Reason = z.object({ reason: z.string().optional() });
+export const flag = z.enum(["true", "false"]).optional();
+export const NamedVersion = Named.extend({ version: z.coerce.number().pipe(z.int32()) });

@@ -8,7 +8,6 @@ import { read } from "./conductor-error.ts";
 import { findTasks, readTasksOf } from "./task-search.ts";
 import { ByReference, STATUSES, update, updateByReference } from "./task-updates.ts";
 
-const hide = { schema: { hide: true } } as const;
 const ById = z.object({ taskId: z.string(), status: z.enum(STATUSES) });
 const Type = z.object({ type: z.string() });
 const Page = z.object({
@@ -18,25 +17,25 @@ const Page = z.object({
 const WorkflowId = z.object({ workflowId: z.string() });
 
 export function adminRoutes(app: HttpApp, workers: PolledWorkers): void {
-  app.post("/queue/update/:workflowId/:reference/:status", hide, async (request, reply) => {
+  app.post("/queue/update/:workflowId/:reference/:status", async (request, reply) => {
     const { operations, params, body } = request;
     await updateByReference(operations, workers, read(ByReference, params), body);
     return reply.send();
   });
-  app.post("/queue/update/:workflowId/task/:taskId/:status", hide, async (request, reply) => {
+  app.post("/queue/update/:workflowId/task/:taskId/:status", async (request, reply) => {
     const { taskId, status } = read(ById, request.params);
     const outputData = read(Payload, request.body ?? {});
     await update(request.operations, workers, { taskId, status, outputData });
     return reply.send();
   });
-  app.get("/admin/task/:type", hide, async ({ operations, params, query }) => {
+  app.get("/admin/task/:type", async ({ operations, params, query }) => {
     const { start, count } = read(Page, query);
     const wanted = `taskDefName=${read(Type, params).type} AND status IN (SCHEDULED, IN_PROGRESS)`;
     const found = await findTasks(operations, { query: wanted, sort: "scheduledTime:ASC" });
     return readTasksOf(operations, found.slice(start, start + count));
   });
   for (const path of ["sweep/requeue", "consistency/verifyAndRepair"]) {
-    app.post(`/admin/${path}/:workflowId`, hide, async ({ operations, params }, reply) => {
+    app.post(`/admin/${path}/:workflowId`, async ({ operations, params }, reply) => {
       // A workflow and its queue are one: there is nothing to repair.
       await operations.runGet(read(WorkflowId, params).workflowId);
       return reply.type("text/plain").send("true");

@@ -8,7 +8,6 @@ import { messageOf, read } from "./conductor-error.ts";
 import { restart, resume, retry, terminate } from "./recovery.ts";
 import { bulkResponse } from "./metadata.ts";
 
-const hide = { schema: { hide: true } } as const;
 const IDS_MAX = 1_000;
 const Ids = z.array(z.string()).min(1, "WorkflowIds list cannot be null.").max(IDS_MAX);
 const Options = z.object({
@@ -37,7 +36,6 @@ export function bulkRoutes(app: HttpApp): void {
     app.route({
       method,
       url: `/workflow/bulk/${name}`,
-      ...hide,
       handler: async ({ operations, body, query }) => {
         const options = read(Options, query);
         return inBulk(body, (id) => change(operations, id, options));

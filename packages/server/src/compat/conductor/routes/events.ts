@@ -6,23 +6,22 @@ import type { DoorRecord } from "../../../app/domain/door-record.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { EventHandler } from "../domain/event-handler.ts";
+import { Named } from "../domain/json-schemas.ts";
 import { read } from "./conductor-error.ts";
 
-const hide = { schema: { hide: true } } as const;
-const Named = z.object({ name: z.string() });
 const ActiveQuery = z.object({ activeOnly: z.enum(["true", "false"]).default("true") });
 
 export function eventRoutes(app: HttpApp): void {
-  app.get("/event", hide, async ({ operations }) =>
+  app.get("/event", async ({ operations }) =>
     (await operations.recordList("event_handler")).map(({ value }) => value),
   );
-  app.get("/event/:name", hide, async ({ operations, params, query }) => {
+  app.get("/event/:name", async ({ operations, params, query }) => {
     const { name: event } = read(Named, params);
     const { activeOnly } = read(ActiveQuery, query);
     const found = await handlersOf(operations, event);
     return found.filter(({ active }) => active || activeOnly === "false");
   });
-  app.post("/event", hide, async ({ operations, body }, reply) => {
+  app.post("/event", async ({ operations, body }, reply) => {
     const handler = read(EventHandler, body);
     if ((await find(operations, handler.name)) !== undefined) {
       const message = `EventHandler with name ${handler.name} already exists!`;
@@ -31,17 +30,17 @@ export function eventRoutes(app: HttpApp): void {
     await put(operations, handler);
     return reply.send();
   });
-  app.post("/event/validate", hide, async ({ body }, reply) => {
+  app.post("/event/validate", async ({ body }, reply) => {
     read(EventHandler, body);
     return reply.send();
   });
-  app.put("/event", hide, async ({ operations, body }, reply) => {
+  app.put("/event", async ({ operations, body }, reply) => {
     const handler = read(EventHandler, body);
     if ((await find(operations, handler.name)) === undefined) throw notFound(handler.name);
     await put(operations, handler);
     return reply.send();
   });
-  app.delete("/event/:name", hide, async ({ operations, params }, reply) => {
+  app.delete("/event/:name", async ({ operations, params }, reply) => {
     const { name } = read(Named, params);
     if (!(await operations.recordDelete({ kind: "event_handler", name }))) throw notFound(name);
     return reply.send();

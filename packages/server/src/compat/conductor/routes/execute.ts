@@ -8,7 +8,6 @@ import { startExecution, StartRequest } from "./executions.ts";
 import { signalResponse, Strategy } from "./signals.ts";
 import { untilBlocked } from "./until-blocked.ts";
 
-const hide = { schema: { hide: true } } as const;
 const WAIT_SECONDS_DEFAULT = 10;
 const WAIT_SECONDS_MAX = 600;
 
@@ -25,7 +24,7 @@ const Query = z.object({
 
 export function executeRoutes(app: HttpApp, longRequests: LongRequests): void {
   for (const path of ["/workflow/execute/:name", "/workflow/execute/:name/:version"]) {
-    app.post(path, hide, async ({ operations, params, query, body, id: ownId }, reply) => {
+    app.post(path, async ({ operations, params, query, body, id: ownId }, reply) => {
       const {
         requestId,
         waitUntilTaskRef = "",

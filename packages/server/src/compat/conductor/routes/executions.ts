@@ -13,13 +13,13 @@ import type { RunSummary, RunView } from "../../../workflows/domain/run-view.ts"
 import { ConductorWorkflow } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
 import { outputOf, workflowStatus } from "../domain/execution.ts";
-import { Domains, option, Payload } from "../domain/json-schemas.ts";
+import { Domains, flag, Id, Named, option, Payload, Reason } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import type { Given } from "../interpreter/execution.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { invalid, read } from "./conductor-error.ts";
 import type { Leniency } from "./leniency.ts";
-import { translated } from "./metadata.ts";
+import { findWorkflow, translated } from "./metadata.ts";
 import { readExecution } from "./read-execution.ts";
 import {
   rerun,
@@ -33,9 +33,6 @@ import {
 } from "./recovery.ts";
 import { resetCallbacks } from "./task-updates.ts";
 
-const hide = { schema: { hide: true } } as const;
-
-const flag = z.enum(["true", "false"]).optional();
 const Priority = option(z.coerce.number().pipe(z.int().min(0).max(99)));
 export const StartRequest = z.object({
   name: z.string().nullish(),
@@ -56,30 +53,27 @@ const StartQuery = z.object({
 });
 const RestartQuery = z.object({ useLatestDefinitions: flag });
 const RetryQuery = z.object({ resumeSubworkflowTasks: flag });
-const Id = z.object({ id: z.string() });
-const Named = z.object({ name: z.string() });
 const Skipped = z.object({ id: z.string(), reference: z.string() });
 const GetQuery = z.object({ includeTasks: flag });
 const StatusQuery = z.object({ includeOutput: flag, includeVariables: flag });
-const Reason = z.object({ reason: z.string().optional() });
 
 export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: Leniency): void {
   const runOf = ({ params }: FastifyRequest): string => read(Id, params).id;
 
-  app.post("/workflow", hide, async ({ operations, body }, reply) =>
+  app.post("/workflow", async ({ operations, body }, reply) =>
     reply.type("text/plain").send(await startExecution(operations, read(StartRequest, body))),
   );
-  app.post("/workflow/:name", hide, async ({ operations, params, query, body }, reply) => {
+  app.post("/workflow/:name", async ({ operations, params, query, body }, reply) => {
     const { name } = read(Named, params);
     const input = read(Payload, body ?? {});
     const runId = await startExecution(operations, { ...read(StartQuery, query), name, input });
     return reply.type("text/plain").send(runId);
   });
-  app.get("/workflow/:id", hide, async (request) => {
+  app.get("/workflow/:id", async (request) => {
     const hasTasks = read(GetQuery, request.query).includeTasks !== "false";
     return readExecution(request.operations, runOf(request), hasTasks);
   });
-  app.get("/workflow/:id/status", hide, async (request) => {
+  app.get("/workflow/:id/status", async (request) => {
     const { includeOutput, includeVariables } = read(StatusQuery, request.query);
     // Clients ask for this again and again while they wait.
     const run = await readStatus(request.operations, runOf(request), includeVariables === "true");
@@ -91,50 +85,46 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: 
       ...(includeVariables === "true" && { variables: run.variables }),
     };
   });
-  app.delete("/workflow/:id", hide, async (request, reply) => {
+  app.delete("/workflow/:id", async (request, reply) => {
     await terminate(request.operations, runOf(request), read(Reason, request.query).reason);
     return reply.send();
   });
-  app.put("/workflow/:id/pause", hide, async (request, reply) => {
+  app.put("/workflow/:id/pause", async (request, reply) => {
     await request.operations.runPause(runOf(request), undefined);
     return reply.send();
   });
-  app.put("/workflow/:id/resume", hide, async (request, reply) => {
+  app.put("/workflow/:id/resume", async (request, reply) => {
     await resume(request.operations, runOf(request));
     return reply.send();
   });
-  app.put("/workflow/decide/:id", hide, async (request, reply) => {
+  app.put("/workflow/decide/:id", async (request, reply) => {
     // Every change is followed by its decision at once.
     await request.operations.runGet(runOf(request));
     return reply.send();
   });
-  app.put(
-    "/workflow/:id/skiptask/:reference",
-    hide,
-    async ({ operations, params, body }, reply) => {
-      const { id, reference } = read(Skipped, params);
-      await skip(operations, id, { reference, ...read(SkipRequest, body ?? {}) }, leniency);
-      return reply.send();
-    },
-  );
-  app.post("/workflow/:id/retry", hide, async (request, reply) => {
+  app.put("/workflow/:id/skiptask/:reference", async ({ operations, params, body }, reply) => {
+    const { id, reference } = read(Skipped, params);
+    await skip(operations, id, { reference, ...read(SkipRequest, body ?? {}) }, leniency);
+    return reply.send();
+  });
+  app.post("/workflow/:id/retry", async (request, reply) => {
     const isInChild = read(RetryQuery, request.query).resumeSubworkflowTasks === "true";
     await retry(request.operations, runOf(request), isInChild);
     return reply.code(204).send();
   });
-  app.post("/workflow/:id/resetcallbacks", hide, async (request, reply) => {
+  app.post("/workflow/:id/resetcallbacks", async (request, reply) => {
     const id = runOf(request);
     const { state } = await request.operations.runGet(id);
     if (state !== "running") throw new AppError("run_finished", `Workflow ${id} has ended.`);
     await resetCallbacks(request.operations, workers, id);
     return reply.code(204).send();
   });
-  app.post("/workflow/:id/restart", hide, async (request, reply) => {
+  app.post("/workflow/:id/restart", async (request, reply) => {
     const isLatest = read(RestartQuery, request.query).useLatestDefinitions === "true";
     await restart(request.operations, runOf(request), isLatest);
     return reply.code(204).send();
   });
-  app.post("/workflow/:id/rerun", hide, async (request, reply) => {
+  app.post("/workflow/:id/rerun", async (request, reply) => {
     const { operations, body } = request;
     const id = runOf(request);
     await rerun(operations, id, read(RerunRequest, body ?? {}));
@@ -240,13 +230,8 @@ export async function inputTemplateOf(
   operations: Operations,
   { name, version }: { readonly name: string; readonly version?: number | null | undefined },
 ): Promise<Readonly<Record<string, unknown>>> {
-  try {
-    const wanted = (version ?? 0) > 0 ? Number(version) : undefined;
-    return templateOf((await operations.workflowGet(name, wanted)).definition.origin);
-  } catch (error) {
-    if (error instanceof AppError && error.code === "workflow_not_found") return {};
-    throw error;
-  }
+  const wanted = (version ?? 0) > 0 ? Number(version) : undefined;
+  return templateOf((await findWorkflow(operations, name, wanted))?.definition.origin);
 }
 
 function templateOf(origin: unknown): Readonly<Record<string, unknown>> {

@@ -2,7 +2,7 @@
 import { z } from "zod";
 
 import type { Operations } from "../../../app/operations.ts";
-import { AppError } from "../../../base/errors.ts";
+import { ignoring } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import {
   FAILURE_WORKFLOW,
@@ -52,24 +52,20 @@ export async function startFailureWorkflow(
   const charactersMax = Math.max(0, Math.floor(Math.min(left / 3, payloadBytesMax / 4)));
   const execution = await readExecution(operations, failedRunId, true, charactersMax);
   const last = execution.tasks.findLast((task) => FAILURES.has(String(memberOf(task, ["status"]))));
-  try {
-    await startExecution(operations, {
-      name: followerName(failureWorkflow, input),
-      version: failureWorkflowVersion,
-      correlationId,
-      input: {
-        ...input,
-        ...failureInput({ workflowId: failedRunId, error }),
-        failureTaskId: memberOf(last, ["taskId"]) ?? null,
-        failedWorkflow: fitExecution(execution, charactersMax),
-      },
-      depth,
-      idempotencyKey: `failure of ${failedRunId} at ${finishedAt.toISOString()}`,
-      idempotencyStrategy: "RETURN_EXISTING",
-    });
-  } catch (failure) {
-    // An earlier try has started it, when the execution still looked different: some of its tasks end later.
-    if (!(failure instanceof AppError) || failure.code !== "idempotency_conflict") throw failure;
-  }
+  // On a conflict, an earlier try has started it, when the execution still looked different: some of its tasks end later.
+  await startExecution(operations, {
+    name: followerName(failureWorkflow, input),
+    version: failureWorkflowVersion,
+    correlationId,
+    input: {
+      ...input,
+      ...failureInput({ workflowId: failedRunId, error }),
+      failureTaskId: memberOf(last, ["taskId"]) ?? null,
+      failedWorkflow: fitExecution(execution, charactersMax),
+    },
+    depth,
+    idempotencyKey: `failure of ${failedRunId} at ${finishedAt.toISOString()}`,
+    idempotencyStrategy: "RETURN_EXISTING",
+  }).catch(ignoring("idempotency_conflict"));
   return true;
 }

@@ -58,7 +58,6 @@ const MAYBE_QUOTED = "text/x-maybe-quoted";
 /** Routes that take the inputs and outputs of executions. */
 const PAYLOAD_PATHS = /^\/api\/(workflow|tasks|queue)\b/;
 
-const hide = { schema: { hide: true } } as const;
 const KeyPair = z.object({ keyId: z.string(), keySecret: z.string() });
 
 /** Its routes begin with `/api`. */
@@ -72,6 +71,8 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
     options.compatSettings?.conductorPayloadBytesMax ?? CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT;
   app.addHook("onRoute", (route) => {
     const { method, url } = route;
+    // Baton's OpenAPI document has none of them.
+    route.schema = { ...route.schema, hide: true };
     if (PAYLOAD_PATHS.test(url)) route.bodyLimit = payloadBytesMax + REQUEST_ENVELOPE_BYTES;
     served.set(`${String(method)} ${url}`, patternOf(url));
   });
@@ -85,12 +86,12 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
     return answerConductorError(new AppError(code, message), request, reply);
   });
 
-  app.get("/health", hide, async () => {
+  app.get("/health", async () => {
     const operations = await entrance.enterAs(LOCAL_ADMINISTRATOR);
     return conductorHealth(await operations.isReady().catch(() => false));
   });
-  app.get("/version", hide, async (_request, reply) => reply.type("text/plain").send(version));
-  app.post("/token", hide, async (request) => {
+  app.get("/version", async (_request, reply) => reply.type("text/plain").send(version));
+  app.post("/token", async (request) => {
     if (await isOpen(entrance)) {
       throw new AppError("route_not_found", "This server needs no token.");
     }

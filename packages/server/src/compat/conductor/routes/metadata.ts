@@ -4,11 +4,10 @@ import { z } from "zod";
 import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { cutText } from "../../../base/cut-text.ts";
-import { AppError } from "../../../base/errors.ts";
+import { AppError, ignoring } from "../../../base/errors.ts";
 import {
   DESCRIPTION_CHARACTERS_MAX,
   JOB_LIMIT_MAX,
-  LIST_LIMIT_MAX,
   RATE_MS_MAX,
   RETRY_BASE_MS_MAX,
 } from "../../../base/limits.ts";
@@ -24,6 +23,7 @@ import {
   SchemaRef,
   typeOf,
 } from "../domain/definition.ts";
+import { Named, NamedVersion } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { outlineWorkflow } from "../domain/outline.ts";
 import { memberOf } from "../domain/references.ts";
@@ -31,32 +31,30 @@ import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
 import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
 import { invalid, issuesOf, read } from "./conductor-error.ts";
 import type { Leniency } from "./leniency.ts";
+import { allPages } from "./search-query.ts";
 
-const hide = { schema: { hide: true } } as const;
 const Version = z.object({ version: z.coerce.number().pipe(z.int32()).optional() });
 const Overwrite = z.object({ overwrite: z.string().optional() });
-const Named = z.object({ name: z.string() });
 const NamedWorkflow = ConductorWorkflow.pick({ name: true });
-const NamedVersion = z.object({ name: z.string(), version: z.coerce.number().pipe(z.int32()) });
 
 export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
-  app.post("/metadata/workflow", hide, async (request, reply) => {
+  app.post("/metadata/workflow", async (request, reply) => {
     const { operations, body, query } = request;
     const definition = await translated(operations, body);
     const version = versionOf(body);
-    const isThere = await exists(() => operations.workflowGet(definition.name, version));
-    if (isThere && read(Overwrite, query).overwrite !== "true") {
+    const found = await findWorkflow(operations, definition.name, version);
+    if (found !== undefined && read(Overwrite, query).overwrite !== "true") {
       const message = `Workflow with ${definition.name}.${version} already exists!`;
       throw new AppError("unique_conflict", message);
     }
     await operations.workflowPut(definition, { version });
     return reply.send();
   });
-  app.post("/metadata/workflow/validate", hide, async ({ operations, body }, reply) => {
+  app.post("/metadata/workflow/validate", async ({ operations, body }, reply) => {
     translate(body, await tasksIfPermitted(operations));
     return reply.send();
   });
-  app.put("/metadata/workflow", hide, async ({ operations, body }) => {
+  app.put("/metadata/workflow", async ({ operations, body }) => {
     const batch = read(z.array(NamedWorkflow), body);
     const known = await tasksIfPermitted(operations);
     const problems = batch.map((one, index) => problemsOf(one, `[${index}].`, known));
@@ -81,16 +79,16 @@ export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
     }
     return bulkResponse(done, Object.fromEntries(errors));
   });
-  app.get("/metadata/workflow", hide, async ({ operations }) =>
+  app.get("/metadata/workflow", async ({ operations }) =>
     (await allVersions(operations)).map(workflowDef),
   );
-  app.get("/metadata/workflow/latest-versions", hide, async ({ operations }) => [
+  app.get("/metadata/workflow/latest-versions", async ({ operations }) => [
     ...latest(await allVersions(operations)).values(),
   ]);
-  app.get("/metadata/workflow/names", hide, async ({ operations }) => [
+  app.get("/metadata/workflow/names", async ({ operations }) => [
     ...latest(await allVersions(operations)).keys(),
   ]);
-  app.get("/metadata/workflow/names-and-versions", hide, async ({ operations }) =>
+  app.get("/metadata/workflow/names-and-versions", async ({ operations }) =>
     Object.fromEntries(
       [...Map.groupBy(await allVersions(operations), ({ name }) => name)].map(([name, all]) => [
         name,
@@ -98,44 +96,44 @@ export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
       ]),
     ),
   );
-  app.get("/metadata/workflow/:name/versions", hide, async ({ operations, params }) =>
+  app.get("/metadata/workflow/:name/versions", async ({ operations, params }) =>
     (await allVersions(operations, read(Named, params).name)).map(nameAndVersion),
   );
-  app.get("/metadata/workflow/:name", hide, async ({ operations, params, query }) => {
+  app.get("/metadata/workflow/:name", async ({ operations, params, query }) => {
     const { version } = read(Version, query);
     const workflow = await operations.workflowGet(read(Named, params).name, version);
     return workflowDef(workflow);
   });
-  app.delete("/metadata/workflow/:name/:version", hide, async ({ operations, params }, reply) => {
+  app.delete("/metadata/workflow/:name/:version", async ({ operations, params }, reply) => {
     const { name, version } = read(NamedVersion, params);
     await operations.workflowDelete(name, version);
     return reply.send();
   });
 
-  app.post("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
+  app.post("/metadata/taskdefs", async ({ operations, body }, reply) => {
     const audit = { createTime: Date.now(), updateTime: 0, createdBy: "" };
     const tasks = read(z.array(ConductorTaskDef), body).map((one) => toTask(one, audit));
     for (const task of tasks) await operations.taskPut(task);
     return reply.send();
   });
-  app.post("/metadata/taskdefs/validate", hide, async ({ body }, reply) => {
+  app.post("/metadata/taskdefs/validate", async ({ body }, reply) => {
     toTask(body, {});
     return reply.send();
   });
-  app.put("/metadata/taskdefs", hide, async ({ operations, body }, reply) => {
+  app.put("/metadata/taskdefs", async ({ operations, body }, reply) => {
     const before = await requireOrigin(operations, read(Named, body).name);
     const createTime = "createTime" in before ? before.createTime : 0;
     const audit = { createTime, updateTime: Date.now(), createdBy: "", updatedBy: "" };
     await operations.taskPut(toTask(body, audit));
     return reply.send();
   });
-  app.get("/metadata/taskdefs", hide, async ({ operations }) =>
+  app.get("/metadata/taskdefs", async ({ operations }) =>
     (await operations.taskList()).flatMap(({ origin }) => origin ?? []),
   );
-  app.get("/metadata/taskdefs/:name", hide, async ({ operations, params }) =>
+  app.get("/metadata/taskdefs/:name", async ({ operations, params }) =>
     requireOrigin(operations, read(Named, params).name),
   );
-  app.delete("/metadata/taskdefs/:name", hide, async ({ operations, params }, reply) => {
+  app.delete("/metadata/taskdefs/:name", async ({ operations, params }, reply) => {
     const { name } = read(Named, params);
     await requireOrigin(operations, name);
     // Jobs name their task as long as they are kept.
@@ -148,12 +146,7 @@ type Tasks = Awaited<ReturnType<Operations["taskList"]>>;
 
 /** A check needs no permission. */
 async function tasksIfPermitted(operations: Operations): Promise<Tasks | undefined> {
-  try {
-    return await operations.taskList();
-  } catch (error) {
-    if (error instanceof AppError && error.code === "permission_denied") return undefined;
-    throw error;
-  }
+  return operations.taskList().catch(ignoring("permission_denied"));
 }
 
 function templatesOf(known: Tasks): Templates {
@@ -223,28 +216,16 @@ function versionOf(body: unknown): number {
   return read(ConductorWorkflow, body).version ?? 1;
 }
 
-async function exists(find: () => Promise<unknown>): Promise<boolean> {
-  try {
-    await find();
-    return true;
-  } catch (error) {
-    if (error instanceof AppError && error.code === "workflow_not_found") return false;
-    throw error;
-  }
+export function findWorkflow(
+  operations: Operations,
+  name: string,
+  version: number | undefined,
+): Promise<WorkflowView | undefined> {
+  return operations.workflowGet(name, version).catch(ignoring("workflow_not_found"));
 }
 
-async function allVersions(
-  operations: Operations,
-  name?: string,
-): Promise<readonly WorkflowView[]> {
-  const found: WorkflowView[] = [];
-  let cursor: string | undefined = undefined;
-  do {
-    const page = await operations.workflowVersionList({ name, limit: LIST_LIMIT_MAX, cursor });
-    found.push(...page.items);
-    cursor = page.nextCursor;
-  } while (cursor !== undefined);
-  return found;
+function allVersions(operations: Operations, name?: string): Promise<readonly WorkflowView[]> {
+  return allPages((page) => operations.workflowVersionList({ name, ...page }));
 }
 
 function latest(workflows: readonly WorkflowView[]): ReadonlyMap<string, object> {

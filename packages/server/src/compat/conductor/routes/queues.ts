@@ -5,7 +5,6 @@ import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { read } from "./conductor-error.ts";
 
-const hide = { schema: { hide: true } } as const;
 const TYPES_MAX = 100;
 
 const OneType = z.object({ taskType: z.string() });
@@ -14,20 +13,20 @@ const Types = z.object({
 });
 
 export function queueRoutes(app: HttpApp): void {
-  app.get("/tasks/queue/size", hide, async ({ operations, query }) =>
+  app.get("/tasks/queue/size", async ({ operations, query }) =>
     sizeOf(operations, read(OneType, query).taskType),
   );
-  app.get("/tasks/queue/sizes", hide, async ({ operations, query }) =>
+  app.get("/tasks/queue/sizes", async ({ operations, query }) =>
     sizes(operations, [read(Types, query).taskType].flat()),
   );
-  app.get("/tasks/queue/all", hide, async ({ operations }) => {
+  app.get("/tasks/queue/all", async ({ operations }) => {
     const tasks = await operations.taskList();
     return sizes(
       operations,
       tasks.slice(0, TYPES_MAX).map(({ name }) => name),
     );
   });
-  app.get("/tasks/queue/all/verbose", hide, async ({ operations }) => {
+  app.get("/tasks/queue/all/verbose", async ({ operations }) => {
     const tasks = await operations.taskList();
     const found = await Promise.all(
       tasks.slice(0, TYPES_MAX).map(async ({ name: task }) => {
@@ -38,14 +37,14 @@ export function queueRoutes(app: HttpApp): void {
     );
     return Object.fromEntries(found);
   });
-  app.post("/tasks/queue/requeue/:type", hide, async (_request, reply) =>
+  app.post("/tasks/queue/requeue/:type", async (_request, reply) =>
     // A task and its place in the queue are one row: there is nothing to repair.
     reply.type("text/plain").send("0"),
   );
-  app.get("/tasks/queue/polldata", hide, async ({ operations, query }) =>
+  app.get("/tasks/queue/polldata", async ({ operations, query }) =>
     pollers(operations, read(OneType, query).taskType),
   );
-  app.get("/tasks/queue/polldata/all", hide, async ({ operations }) => pollers(operations));
+  app.get("/tasks/queue/polldata/all", async ({ operations }) => pollers(operations));
 }
 
 /** Counts up to 10,000. */

@@ -1,6 +1,6 @@
 /** Executions and their tasks as Conductor answers with them. */
 import type { Operations } from "../../../app/operations.ts";
-import { AppError } from "../../../base/errors.ts";
+import { AppError, ignoring } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { AttemptView, JobView } from "../../../engine/domain/views/job-view.ts";
@@ -136,7 +136,7 @@ export async function readTask(operations: Operations, taskId: string): Promise<
   const task =
     place === undefined || runId === undefined
       ? undefined
-      : await findTask(operations, runId, place, taskId).catch(unlessGone);
+      : await findTask(operations, runId, place, taskId).catch(ignoring("run_not_found"));
   if (task) return task;
   throw taskNotFound(taskId);
 }
@@ -169,13 +169,9 @@ async function findTask(
 
 /** The tasks of an execution without their payloads, in the order of `seq`. None for a run that is gone or has no journal. */
 export async function headsOf(operations: Operations, id: string): Promise<readonly Task[]> {
-  const view = await operations.journalGet(id, "heads").catch(unlessGone);
+  const view = await operations.journalGet(id, "heads").catch(ignoring("run_not_found"));
   const tasks = (view?.entries ?? []).map(({ head }) => head).filter(isTask);
   return tasks.toSorted((left, right) => left.seq - right.seq);
-}
-
-function unlessGone(error: unknown): undefined {
-  if (!(error instanceof AppError) || error.code !== "run_not_found") throw error;
 }
 
 /** @returns undefined for a run without a journal @throws AppError run_not_found */

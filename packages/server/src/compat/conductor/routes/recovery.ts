@@ -15,6 +15,7 @@ import type { Command } from "../interpreter/commands.ts";
 import { hasFailed, type Task } from "../interpreter/task.ts";
 import type { Leniency } from "./leniency.ts";
 import { headsOf } from "./read-execution.ts";
+import { watchUntil } from "./until-blocked.ts";
 
 /** How long the answer to a termination waits for what runs. */
 const END_MS_MAX = 2_000;
@@ -216,11 +217,7 @@ export async function terminate(
 
 /** Clients look at once whether it and its children are over; what runs elsewhere may take longer to stop. */
 async function untilEnded(operations: Operations, id: string, late: AbortSignal): Promise<void> {
-  try {
-    for await (const { state } of operations.watchRun(id, late)) if (state !== "running") break;
-  } catch (error) {
-    if (!late.aborted) throw error;
-  }
+  await watchUntil(operations, id, late, ({ state }) => state !== "running");
   if (late.aborted) return;
   const { items } = await operations.runList({
     filter: { parentId: id, states: ["running", "cancelled"] },

@@ -15,25 +15,23 @@ import { workflowOf } from "../../../engine/domain/job-target.ts";
 import type { ServerView } from "../../../engine/domain/views/server-view.ts";
 import type { ScheduleTarget } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
-import { option, Payload } from "../domain/json-schemas.ts";
+import { Named, option, Payload } from "../domain/json-schemas.ts";
 import { ScheduledWfOrigin, withoutTemplates } from "../domain/schedule.ts";
 import { asObject } from "../domain/system-output.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { inputAt } from "./earlier-inputs.ts";
 import { inputTemplateOf } from "./executions.ts";
+import { findWorkflow } from "./metadata.ts";
 import {
   callerOf,
   deleteSchedule,
   isEmpty,
   nameTaken,
-  pageOf,
   replacedSchedule,
   startsOf,
   workflowSchedules,
 } from "./scheduler.ts";
-import { PageQuery } from "./search-query.ts";
-
-const hide = { schema: { hide: true } } as const;
+import { pageOf, PageQuery } from "./search-query.ts";
 
 const Status = z.enum(["RUN", "SHUTDOWN", "DELETE"]);
 type Status = z.infer<typeof Status>;
@@ -48,7 +46,6 @@ const Definition = z.object({
   updatedBy: z.string().nullish(),
   ownerApp: z.string().nullish(),
 });
-const Named = z.object({ name: z.string() });
 const StatusQuery = z.object({ status: Status });
 const ManagerQuery = z.object({ nodeAddress: z.string().optional() });
 const ScheduledQuery = PageQuery.extend({
@@ -61,11 +58,11 @@ type ScheduledQuery = z.infer<typeof ScheduledQuery>;
 
 export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void {
   const path = "/scheduling/metadata/scheduleWf";
-  app.post(path, hide, async (request, reply) => {
+  app.post(path, async (request, reply) => {
     await register(entrance, request);
     return reply.send();
   });
-  app.put(`${path}/:name`, hide, async ({ operations, params, query }, reply) => {
+  app.put(`${path}/:name`, async ({ operations, params, query }, reply) => {
     const { name } = read(Named, params);
     const { status } = read(StatusQuery, query);
     if ((await findDefinition(operations, name)) === undefined) {
@@ -75,18 +72,18 @@ export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void 
     await setStatus(operations, name, status);
     return reply.send();
   });
-  app.get(`${path}/:name`, hide, async ({ operations, params }) => {
+  app.get(`${path}/:name`, async ({ operations, params }) => {
     const { name } = read(Named, params);
     const found = await findDefinition(operations, name);
     if (found !== undefined) return definitionJson(found);
     const message = `Cannot find the ScheduleWfDef definition with name=${name}`;
     throw new AppError("schedule_not_found", message, { name });
   });
-  app.get(path, hide, async ({ operations }) =>
+  app.get(path, async ({ operations }) =>
     (await workflowSchedules(operations)).filter(isDefinition).map(definitionJson),
   );
 
-  app.get("/scheduler/managers", hide, async ({ operations, query }) => {
+  app.get("/scheduler/managers", async ({ operations, query }) => {
     const { nodeAddress } = read(ManagerQuery, query);
     const servers = await operations.serverList();
     return servers
@@ -99,34 +96,30 @@ export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void 
       }));
   });
   for (const end of ["", "/"]) {
-    app.get(`/scheduler/scheduled/workflows${end}`, hide, async ({ operations, query }) => {
+    app.get(`/scheduler/scheduled/workflows${end}`, async ({ operations, query }) => {
       const wanted = read(ScheduledQuery, query);
       const manager = await managerOf(operations, wanted);
       const found = manager ? (await workflowSchedules(operations)).filter(isWanted(wanted)) : [];
       return pageOf(wanted, found, (schedule) => scheduledWorkflow(schedule, manager));
     });
-    app.get(
-      `/scheduler/scheduled/workflows/executions${end}`,
-      hide,
-      async ({ operations, query }) => {
-        const wanted = read(ScheduledQuery, query);
-        const manager = await managerOf(operations, wanted);
-        // A node that is gone has its history, and no manager.
-        const node = wanted.managerId === undefined ? wanted.nodeAddress : (manager?.name ?? "");
-        const { name, schedulerId = name } = wanted;
-        const isOneName = (name ?? schedulerId) === schedulerId;
-        const found = (await startsOf(operations, isOneName ? schedulerId : undefined)).filter(
-          ([{ serverName }, schedule]) =>
-            (schedule === undefined || isWanted(wanted)(schedule)) &&
-            (node === undefined || serverName === node),
-        );
-        const servers = await operations.serverList();
-        return pageOf(wanted, found, async ([start, schedule]) => ({
-          ...execution(start, schedule, servers),
-          input: await inputAt(operations, start, schedule, schedule && inputOf(schedule.target)),
-        }));
-      },
-    );
+    app.get(`/scheduler/scheduled/workflows/executions${end}`, async ({ operations, query }) => {
+      const wanted = read(ScheduledQuery, query);
+      const manager = await managerOf(operations, wanted);
+      // A node that is gone has its history, and no manager.
+      const node = wanted.managerId === undefined ? wanted.nodeAddress : (manager?.name ?? "");
+      const { name, schedulerId = name } = wanted;
+      const isOneName = (name ?? schedulerId) === schedulerId;
+      const found = (await startsOf(operations, isOneName ? schedulerId : undefined)).filter(
+        ([{ serverName }, schedule]) =>
+          (schedule === undefined || isWanted(wanted)(schedule)) &&
+          (node === undefined || serverName === node),
+      );
+      const servers = await operations.serverList();
+      return pageOf(wanted, found, async ([start, schedule]) => ({
+        ...execution(start, schedule, servers),
+        input: await inputAt(operations, start, schedule, schedule && inputOf(schedule.target)),
+      }));
+    });
   }
 }
 
@@ -135,7 +128,10 @@ async function register(entrance: Entrance, request: FastifyRequest): Promise<vo
   const definition = read(Definition, body);
   const { wfName: name, wfVersion, status, cronExpression } = definition;
   const version = wfVersion ?? 1;
-  await requireWorkflow(operations, name, version);
+  if ((await findWorkflow(operations, name, version)) === undefined) {
+    const message = `Cannot find the workflow definition with name=${name} and version=${version}`;
+    throw new AppError("invalid_argument", message, { name, version });
+  }
   const { old, isHidden } = await replacedSchedule(entrance, request, name);
   if (old !== undefined && !isDefinition(old)) throw nameTaken(name);
   const isKept = old !== undefined && isHidden && isEmpty(definition.wfInput);
@@ -165,20 +161,6 @@ async function register(entrance: Entrance, request: FastifyRequest): Promise<vo
     },
   });
   await setStatus(operations, name, status);
-}
-
-async function requireWorkflow(
-  operations: Operations,
-  name: string,
-  version: number,
-): Promise<void> {
-  try {
-    await operations.workflowGet(name, version);
-  } catch (error) {
-    if (!(error instanceof AppError) || error.code !== "workflow_not_found") throw error;
-    const message = `Cannot find the workflow definition with name=${name} and version=${version}`;
-    throw new AppError("invalid_argument", message, { name, version });
-  }
 }
 
 async function setStatus(operations: Operations, name: string, status: Status): Promise<void> {

@@ -6,11 +6,11 @@ import type { HttpApp } from "../../../api/http/app.ts";
 import { memberOf } from "../../../api/http/json-body.ts";
 import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
-import { AppError } from "../../../base/errors.ts";
-import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { AppError, ignoring } from "../../../base/errors.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import { workflowOf } from "../../../engine/domain/job-target.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
+import { flag, Named, Reason } from "../domain/json-schemas.ts";
 import {
   ConductorSchedule,
   scheduledExecution,
@@ -24,20 +24,17 @@ import { inBulk } from "./bulk.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { inputAt } from "./earlier-inputs.ts";
 import { inputTemplateOf } from "./executions.ts";
-import { comparing, conditionsOf, fulfils, PageQuery } from "./search-query.ts";
+import { allPages, comparing, conditionsOf, fulfils, pageOf, PageQuery } from "./search-query.ts";
 
-const hide = { schema: { hide: true } } as const;
 /** As in Conductor. */
 const PREVIEW_MAX = 5;
 
-const Named = z.object({ name: z.string() });
-const Reason = z.object({ reason: z.string().optional() });
 const ListQuery = z.object({ workflowName: z.string().optional() });
 const SearchQuery = PageQuery.extend({
   workflowName: z.string().optional(),
   scheduleName: z.string().optional(),
   name: z.string().optional(),
-  paused: z.enum(["true", "false"]).optional(),
+  paused: flag,
 });
 const optionalMs = z.coerce.number().int().min(0).max(8.64e15).optional();
 const NextQuery = z.object({
@@ -50,14 +47,14 @@ const NextOfOne = z.object({ count: z.coerce.number().int().min(1).default(PREVI
 const HistoryQuery = z.object({ limit: z.coerce.number().int().min(1).default(10) });
 
 export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
-  app.post("/scheduler/schedules", hide, async (request) => saveSchedule(entrance, request));
-  app.get("/scheduler/schedules", hide, async ({ operations, query }) => {
+  app.post("/scheduler/schedules", async (request) => saveSchedule(entrance, request));
+  app.get("/scheduler/schedules", async ({ operations, query }) => {
     const { workflowName } = read(ListQuery, query);
     return (await workflowSchedules(operations, workflowName)).flatMap(
       (view) => scheduleJson(view) ?? [],
     );
   });
-  app.get("/scheduler/schedules/search", hide, async ({ operations, query }) => {
+  app.get("/scheduler/schedules/search", async ({ operations, query }) => {
     const wanted = read(SearchQuery, query);
     const { start, size, workflowName, scheduleName = wanted.name, paused, freeText } = wanted;
     const found = (await workflowSchedules(operations, workflowName))
@@ -68,19 +65,20 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
       .toSorted(comparing(wanted.sort));
     return { totalHits: found.length, results: found.slice(start, start + size) };
   });
-  app.get("/scheduler/schedules/:name", hide, async ({ operations, params }) => {
+  app.get("/scheduler/schedules/:name", async ({ operations, params }) => {
     const { name } = read(Named, params);
     const found = scheduleJson(await operations.scheduleGet(name));
     if (found !== undefined) return found;
     throw notFound(name);
   });
-  app.delete("/scheduler/schedules/:name", hide, async ({ operations, params }, reply) => {
+  app.delete("/scheduler/schedules/:name", async ({ operations, params }, reply) => {
     await deleteSchedule(operations, read(Named, params).name);
     return reply.send();
   });
   for (const method of ["PUT", "GET"] as const) {
     app.route({
-      ...{ method, url: "/scheduler/schedules/:name/pause", ...hide },
+      method,
+      url: "/scheduler/schedules/:name/pause",
       handler: async ({ operations, params, query }, reply) => {
         const { reason } = read(Reason, query);
         await operations.schedulePause(read(Named, params).name, { reason, until: undefined });
@@ -88,22 +86,23 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
       },
     });
     app.route({
-      ...{ method, url: "/scheduler/schedules/:name/resume", ...hide },
+      method,
+      url: "/scheduler/schedules/:name/resume",
       handler: async ({ operations, params }, reply) => {
         await resume(operations, read(Named, params).name);
         return reply.send();
       },
     });
   }
-  app.put("/scheduler/bulk/pause", hide, async ({ operations, body }) =>
+  app.put("/scheduler/bulk/pause", async ({ operations, body }) =>
     inBulk(body, async (name) => {
       await operations.schedulePause(name, { reason: undefined, until: undefined });
     }),
   );
-  app.put("/scheduler/bulk/resume", hide, async ({ operations, body }) =>
+  app.put("/scheduler/bulk/resume", async ({ operations, body }) =>
     inBulk(body, (name) => resume(operations, name)),
   );
-  app.get("/scheduler/nextFewSchedules", hide, async ({ operations, query }) => {
+  app.get("/scheduler/nextFewSchedules", async ({ operations, query }) => {
     const wanted = read(NextQuery, query);
     const { cronExpression, scheduleStartTime: start, scheduleEndTime: end } = wanted;
     const rule = {
@@ -113,18 +112,18 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
     };
     return nextTimes(operations, { rule }, wanted.limit);
   });
-  app.get("/scheduler/schedules/:name/next-execution-times", hide, async (request) => {
+  app.get("/scheduler/schedules/:name/next-execution-times", async (request) => {
     const { name } = read(Named, request.params);
     return nextTimes(request.operations, { name }, read(NextOfOne, request.query).count);
   });
-  app.get("/scheduler/schedules/:name/executions", hide, async ({ operations, params, query }) => {
+  app.get("/scheduler/schedules/:name/executions", async ({ operations, params, query }) => {
     const schedule = await operations.scheduleGet(read(Named, params).name);
     const starts = await operations.tickStarts([schedule.name]);
     const page = { start: 0, size: read(HistoryQuery, query).limit };
     return (await pageOf(page, starts, (start) => pastExecution(operations, start, schedule)))
       .results;
   });
-  app.get("/scheduler/search/executions", hide, async ({ operations, query }) => {
+  app.get("/scheduler/search/executions", async ({ operations, query }) => {
     const { start, size, query: text, sort } = read(PageQuery, query);
     const [conditions, compare] = [conditionsOf(text), comparing(sort)];
     const found = (await startsOf(operations))
@@ -147,16 +146,6 @@ async function pastExecution(
   const present = memberOf(startRequestOf(schedule), "input");
   const input = await inputAt(operations, start, schedule, present);
   return scheduledExecution(start, schedule, isEmpty(input) && isEmpty(present) ? {} : { input });
-}
-
-export async function pageOf<Found>(
-  { start, size }: Pick<PageQuery, "start" | "size">,
-  found: readonly Found[],
-  toJson: (one: Found) => object | Promise<object>,
-): Promise<{ readonly totalHits: number; readonly results: readonly object[] }> {
-  const results: object[] = [];
-  for (const one of found.slice(start, start + size)) results.push(await toJson(one));
-  return { totalHits: found.length, results };
 }
 
 async function saveSchedule(
@@ -247,11 +236,7 @@ export function nameTaken(name: string): AppError {
 
 /** Deleting what is not there is no error in Conductor. */
 export async function deleteSchedule(operations: Operations, name: string): Promise<void> {
-  try {
-    await operations.scheduleDelete(name);
-  } catch (error) {
-    if (!(error instanceof AppError) || error.code !== "schedule_not_found") throw error;
-  }
+  await operations.scheduleDelete(name).catch(ignoring("schedule_not_found"));
 }
 
 async function resume(operations: Operations, name: string): Promise<void> {
@@ -274,13 +259,7 @@ export async function workflowSchedules(
   operations: Operations,
   workflow?: string,
 ): Promise<readonly ScheduleView[]> {
-  const found: ScheduleView[] = [];
-  let cursor: string | undefined = undefined;
-  do {
-    const page = await operations.scheduleList({ limit: LIST_LIMIT_MAX, cursor });
-    found.push(...page.items);
-    cursor = page.nextCursor;
-  } while (cursor !== undefined);
+  const found = await allPages((page) => operations.scheduleList(page));
   return found.filter(({ target }) => {
     const name = workflowOf(target.job);
     return name !== undefined && (workflow === undefined || workflow === "" || name === workflow);

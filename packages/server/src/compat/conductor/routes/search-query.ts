@@ -1,6 +1,9 @@
 /** What Conductor's searches have in common: pages, conditions and orders. */
 import { z } from "zod";
 
+import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import type { Page } from "../../../base/page.ts";
+import type { PageOptions } from "../../../base/pages.ts";
 import { invalid } from "./conductor-error.ts";
 
 const SIZE_MAX = 5_000;
@@ -102,4 +105,29 @@ function compareValues(one: unknown, other: unknown): number {
 
 function textOf(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value ?? "");
+}
+
+/** Reads a list to its end, or until it has `countMin` items. */
+export async function allPages<Item>(
+  readPage: (page: PageOptions) => Promise<Page<Item>>,
+  countMin = Infinity,
+): Promise<readonly Item[]> {
+  const found: Item[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await readPage({ limit: LIST_LIMIT_MAX, cursor });
+    found.push(...page.items);
+    cursor = page.nextCursor;
+  } while (cursor !== undefined && found.length < countMin);
+  return found;
+}
+
+export async function pageOf<Found>(
+  { start, size }: Pick<PageQuery, "start" | "size">,
+  found: readonly Found[],
+  toJson: (one: Found) => object | Promise<object>,
+): Promise<{ readonly totalHits: number; readonly results: readonly object[] }> {
+  const results: object[] = [];
+  for (const one of found.slice(start, start + size)) results.push(await toJson(one));
+  return { totalHits: found.length, results };
 }

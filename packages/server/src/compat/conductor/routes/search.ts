@@ -9,14 +9,22 @@ import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { RunFilter } from "../../../workflows/domain/run-filter.ts";
 import type { RunOutcome, RunSummary } from "../../../workflows/domain/run-view.ts";
 import { workflowStatus, type WorkflowStatus } from "../domain/execution.ts";
+import { flag, Id, Named } from "../domain/json-schemas.ts";
 import { asObject } from "../domain/system-output.ts";
 import { inBulk } from "./bulk.ts";
 import { read } from "./conductor-error.ts";
 import { readExecution, readTasks } from "./read-execution.ts";
-import { comparing, conditionsOf, fulfils, onlyValue, PageQuery } from "./search-query.ts";
+import {
+  allPages,
+  comparing,
+  conditionsOf,
+  fulfils,
+  onlyValue,
+  pageOf,
+  PageQuery,
+} from "./search-query.ts";
 import { summaryText } from "./summary-text.ts";
 
-const hide = { schema: { hide: true } } as const;
 /** Executions that a search counts at most. */
 export const HITS_MAX = 10_000;
 
@@ -25,16 +33,13 @@ export const SHOWN_MAX = 100;
 /** Executions in which one search looks for a text. */
 const TEXTS_MAX = 1_000;
 
-const Id = z.object({ id: z.string() });
 const TasksQuery = z.object({
   start: z.coerce.number().int().min(0).default(0),
   count: z.coerce.number().int().min(0).default(15),
   status: z.union([z.string(), z.array(z.string())]).default([]),
 });
 const CorrelationIds = z.array(z.string()).max(SHOWN_MAX);
-const Named = z.object({ name: z.string() });
 const Correlated = z.object({ name: z.string(), correlationId: z.string() });
-const flag = z.enum(["true", "false"]).optional();
 const optionalMs = z.coerce.number().optional();
 const RunningQuery = z.object({
   version: z.coerce.number().int().default(1),
@@ -53,7 +58,7 @@ const RUN_STATES = {
 } as const satisfies Record<WorkflowStatus, readonly RunOutcome[]>;
 
 export function searchRoutes(app: HttpApp): void {
-  app.get("/workflow/:id/tasks", hide, async ({ operations, params, query }) => {
+  app.get("/workflow/:id/tasks", async ({ operations, params, query }) => {
     const { start, count, status } = read(TasksQuery, query);
     const wanted = new Set([status].flat());
     const tasks = (await readTasks(operations, read(Id, params).id)).filter(
@@ -61,7 +66,7 @@ export function searchRoutes(app: HttpApp): void {
     );
     return { totalHits: tasks.length, results: tasks.slice(start, start + count) };
   });
-  app.post("/workflow/:name/correlated", hide, async ({ operations, params, query, body }) => {
+  app.post("/workflow/:name/correlated", async ({ operations, params, query, body }) => {
     const { name: workflow } = read(Named, params);
     const found: Record<string, readonly object[]> = {};
     for (const correlationId of read(CorrelationIds, body)) {
@@ -69,7 +74,7 @@ export function searchRoutes(app: HttpApp): void {
     }
     return found;
   });
-  app.get("/workflow/search", hide, async ({ operations, query }) => {
+  app.get("/workflow/search", async ({ operations, query }) => {
     const { start, size, ...search } = read(PageQuery, query);
     const found = await sorted(operations, search);
     return {
@@ -77,20 +82,17 @@ export function searchRoutes(app: HttpApp): void {
       results: await summaries(operations, found.slice(start, start + size)),
     };
   });
-  app.get("/workflow/search-v2", hide, async ({ operations, query }) => {
+  app.get("/workflow/search-v2", async ({ operations, query }) => {
     const { start, size, ...search } = read(PageQuery, query);
     const found = await sorted(operations, search);
-    const results: object[] = [];
-    for (const id of found.slice(start, start + Math.min(size, SHOWN_MAX))) {
-      results.push(await readExecution(operations, id, false));
-    }
-    return { totalHits: found.length, results };
+    const page = { start, size: Math.min(size, SHOWN_MAX) };
+    return pageOf(page, found, (id) => readExecution(operations, id, false));
   });
-  app.post("/workflow/bulk/search", hide, async ({ operations, query, body }) => {
+  app.post("/workflow/bulk/search", async ({ operations, query, body }) => {
     const { includeTasks } = read(CorrelatedQuery, query);
     return inBulk(body, (id) => readExecution(operations, id, includeTasks !== "false"));
   });
-  app.get("/workflow/running/:name", hide, async ({ operations, params, query }) => {
+  app.get("/workflow/running/:name", async ({ operations, params, query }) => {
     const { name: workflow } = read(Named, params);
     const { version, startTime, endTime } = read(RunningQuery, query);
     const found = await list(operations, { workflow, states: ["running"] });
@@ -100,7 +102,7 @@ export function searchRoutes(app: HttpApp): void {
       .filter(({ startedAt }) => endTime === undefined || startedAt.getTime() <= endTime)
       .map(({ id }) => id);
   });
-  app.get("/workflow/:name/correlated/:correlationId", hide, async (request) => {
+  app.get("/workflow/:name/correlated/:correlationId", async (request) => {
     const { name: workflow, correlationId } = read(Correlated, request.params);
     return correlated(request.operations, { workflow, correlationId }, request.query);
   });
@@ -145,15 +147,11 @@ async function correlated(
 }
 
 async function list(operations: Operations, filter: RunFilter): Promise<readonly RunSummary[]> {
-  const found: RunSummary[] = [];
-  let cursor: string | undefined = undefined;
-  do {
-    const page = await operations.runList({ filter, limit: LIST_LIMIT_MAX, cursor });
+  return allPages(async (page) => {
+    const { items, nextCursor } = await operations.runList({ filter, ...page });
     // Runs without a name are parts of others.
-    found.push(...page.items.filter((run) => run.workflow !== ""));
-    cursor = page.nextCursor;
-  } while (cursor !== undefined && found.length < HITS_MAX);
-  return found;
+    return { items: items.filter((run) => run.workflow !== ""), nextCursor };
+  }, HITS_MAX);
 }
 
 /** Executions that match all conditions of a query such as `workflowType = order AND status IN (FAILED, TIMED_OUT)`. */

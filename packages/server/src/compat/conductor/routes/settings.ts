@@ -4,13 +4,10 @@ import { z } from "zod";
 import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
-import { option } from "../domain/json-schemas.ts";
+import { Named, NamedVersion, option } from "../domain/json-schemas.ts";
 import { read } from "./conductor-error.ts";
 
-const hide = { schema: { hide: true } } as const;
 const TAGS_MAX = 100;
-const Named = z.object({ name: z.string() });
-const NamedVersion = Named.extend({ version: z.coerce.number().pipe(z.int32()) });
 const Tag = z.looseObject({ key: z.string(), value: z.string() });
 type Tag = z.infer<typeof Tag>;
 const Tags = z.union([Tag.transform((tag) => [tag]), z.array(Tag).max(TAGS_MAX)]);
@@ -39,22 +36,23 @@ export function settingRoutes(app: HttpApp): void {
 function secretRoutes(app: HttpApp): void {
   for (const method of ["GET", "POST"] as const) {
     app.route({
-      ...{ method, url: "/secrets", ...hide },
+      method,
+      url: "/secrets",
       handler: async ({ operations }) => (await operations.secretList()).map(({ name }) => name),
     });
   }
-  app.get("/secrets/:name/exists", hide, async ({ operations, params }) => {
+  app.get("/secrets/:name/exists", async ({ operations, params }) => {
     const { name: wanted } = read(Named, params);
     return (await operations.secretList()).some(({ name }) => name === wanted);
   });
-  app.get("/secrets/:name", hide, async () => {
+  app.get("/secrets/:name", async () => {
     throw new AppError("route_not_found", "The values of secrets never leave the server.");
   });
-  app.put("/secrets/:name", hide, async ({ operations, params, body }, reply) => {
+  app.put("/secrets/:name", async ({ operations, params, body }, reply) => {
     await operations.secretPut({ ...read(Named, params), value: read(z.string(), body) });
     return reply.send();
   });
-  app.delete("/secrets/:name", hide, async ({ operations, params }, reply) => {
+  app.delete("/secrets/:name", async ({ operations, params }, reply) => {
     await operations.secretDelete(read(Named, params).name);
     return reply.send();
   });
@@ -62,20 +60,20 @@ function secretRoutes(app: HttpApp): void {
 
 function environmentRoutes(app: HttpApp): void {
   const kind = "environment";
-  app.get("/environment", hide, async ({ operations }) =>
+  app.get("/environment", async ({ operations }) =>
     (await operations.recordList(kind)).map(({ name, value }) => ({ name, value })),
   );
-  app.get("/environment/:name", hide, async ({ operations, params }, reply) => {
+  app.get("/environment/:name", async ({ operations, params }, reply) => {
     const { name } = read(Named, params);
     const found = (await operations.recordList(kind)).find((record) => record.name === name);
     return reply.type("text/plain").send(found?.value ?? "");
   });
-  app.put("/environment/:name", hide, async ({ operations, params, body }, reply) => {
+  app.put("/environment/:name", async ({ operations, params, body }, reply) => {
     const { name } = read(Named, params);
     await operations.recordPut({ kind, name, version: 1, value: read(z.string(), body) });
     return reply.send();
   });
-  app.delete("/environment/:name", hide, async ({ operations, params }, reply) => {
+  app.delete("/environment/:name", async ({ operations, params }, reply) => {
     const { name } = read(Named, params);
     if (!(await operations.recordDelete({ kind, name }))) {
       throw notFound("Environment variable", name);
@@ -88,33 +86,33 @@ function schemaRoutes(app: HttpApp): void {
   const kind = "schema";
   const versions = async (operations: Operations, name: string) =>
     (await operations.recordList(kind)).filter((record) => record.name === name);
-  app.get("/schema", hide, async ({ operations }) =>
+  app.get("/schema", async ({ operations }) =>
     (await operations.recordList(kind)).map(({ value }) => value),
   );
-  app.post("/schema", hide, async ({ operations, body }, reply) => {
+  app.post("/schema", async ({ operations, body }, reply) => {
     for (const value of read(z.union([Schema.transform((one) => [one]), z.array(Schema)]), body)) {
       await operations.recordPut({ kind, name: value.name, version: value.version, value });
     }
     return reply.send();
   });
-  app.get("/schema/:name", hide, async ({ operations, params }) => {
+  app.get("/schema/:name", async ({ operations, params }) => {
     const { name } = read(Named, params);
     const latest = (await versions(operations, name)).at(-1);
     if (latest === undefined) throw notFound("Schema", name);
     return latest.value;
   });
-  app.get("/schema/:name/:version", hide, async ({ operations, params }) => {
+  app.get("/schema/:name/:version", async ({ operations, params }) => {
     const { name, version } = read(NamedVersion, params);
     const found = (await versions(operations, name)).find((one) => one.version === version);
     if (found === undefined) throw notFound("Schema", `${name} ${version}`);
     return found.value;
   });
-  app.delete("/schema/:name", hide, async ({ operations, params }, reply) => {
+  app.delete("/schema/:name", async ({ operations, params }, reply) => {
     const { name } = read(Named, params);
     if (!(await operations.recordDelete({ kind, name }))) throw notFound("Schema", name);
     return reply.send();
   });
-  app.delete("/schema/:name/:version", hide, async ({ operations, params }, reply) => {
+  app.delete("/schema/:name/:version", async ({ operations, params }, reply) => {
     const key = read(NamedVersion, params);
     if (!(await operations.recordDelete({ kind, ...key }))) {
       throw notFound("Schema", `${key.name} ${key.version}`);
@@ -138,7 +136,7 @@ function tagRoutes(app: HttpApp): void {
   const others = (tags: readonly Tag[], than: readonly Tag[]): readonly Tag[] =>
     tags.filter((tag) => !than.some(({ key, value }) => tag.key === key && tag.value === value));
 
-  app.get("/metadata/tags", hide, async ({ operations }) => {
+  app.get("/metadata/tags", async ({ operations }) => {
     const all = (await operations.recordList(kind)).flatMap(({ value }) =>
       read(z.array(Tag), value),
     );
@@ -147,17 +145,17 @@ function tagRoutes(app: HttpApp): void {
   for (const path of TAGGED) {
     const url = `${path}/:name/tags`;
     const placeOf = (params: unknown): string => `${path}/${read(Named, params).name}`;
-    app.get(url, hide, async ({ operations, params }) => tagsOf(operations, placeOf(params)));
-    app.post(url, hide, async ({ operations, params, body }, reply) => {
+    app.get(url, async ({ operations, params }) => tagsOf(operations, placeOf(params)));
+    app.post(url, async ({ operations, params, body }, reply) => {
       const [name, added] = [placeOf(params), read(Tags, body)];
       await put(operations, name, [...others(await tagsOf(operations, name), added), ...added]);
       return reply.send();
     });
-    app.put(url, hide, async ({ operations, params, body }, reply) => {
+    app.put(url, async ({ operations, params, body }, reply) => {
       await put(operations, placeOf(params), read(Tags, body));
       return reply.send();
     });
-    app.delete(url, hide, async ({ operations, params, body }, reply) => {
+    app.delete(url, async ({ operations, params, body }, reply) => {
       const name = placeOf(params);
       await put(operations, name, others(await tagsOf(operations, name), read(Tags, body)));
       return reply.send();

@@ -15,7 +15,6 @@ import { readExecution, readTask } from "./read-execution.ts";
 import { STATUSES, signal } from "./task-updates.ts";
 import { untilBlocked } from "./until-blocked.ts";
 
-const hide = { schema: { hide: true } } as const;
 const WAIT_MS_DEFAULT = 5_000;
 const WAIT_MS_MAX = 600_000;
 /** Workflows inside of workflows in which the task is looked for. */
@@ -37,11 +36,11 @@ const Query = z.object({
 });
 
 export function signalRoutes(app: HttpApp, longRequests: LongRequests): void {
-  app.post("/tasks/:workflowId/:status/signal", hide, async (request, reply) => {
+  app.post("/tasks/:workflowId/:status/signal", async (request, reply) => {
     await signalBlocked(request.operations, read(Params, request.params), request.body);
     return reply.send();
   });
-  app.post("/tasks/:workflowId/:status/signal/sync", hide, async (request, reply) => {
+  app.post("/tasks/:workflowId/:status/signal/sync", async (request, reply) => {
     const { operations, params, body } = request;
     const place = read(Params, params);
     const { returnStrategy, timeoutMillis } = read(Query, request.query);

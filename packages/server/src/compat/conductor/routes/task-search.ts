@@ -14,8 +14,6 @@ import { comparing, conditionsOf, fulfils, onlyValue, PageQuery } from "./search
 import { findExecutions, HITS_MAX, runsById, SHOWN_MAX, summaries } from "./search.ts";
 import { summaryText } from "./summary-text.ts";
 
-const hide = { schema: { hide: true } } as const;
-
 interface FoundTask {
   readonly job: JobView;
   readonly workflowId: string;
@@ -24,7 +22,7 @@ interface FoundTask {
 
 export function taskSearchRoutes(app: HttpApp): void {
   for (const path of ["/tasks/search", "/tasks/search-v2"] as const) {
-    app.get(path, hide, async ({ operations, query }) => {
+    app.get(path, async ({ operations, query }) => {
       const { start, size, ...search } = read(PageQuery, query);
       const found = await findTasks(operations, search);
       const page = found.slice(start, start + Math.min(size, SHOWN_MAX));
@@ -36,7 +34,7 @@ export function taskSearchRoutes(app: HttpApp): void {
     });
   }
   for (const path of ["/workflow/search-by-tasks", "/workflow/search-by-tasks-v2"] as const) {
-    app.get(path, hide, async ({ operations, query }) => {
+    app.get(path, async ({ operations, query }) => {
       const { start, size, ...search } = read(PageQuery, query);
       const found = await findTasks(operations, search);
       const ids = [...new Set(found.map(({ workflowId }) => workflowId))];

@@ -3,7 +3,7 @@ import { z } from "zod";
 
 import type { Operations } from "../../../app/operations.ts";
 import { cutText } from "../../../base/cut-text.ts";
-import { AppError } from "../../../base/errors.ts";
+import { AppError, ignoring } from "../../../base/errors.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../../engine/domain/outcome.ts";
@@ -135,9 +135,8 @@ async function updateEntry(
     isAdded,
   };
   // The end of a SUB_WORKFLOW can leave out approvals in its child.
-  await unlessFinished(
-    (place.by === "child" ? operations.runCommand : operations.runTell)(place.runId, command),
-  );
+  const send = place.by === "child" ? operations.runCommand : operations.runTell;
+  await send(place.runId, command).catch(ignoring("run_finished"));
 }
 
 function reportSoFar(
@@ -262,21 +261,13 @@ export async function signal(
     throw new AppError("change_refused", `Step ${reference} is an approval. Use "${way}".`);
   }
   const message = reasonForIncompletion ?? `The task was ended as ${status}.`;
-  await unlessFinished(
-    operations.runSignal(runId, {
+  await operations
+    .runSignal(runId, {
       name: reference,
       payload: JSON.stringify(outputData ?? {}),
       ...(status !== "COMPLETED" && { error: { code: status ?? "FAILED", message } }),
-    }),
-  );
-}
-
-async function unlessFinished(change: Promise<void>): Promise<void> {
-  try {
-    await change;
-  } catch (error) {
-    if (!(error instanceof AppError) || error.code !== "run_finished") throw error;
-  }
+    })
+    .catch(ignoring("run_finished"));
 }
 
 /** @returns the id of the task; undefined when none of that name waits or runs */

@@ -34,7 +34,6 @@ export interface TaskRoutesOptions {
   readonly workers: PolledWorkers;
 }
 
-const hide = { schema: { hide: true } } as const;
 const POLL_MS_MAX = 5_000;
 const POLL_MS_DEFAULT = 100;
 const POLL_COUNT_MAX = 1_000;
@@ -126,12 +125,12 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     return await polledTasks(operations, jobs, query.workerid);
   };
 
-  app.get("/tasks/poll/:type", hide, async (request, reply) => {
+  app.get("/tasks/poll/:type", async (request, reply) => {
     const query = { ...read(PollQuery, request.query), count: 1, timeout: POLL_MS_DEFAULT };
     const [task] = await poll(request, reply, read(Type, request.params).type, query);
     return task === undefined ? reply.code(204).send() : task;
   });
-  app.get("/tasks/poll/batch/:type", hide, async (request, reply) =>
+  app.get("/tasks/poll/batch/:type", async (request, reply) =>
     poll(request, reply, read(Type, request.params).type, read(BatchQuery, request.query)),
   );
 
@@ -141,12 +140,12 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     if (place.kind === "job") await workers.requireKept(operations, place, result.workerId);
     return result;
   };
-  app.post("/tasks", hide, async ({ operations, body }, reply) => {
+  app.post("/tasks", async ({ operations, body }, reply) => {
     const result = await resultOf(operations, body);
     await update(operations, workers, result);
     return reply.type("text/plain").send(result.taskId);
   });
-  app.post("/tasks/update-v2", hide, async (request, reply) => {
+  app.post("/tasks/update-v2", async (request, reply) => {
     const { operations, body } = request;
     const result = await resultOf(operations, body);
     const place = placeOf(result.taskId);
@@ -162,28 +161,18 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     return task ?? (await reply.code(204).send());
   });
 
-  app.post("/tasks/:workflowId/:reference/:status", hide, async (request, reply) => {
-    const { operations, params, body } = request;
-    const taskId = await updateByReference(
-      operations,
-      workers,
-      read(ByReference, params),
-      body,
-      read(PollQuery, request.query).workerid,
-    );
+  const updateNamed = ({ operations, params, body, query }: FastifyRequest) => {
+    const place = read(ByReference, params);
+    return updateByReference(operations, workers, place, body, read(PollQuery, query).workerid);
+  };
+  app.post("/tasks/:workflowId/:reference/:status", async (request, reply) => {
+    const taskId = await updateNamed(request);
     return taskId === undefined ? reply.send() : reply.type("text/plain").send(taskId);
   });
-  app.post("/tasks/:workflowId/:reference/:status/sync", hide, async (request, reply) => {
-    const { operations, params, body } = request;
-    const place = read(ByReference, params);
-    const taskId = await updateByReference(
-      operations,
-      workers,
-      place,
-      body,
-      read(PollQuery, request.query).workerid,
-    );
-    const { workflowId, reference } = place;
+  app.post("/tasks/:workflowId/:reference/:status/sync", async (request, reply) => {
+    const { operations, params } = request;
+    const taskId = await updateNamed(request);
+    const { workflowId, reference } = read(ByReference, params);
     if (taskId !== undefined) {
       using open = longRequests.open(reply.raw);
       await untilDecided(operations, workflowId, open.signal);
@@ -193,16 +182,16 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     throw new AppError("step_not_found", message);
   });
 
-  app.get("/tasks/:taskId", hide, async ({ operations, params }) =>
+  app.get("/tasks/:taskId", async ({ operations, params }) =>
     readTask(operations, read(TaskId, params).taskId),
   );
-  app.post("/tasks/:taskId/log", hide, async ({ operations, params, body }, reply) => {
+  app.post("/tasks/:taskId/log", async ({ operations, params, body }, reply) => {
     const { taskId } = read(TaskId, params);
     const log = typeof body === "string" ? body : JSON.stringify(body);
     await keepLogs(operations, workers, taskId, [{ log }]);
     return reply.send();
   });
-  app.get("/tasks/:taskId/log", hide, async ({ operations, params }, reply) => {
+  app.get("/tasks/:taskId/log", async ({ operations, params }, reply) => {
     const lines = await readLogs(operations, read(TaskId, params).taskId);
     return lines.length === 0 ? reply.code(204).send() : lines;
   });

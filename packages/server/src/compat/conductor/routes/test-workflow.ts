@@ -9,11 +9,10 @@ import { definitionToStart, startExecution, StartRequest } from "./executions.ts
 import { headsOf, readExecution } from "./read-execution.ts";
 import { untilDecided } from "./until-blocked.ts";
 
-const hide = { schema: { hide: true } } as const;
 const RUN_MS_MAX = 30_000;
 
 export function testRoutes(app: HttpApp, longRequests: LongRequests): void {
-  app.post("/workflow/test", hide, async ({ operations, body }, reply) => {
+  app.post("/workflow/test", async ({ operations, body }, reply) => {
     using open = longRequests.open(reply.raw);
     const request = read(StartRequest, body);
     // No worker may get the jobs of a workflow that is not Conductor's.

@@ -16,15 +16,11 @@ export async function untilBlocked(
   references: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  try {
-    for await (const run of operations.watchRun(id, signal)) {
-      if (run.state !== "running") return;
-      const isThere = blockedTask(run) !== undefined || hasEnded(run, references);
-      if (isThere && (await isDecided(operations, id))) return;
-    }
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  }
+  await watchUntil(operations, id, signal, async (run) => {
+    if (run.state !== "running") return true;
+    const isThere = blockedTask(run) !== undefined || hasEnded(run, references);
+    return isThere && isDecided(operations, id);
+  });
 }
 
 /** Waits for the scripts and events that Conductor runs within a decision, and for what follows from them. */
@@ -35,9 +31,18 @@ export async function untilDecided(
 ): Promise<void> {
   if (await isDecided(operations, id)) return;
   const signal = AbortSignal.any([gone, AbortSignal.timeout(DECISION_MS_MAX)]);
+  await watchUntil(operations, id, signal, () => isDecided(operations, id));
+}
+
+/** Waits for a condition, for the end of the run, or until the signal aborts. */
+export async function watchUntil(
+  operations: Operations,
+  id: string,
+  signal: AbortSignal,
+  isMet: (run: RunView) => boolean | Promise<boolean>,
+): Promise<void> {
   try {
-    for await (const _ of operations.watchRun(id, signal))
-      if (await isDecided(operations, id)) return;
+    for await (const run of operations.watchRun(id, signal)) if (await isMet(run)) return;
   } catch (error) {
     if (!signal.aborted) throw error;
   }
