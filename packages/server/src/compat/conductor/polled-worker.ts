@@ -52,6 +52,8 @@ interface Poll {
 }
 
 export class PolledWorker {
+  /** See `WorkerWelcome`. */
+  epoch = 0;
   /** Of its caller. */
   readonly operations: Operations;
   readonly #onClosed: () => void;
@@ -104,7 +106,8 @@ export class PolledWorker {
         outlivesServer,
       },
       worker.#sink(),
-      ({ heartbeatIntervalMs }) => {
+      ({ heartbeatIntervalMs, epoch = 0 }) => {
+        worker.epoch = epoch;
         heartbeatMs = heartbeatIntervalMs;
       },
     );

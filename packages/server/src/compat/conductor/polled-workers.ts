@@ -1,4 +1,6 @@
 /** The workers that stand for polling clients: one for each caller, namespace, type of task, domain and name. */
+import assert from "node:assert/strict";
+
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
@@ -44,7 +46,7 @@ export class PolledWorkers {
     signal: AbortSignal,
   ): Promise<readonly JobDelivery[]> {
     const worker = await this.#worker(operations, request);
-    this.#epoch = worker.connection.epoch;
+    this.#epoch = worker.epoch;
     if (signal.aborted) return [];
     const poll = worker.poll(request.count, request.waitMs);
     const leave = (): void => poll.endIn(0);
@@ -117,6 +119,7 @@ export class PolledWorkers {
     const place = { task, queue: undefined, name: updatingWorker(workerId) };
     // Connects with the caller's own rights, also where the holder's connection is used then.
     const own = await this.#worker(operations, place);
+    this.#epoch = own.epoch;
     return isHeld && !holder.isOver ? holder.connection : own.connection;
   }
 
@@ -157,8 +160,8 @@ export class PolledWorkers {
     named: NamedAttempt,
     workerId?: string | null,
   ): Promise<void> {
-    this.#epoch ??= (await this.connectionFor(operations, named, workerId)).epoch;
-    const epoch = this.#epoch;
+    if (this.#epoch === undefined) await this.connectionFor(operations, named, workerId);
+    const epoch = this.#epoch ?? assert.fail("a worker has connected");
     if (epoch === 0 || named.epoch === epoch) return;
     const { jobId } = named;
     if ((await operations.jobGet(jobId)).createdAt.getTime() > epoch) return;

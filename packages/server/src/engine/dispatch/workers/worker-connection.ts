@@ -20,7 +20,6 @@ export interface ConnectionParts {
   readonly now: () => number;
   /** How long ago this server last renewed its own lease, in milliseconds. */
   readonly renewedAgoMs: () => number;
-  readonly epoch: number;
   readonly take: (jobId: string) => Promise<number | undefined>;
   readonly onDrain: () => void;
   readonly onClosed: (inOrder: boolean) => Promise<void>;
@@ -36,11 +35,6 @@ export class WorkerConnection {
 
   get name(): string {
     return this.#parts.session.name;
-  }
-
-  /** Of the database's lineage: attempt numbers can repeat in another one. */
-  get epoch(): number {
-    return this.#parts.epoch;
   }
 
   /** Of an attempt that this worker holds, if its job has a limit of its own. */

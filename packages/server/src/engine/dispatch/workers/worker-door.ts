@@ -350,7 +350,6 @@ export class WorkerDoor {
       reports,
       now,
       renewedAgoMs,
-      epoch: this.#options.epoch ?? 0,
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       onDrain: () => {
         session.isDraining = true;
