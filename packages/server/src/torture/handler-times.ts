@@ -1,5 +1,5 @@
 /** When handlers worked, from what they wrote down. */
-import type { JournalEntry } from "./journal.ts";
+import { END_KINDS, fenceOf, type JournalEntry } from "./journal.ts";
 
 /** A time in which a worker's process was halted. */
 export interface Halt {
@@ -7,8 +7,6 @@ export interface Halt {
   readonly fromMs: number;
   readonly toMs: number;
 }
-
-const END_KINDS: ReadonlySet<string> = new Set(["returned", "threw", "aborted"]);
 
 /**
  * A journal in which handlers of a worker that was halted for longer than its lease end where the halt begins: the job is
@@ -51,8 +49,4 @@ export function handlerTimes(journal: readonly JournalEntry[]): readonly Handler
       const { jobId, attempt, atMs } = entry;
       return { jobId, attempt, fromMs: atMs, toMs: ends.get(fenceOf(entry)) ?? atMs };
     });
-}
-
-function fenceOf({ jobId, attempt }: JournalEntry): string {
-  return `${jobId}/${attempt}`;
 }

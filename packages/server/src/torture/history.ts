@@ -3,7 +3,7 @@
  * of Jepsen's checkers: pure, after the fact, and knowing nothing of how Baton works but its promises.
  */
 import type { Acknowledged } from "./load.ts";
-import type { JournalEntry } from "./journal.ts";
+import { END_KINDS, fenceOf, type JournalEntry } from "./journal.ts";
 import { unsafeInstants } from "./contact.ts";
 
 /** Everything that is known when the system has become quiet. */
@@ -240,17 +240,12 @@ function checkOutcomes(history: History): Violation[] {
   return [...wrong, ...unrecorded];
 }
 
-const END_KINDS: ReadonlySet<string> = new Set(["returned", "threw", "aborted"]);
 /** How the handler must have ended for an outcome to be true. A lost attempt's may have ended anyhow, or never. */
 const NEEDED_ENDS: Readonly<Record<string, string>> = {
   succeeded: "returned",
   retry: "threw",
   failed: "threw",
 };
-
-function fenceOf(ref: { readonly jobId: string; readonly attempt: number }): string {
-  return `${ref.jobId}/${ref.attempt}`;
-}
 
 function grouped<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
   const groups = new Map<Key, Item[]>();

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client } from "@baton/sdk";
 
+import { Background } from "./background.ts";
 import { Failures } from "./failures.ts";
 import type { Acknowledged } from "./load.ts";
 import { LIMITED_TASK, LOAD_TASK, PAUSED_TASK, type LoadInput } from "./load-job.ts";
@@ -44,9 +45,7 @@ export class Interventions {
   readonly #random: () => number;
   /** Jobs that are to be cancelled, and whether a caller was told that they are. */
   readonly #cancelled = new Map<string, boolean>();
-  readonly #over = new AbortController();
-  readonly #calls = new Set<Promise<unknown>>();
-  #loops: Promise<unknown> = Promise.resolve();
+  readonly #background = new Background();
   #nextNumber = NUMBERS_FROM;
 
   constructor(options: InterventionsOptions) {
@@ -55,14 +54,13 @@ export class Interventions {
   }
 
   start(): void {
-    this.#loops = Promise.all([this.#submit(), this.#pauseNowAndThen(), this.#redriveNowAndThen()]);
+    for (const loop of [this.#submit(), this.#pauseNowAndThen(), this.#redriveNowAndThen()])
+      this.#background.add(loop);
   }
 
   /** Starts nothing further, and resolves when every call has its answer. */
   async stop(): Promise<void> {
-    this.#over.abort();
-    await this.#loops;
-    await Promise.all(this.#calls);
+    await this.#background.stop();
   }
 
   /** The states in which a job may end. */
@@ -90,12 +88,12 @@ export class Interventions {
   }
 
   async #redriveNowAndThen(): Promise<void> {
-    while (await this.#pauseFor(BETWEEN_REDRIVES_MS)) await this.#redrive();
+    while (await this.#background.sleep(BETWEEN_REDRIVES_MS)) await this.#redrive();
   }
 
   async #submit(): Promise<void> {
     const intervalMs = 1_000 / this.#options.ratePerSecond;
-    while (await this.#pauseFor(intervalMs)) {
+    while (await this.#background.sleep(intervalMs)) {
       for (const call of [
         this.#cancelSoon(),
         this.#enqueue(LOAD_TASK, { isFailingOften: true }, 1),
@@ -105,8 +103,7 @@ export class Interventions {
           limitKey: `key-${Math.floor(this.#random() * KEYS)}`,
         }),
       ]) {
-        this.#calls.add(call);
-        void call.then(() => this.#calls.delete(call));
+        this.#background.add(call);
       }
     }
   }
@@ -140,11 +137,11 @@ export class Interventions {
 
   async #pauseNowAndThen(): Promise<void> {
     const { queues } = this.#options.client;
-    while (await this.#pauseFor(BETWEEN_PAUSES_MS)) {
+    while (await this.#background.sleep(BETWEEN_PAUSES_MS)) {
       const askedMs = Date.now();
       const queue = await this.failures.tolerate(queues.pause(PAUSED_TASK));
       const fromMs = Date.now();
-      await this.#pauseFor(this.#random() * PAUSE_MS_MAX);
+      await this.#background.sleep(this.#random() * PAUSE_MS_MAX);
       if (queue?.pausedAt !== undefined) {
         // A pause holds from its commit, which is later than its timestamp by the duration of the call at most.
         const pausedAt = new Date(queue.pausedAt.getTime() + fromMs - askedMs);
@@ -152,11 +149,5 @@ export class Interventions {
       }
       await this.failures.tolerate(queues.resume(PAUSED_TASK));
     }
-  }
-
-  /** @returns false when it is over */
-  async #pauseFor(ms: number): Promise<boolean> {
-    await sleep(ms, undefined, { signal: this.#over.signal }).catch(() => undefined);
-    return !this.#over.signal.aborted;
   }
 }

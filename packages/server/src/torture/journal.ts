@@ -95,3 +95,9 @@ function parseEntry(line: string): JournalEntry {
   const entry = { atMs: Number(atMs), kind, pid: Number(pid), attempt: Number(attempt), jobId };
   return place === "" ? entry : { ...entry, place };
 }
+
+export const END_KINDS: ReadonlySet<string> = new Set(["returned", "threw", "aborted"]);
+
+export function fenceOf(ref: { readonly jobId: string; readonly attempt: number }): string {
+  return `${ref.jobId}/${ref.attempt}`;
+}

@@ -1,8 +1,8 @@
 /** A stream of submissions at a steady rate, and what its callers were told. */
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "@baton/sdk";
 
-import { BatonError, type Client } from "@baton/sdk";
-
+import { Background } from "./background.ts";
+import { Failures } from "./failures.ts";
 import { LOAD_TASK, loadJob, type LoadJob } from "./load-job.ts";
 
 /** A submission that was answered. */
@@ -28,14 +28,14 @@ const TICK_MS = 10;
 /** Submits from `start` to `stop`. */
 export class Load {
   readonly acknowledged: Acknowledged[] = [];
+  readonly #failures = new Failures();
   /** Submissions that ended with an error, by its code: the jobs may exist or not. */
-  readonly failures = new Map<string, number>();
+  readonly failures = this.#failures.counts;
   readonly #options: LoadOptions;
   readonly #inFlight = new Set<Promise<void>>();
   #nextNumber = 0;
   #tickedAtMs = 0;
-  #isStopped = false;
-  #loop: Promise<void> = Promise.resolve();
+  readonly #background = new Background();
 
   constructor(options: LoadOptions) {
     this.#options = options;
@@ -48,20 +48,16 @@ export class Load {
 
   start(): void {
     this.#tickedAtMs = performance.now();
-    this.#loop = this.#run();
+    this.#background.add(this.#run());
   }
 
   async #run(): Promise<void> {
-    while (!this.#isStopped) {
-      this.#tick();
-      await sleep(TICK_MS);
-    }
+    while (await this.#background.sleep(TICK_MS)) this.#tick();
   }
 
   /** Resolves when every call has its answer. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
-    await this.#loop;
+    await this.#background.stop();
     await Promise.all(this.#inFlight);
   }
 
@@ -85,16 +81,11 @@ export class Load {
   }
 
   async #submitOnce({ input, delayMs, idempotencyKey }: LoadJob): Promise<void> {
-    try {
-      const handle = await this.#options.client.enqueue(LOAD_TASK, input, {
-        delayMs,
-        idempotencyKey,
-        tags: this.#options.tags,
-      });
+    const { client, tags } = this.#options;
+    const handle = await this.#failures.tolerate(
+      client.enqueue(LOAD_TASK, input, { delayMs, idempotencyKey, tags }),
+    );
+    if (handle !== undefined)
       this.acknowledged.push({ jobId: handle.id, number: input.number, idempotencyKey });
-    } catch (error) {
-      const code = error instanceof BatonError ? error.code : String(error);
-      this.failures.set(code, (this.failures.get(code) ?? 0) + 1);
-    }
   }
 }

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client, RunSummary } from "@baton/sdk";
 
+import { Background } from "./background.ts";
 import { Failures } from "./failures.ts";
 import type { JournalEntry } from "./journal.ts";
 import type { RecordedRuns, RecordedStepJob } from "./run-faults.ts";
@@ -23,10 +24,8 @@ export class TorturedRuns {
   readonly accepted: string[] = [];
   readonly failures = new Failures();
   readonly #options: TorturedRunsOptions;
-  readonly #over = new AbortController();
-  readonly #calls = new Set<Promise<void>>();
+  readonly #background = new Background();
   readonly #cancelled = new Set<string>();
-  #loop: Promise<void> = Promise.resolve();
 
   constructor(options: TorturedRunsOptions) {
     this.#options = options;
@@ -34,13 +33,11 @@ export class TorturedRuns {
 
   async start(): Promise<void> {
     await putShapes(this.#options.client);
-    this.#loop = this.#run();
+    this.#background.add(this.#run());
   }
 
   async stop(): Promise<void> {
-    this.#over.abort();
-    await this.#loop;
-    await Promise.all(this.#calls);
+    await this.#background.stop();
   }
 
   /** Signals and cancels what waits for that. @returns how many runs have not ended */
@@ -77,15 +74,8 @@ export class TorturedRuns {
 
   async #run(): Promise<void> {
     const { ratePerSecond } = this.#options;
-    for (let number = 0; ; number += 1) {
-      await sleep(1_000 / ratePerSecond, undefined, { signal: this.#over.signal }).catch(
-        () => undefined,
-      );
-      if (this.#over.signal.aborted) return;
-      const call = this.#startOne(number);
-      this.#calls.add(call);
-      void call.then(() => this.#calls.delete(call));
-    }
+    for (let number = 0; await this.#background.sleep(1_000 / ratePerSecond); number += 1)
+      this.#background.add(this.#startOne(number));
   }
 
   async #startOne(number: number): Promise<void> {
