@@ -10,3 +10,5 @@ export {
 export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
 export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-characters.ts";
 export { valueText } from "./base/logger.ts";
+export { retryDelayMs } from "./jobs/retry-delay.ts";
+export * from "./functions/fold-record.ts";

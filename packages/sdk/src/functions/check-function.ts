@@ -3,7 +3,7 @@ import { messageOf } from "../worker/job-error.ts";
 import type { FunctionCheck } from "../workflows/workflow-views.ts";
 import type { Course } from "./course.ts";
 import { isBug } from "./deployment.ts";
-import { FAILURE } from "./history.ts";
+import { FAILURE } from "./fold-record.ts";
 import { lookToEnd, STRAY_MS } from "./look-ahead.ts";
 import type { Replay } from "./replay.ts";
 

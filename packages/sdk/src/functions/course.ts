@@ -8,7 +8,7 @@ import { messageOf } from "../worker/job-error.ts";
 import { compensate, type Undoing } from "./compensation.ts";
 import { isBug, reviewCode, reviewRetry } from "./deployment.ts";
 import { fail, succeed, type Failure, type FunctionEnd } from "./finish.ts";
-import { FAILURE, HALT, SECOND_STOP, STOP, UNWIND } from "./history.ts";
+import { FAILURE, HALT, SECOND_STOP, STOP, UNWIND } from "./fold-record.ts";
 import { isAdrift, within } from "./look-ahead.ts";
 import { Replay, type Ending, type FunctionBody } from "./replay.ts";
 import type { Step } from "./step.ts";

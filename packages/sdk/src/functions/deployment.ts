@@ -1,6 +1,7 @@
 /** Decides whether changed code may go on with a run. The section "Deployments" of docs/function-reference.md has the rules. */
 import { messageOf } from "../worker/job-error.ts";
-import { isFinal, type RecordedStep } from "./history.ts";
+import { isFinal } from "./fold-record.ts";
+import type { RecordedStep } from "./history.ts";
 import { anything, lookAhead, lookToEnd, type Outlook } from "./look-ahead.ts";
 import type { Replay } from "./replay.ts";
 import { isAction, isWait, type Step } from "./step.ts";

@@ -14,7 +14,7 @@ import { wireError } from "../worker/job-error.ts";
 import { mismatchOf } from "./check-function.ts";
 import type { Course } from "./course.ts";
 import type { FunctionEnd } from "./finish.ts";
-import { isFinal } from "./history.ts";
+import { isFinal } from "./fold-record.ts";
 import type { LateResults } from "./late-results.ts";
 import type { Replay } from "./replay.ts";
 import { StepAttempt } from "./step-attempt.ts";

@@ -3,7 +3,7 @@ import { controlOf, Fatal } from "../jobs/control-errors.ts";
 import { messageOf, toWireError } from "../worker/job-error.ts";
 import { compensate, type Undoing } from "./compensation.ts";
 import { LEFTOVER_CODES, stepsBehind } from "./failures.ts";
-import { FAILURE, HALT, STOP } from "./history.ts";
+import { FAILURE, HALT, STOP } from "./fold-record.ts";
 import { endsWithout } from "./look-ahead.ts";
 import type { Replay } from "./replay.ts";
 import { StepFailed } from "./step-failed.ts";

@@ -1,29 +1,12 @@
 /** A function's history as its worker knows it: always a prefix of what the server has. */
 import type { StepRecord } from "../gen/baton/v1/function.ts";
-
-/** Markers are the records that are no steps. See docs/protocol.md. */
-export const STOP = "(stop)";
-export const SECOND_STOP = "(stop)~2";
-export const UNWIND = "(unwind)";
-export const HALT = "(halt)";
-export const FAILURE = "(failure)";
-
-export function isMarker(name: string): boolean {
-  return name.startsWith("(");
-}
+import { FAILURE, foldRecord, isMarker } from "./fold-record.ts";
 
 /** A step as its records leave it: what it is comes from the first, and the rest from the last. */
 export interface RecordedStep extends StepRecord {
   readonly firstNumber: number;
   /** Attempts that have failed. */
   readonly failures: number;
-}
-
-export function isFinal(step: StepRecord | undefined): boolean {
-  const state = step?.state;
-  return (
-    state === "succeeded" || state === "failed" || state === "cancelled" || state === "skipped"
-  );
 }
 
 const RECORD_BYTES = 512;
@@ -44,42 +27,18 @@ export class History {
   readonly #repaired = { from: Infinity, to: 0 };
 
   add(record: StepRecord): void {
-    const { name, state, number, atMs, kind, durationMs, output, error, round, arrival } = record;
+    const { name, state } = record;
     const before = this.steps.get(name);
     this.bytes += RECORD_BYTES + (record.output?.length ?? 0) + (record.error?.stack.length ?? 0);
-    if (state !== "reset" && isFinal(before)) return;
+    if (!foldRecord(this, record, merged)) return;
     if (before?.state === "waiting") this.waitingCount -= 1;
     if (state === "waiting") this.waitingCount += 1;
     if (state === "reset") {
-      this.steps.delete(name);
-      this.resets.set(name, record);
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
       this.#repaired.to = record.number;
       return;
     }
-    const { target, after, isUndoable, compensates, isAdded, dueMs } = before ?? record;
-    this.steps.set(name, {
-      name,
-      state,
-      number,
-      atMs,
-      kind,
-      durationMs,
-      output,
-      error,
-      round,
-      arrival,
-      target,
-      after,
-      isUndoable,
-      compensates,
-      isAdded,
-      dueMs,
-      firstNumber: before?.firstNumber ?? record.number,
-      attempts: Math.max(record.attempts, before?.attempts ?? 0),
-      isInDoubt: record.isInDoubt ?? before?.isInDoubt,
-      failures: (before?.failures ?? 0) + (record.error === undefined ? 0 : 1),
-    });
+    const { after } = before ?? record;
     if (name === FAILURE || !isMarker(name)) this.reactedTo = Math.max(this.reactedTo, after);
   }
 
@@ -100,4 +59,31 @@ export class History {
     const { from, to } = this.#repaired;
     return after < from || (firstNumber > to && state !== "skipped");
   }
+}
+
+function merged(record: StepRecord, before: RecordedStep | undefined): RecordedStep {
+  const { name, state, number, atMs, kind, durationMs, output, error, round, arrival } = record;
+  const { target, after, isUndoable, compensates, isAdded, dueMs } = before ?? record;
+  return {
+    name,
+    state,
+    number,
+    atMs,
+    kind,
+    durationMs,
+    output,
+    error,
+    round,
+    arrival,
+    target,
+    after,
+    isUndoable,
+    compensates,
+    isAdded,
+    dueMs,
+    firstNumber: before?.firstNumber ?? record.number,
+    attempts: Math.max(record.attempts, before?.attempts ?? 0),
+    isInDoubt: record.isInDoubt ?? before?.isInDoubt,
+    failures: (before?.failures ?? 0) + (record.error === undefined ? 0 : 1),
+  };
 }

@@ -10,7 +10,8 @@ import type { StepRecord } from "../gen/baton/v1/function.ts";
 import { Cancelled } from "../jobs/control-errors.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import { Failures } from "./failures.ts";
-import { HALT, History, isFinal, STOP, UNWIND, type RecordedStep } from "./history.ts";
+import { HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
+import { History, type RecordedStep } from "./history.ts";
 import { currentScope, isWait, Step, trusted, type StepSpec } from "./step.ts";
 import { Trail, type Changes } from "./trail.ts";
 

@@ -5,12 +5,12 @@ import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { controlOf, TimedOut } from "../jobs/control-errors.ts";
-import type { RetryPolicy } from "../gen/options.ts";
+import { retryDelayMs } from "../jobs/retry-delay.ts";
 import type { Ending } from "../worker/attempt.ts";
 import { classifyOutcome } from "../worker/classify-outcome.ts";
 import { returned, threw, type Settlement } from "../worker/execute.ts";
 import { ownCodeOf, wireError } from "../worker/job-error.ts";
-import { isMarker } from "./history.ts";
+import { isMarker } from "./fold-record.ts";
 import type { LateResults } from "./late-results.ts";
 import { currentScope, type Step, type StepCode } from "./step.ts";
 import type { StepContext } from "./workflow-context.ts";
@@ -143,7 +143,7 @@ export class StepAttempt {
       });
     return this.record(
       { state: "waiting", error },
-      wait(ending.delayMs ?? backoffMs(this.#code.retry ?? {}, failures)),
+      wait(ending.delayMs ?? retryDelayMs(this.#code.retry ?? {}, failures, Math.random())),
     );
   }
 }
@@ -153,15 +153,4 @@ function explained(error: JobError): JobError {
   if (error.code !== "RetryAfter" || !/^retry after [\d.]+ ms$/.test(error.message)) return error;
   const advice = "but no attempt is left; to wait without using one, throw RateLimited or Snooze";
   return { ...error, message: `${error.message}, ${advice}` };
-}
-
-/** By the rules of jobs, see {@link RetryPolicy}. */
-function backoffMs(
-  { strategy, baseMs = 1_000, maxMs = 3_600_000, jitter }: RetryPolicy,
-  failures: number,
-): number {
-  const growth = strategy === "fixed" ? 1 : strategy === "linear" ? failures : 2 ** (failures - 1);
-  return Math.round(
-    Math.min(Math.max(baseMs, maxMs), baseMs * growth) * (jitter === "none" ? 1 : Math.random()),
-  );
 }

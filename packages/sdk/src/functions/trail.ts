@@ -1,5 +1,6 @@
 /** How far a replay has come in its history: the names that it has given, the markers that it has set, and what it has not reached. */
-import { isMarker, type History, type RecordedStep } from "./history.ts";
+import { isMarker } from "./fold-record.ts";
+import type { History, RecordedStep } from "./history.ts";
 
 /** What a function declares about its earlier versions. A name that ends with `*` is a prefix. */
 export interface Changes {

@@ -91,9 +91,7 @@ export const MAX_ATTEMPTS_DEFAULT = JOB_OPTIONS.maxAttempts.default;
 export const LOST_ATTEMPTS_MAX = 10;
 /** Attempts of one job, whatever their outcome: one that snoozes or is redriven without end is dead at the next one. */
 export const ATTEMPTS_MAX = 100_000;
-export const RETRY_BASE_MS_DEFAULT = JOB_OPTIONS.retry.fields.baseMs.default;
 export const RETRY_BASE_MS_MAX = JOB_OPTIONS.retry.fields.baseMs.max;
-export const RETRY_MAX_MS_DEFAULT = JOB_OPTIONS.retry.fields.maxMs.default;
 export const RETRY_MAX_MS_MAX = JOB_OPTIONS.retry.fields.maxMs.max;
 /** Longest of all timeouts. */
 export const TIMEOUT_MS_MAX = JOB_OPTIONS.deadlineMs.max;

@@ -2,7 +2,8 @@
 import { StepRecord, type CheckpointAck, type NewStepRecord } from "../../gen/baton/v1/function.ts";
 import { parseTrusted } from "../../jobs/from-wire.ts";
 import { wireError } from "../../worker/job-error.ts";
-import { History, isFinal, SECOND_STOP, STOP } from "../history.ts";
+import { isFinal, SECOND_STOP, STOP } from "../fold-record.ts";
+import { History } from "../history.ts";
 
 interface Request {
   readonly input?: unknown;

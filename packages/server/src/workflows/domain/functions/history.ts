@@ -1,4 +1,6 @@
 /** The history of a durable function: records of changes of its steps. docs/protocol.md is the specification. */
+import { FAILURE, foldRecord, HALT, isFinal, SECOND_STOP, STOP, UNWIND } from "@baton/sdk/internal";
+
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { Approvers } from "../program.ts";
 
@@ -30,25 +32,18 @@ export const WORKER_STATES = ["running", "waiting", "succeeded", "failed", "canc
 /** `due`: the next attempt may start. `reset`: a repair has discarded the earlier records of the step. */
 export type RecordState = (typeof WORKER_STATES)[number] | "due" | "skipped" | "reset";
 
-/** Markers are the records that are no steps. See docs/protocol.md. */
-export const STOP = "(stop)";
-export const SECOND_STOP = "(stop)~2";
-export const UNWIND = "(unwind)";
-export const FAILURE = "(failure)";
+export { FAILURE, isFinal, isMarker, SECOND_STOP, STOP, UNWIND } from "@baton/sdk/internal";
+/** A marker, as those above. */
 export const OUTPUT = "(output)";
 /** A repair discards these. The others tell which code a run follows. */
 export const MARKERS_OF_ENDS: ReadonlySet<string> = new Set([
   STOP,
   SECOND_STOP,
   UNWIND,
-  "(halt)",
+  HALT,
   FAILURE,
   OUTPUT,
 ]);
-
-export function isMarker(name: string): boolean {
-  return name.startsWith("(");
-}
 
 export function compensationOf(name: string): string {
   return `${name}.compensate`;
@@ -108,12 +103,6 @@ export interface RecordedStep extends StepRecord {
   readonly startedMs: number;
 }
 
-export function isFinal({ state }: Pick<RecordHead, "state">): boolean {
-  return (
-    state === "succeeded" || state === "failed" || state === "cancelled" || state === "skipped"
-  );
-}
-
 export function isDone({ state }: Pick<RecordHead, "state">): boolean {
   return state === "succeeded" || state === "skipped";
 }
@@ -135,27 +124,21 @@ export function resetsOf(records: readonly StepRecord[]): ReadonlyMap<string, St
   return new Map(records.flatMap((one) => (one.state === "reset" ? [[one.name, one]] : [])));
 }
 
-/** The steps by name, in the order of their first records. The first final record of a step counts. */
+/** The steps by name, in the order of their first records. */
 export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, RecordedStep> {
   const steps = new Map<string, RecordedStep>();
   const resets = new Map<string, StepRecord>();
-  for (const record of records) {
+  const merge = (record: StepRecord, before: RecordedStep | undefined): RecordedStep => {
     const { name, atMs, durationMs = 0, error } = record;
-    const before = steps.get(name);
-    if (record.state === "reset") {
-      steps.delete(name);
-      resets.set(name, record);
-    } else if (before === undefined) {
+    if (before === undefined) {
       const { round, isInDoubt: wasInDoubt } = resets.get(name) ?? {};
       const doubt = wasInDoubt && { isInDoubt: true };
-      steps.set(name, { ...record, ...doubt, startedMs: atMs - durationMs, round });
-    } else if (!isFinal(before)) {
-      const given = Object.fromEntries(
-        Object.entries(record).filter(([, one]) => one !== undefined),
-      );
-      steps.set(name, { ...before, ...given, ...(isFinal(record) && { error }) });
+      return { ...record, ...doubt, startedMs: atMs - durationMs, round };
     }
-  }
+    const given = Object.fromEntries(Object.entries(record).filter(([, one]) => one !== undefined));
+    return { ...before, ...given, ...(isFinal(record) && { error }) };
+  };
+  for (const record of records) foldRecord({ steps, resets }, record, merge);
   return steps;
 }
 

@@ -8,6 +8,7 @@ import type { RunSummary, StepKind, StepView } from "../run-view.ts";
 import type { StepJob } from "../view-steps.ts";
 import { FUNCTION_NAME, waitsOf, type FunctionState } from "./function-state.ts";
 import {
+  isMarker,
   isFinal,
   stepsOf,
   type RecordedStep,
@@ -82,11 +83,6 @@ export function viewFunction(
     };
   });
   return [whole, ...views];
-}
-
-/** Records that the runtime writes for itself. */
-function isMarker(name: string): boolean {
-  return name.startsWith("(");
 }
 
 function stateOf({ state }: RecordedStep, isLive: boolean): StepState {

@@ -1,0 +1,45 @@
+/** How the records of a function's history become steps. Workers and servers must agree on it. */
+
+/** Markers are the records that are no steps. See docs/protocol.md. */
+export const STOP = "(stop)";
+export const SECOND_STOP = "(stop)~2";
+export const UNWIND = "(unwind)";
+export const HALT = "(halt)";
+export const FAILURE = "(failure)";
+
+export function isMarker(name: string): boolean {
+  return name.startsWith("(");
+}
+
+export function isFinal(step: { readonly state: string } | undefined): boolean {
+  const state = step?.state;
+  return (
+    state === "succeeded" || state === "failed" || state === "cancelled" || state === "skipped"
+  );
+}
+
+interface Head {
+  readonly name: string;
+  readonly state: string;
+}
+
+/**
+ * Applies the next record. The first final record of a step counts, until a reset discards the step.
+ *
+ * @param merge makes the step from the record and from what it was before
+ * @returns false if the record changes nothing
+ */
+export function foldRecord<Next extends Head, Folded extends Head>(
+  { steps, resets }: { readonly steps: Map<string, Folded>; readonly resets: Map<string, Next> },
+  record: Next,
+  merge: (record: Next, before: Folded | undefined) => Folded,
+): boolean {
+  const { name, state } = record;
+  const before = steps.get(name);
+  if (state === "reset") {
+    steps.delete(name);
+    resets.set(name, record);
+  } else if (isFinal(before)) return false;
+  else steps.set(name, merge(record, before));
+  return true;
+}
