@@ -115,7 +115,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   {
     files: ["*/store"],
     only: ["base", "db", "*/domain", "*/store"],
-    packages: ["node:*", "node:*/*", "pg"],
+    packages: ["node:*", "node:*/*", "pg", "@baton/sdk/internal"],
     why: "statements decide nothing",
   },
   {

@@ -12,3 +12,4 @@ export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-charac
 export { valueText } from "./base/logger.ts";
 export { retryDelayMs } from "./jobs/retry-delay.ts";
 export * from "./functions/fold-record.ts";
+export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";

@@ -2,6 +2,7 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 
+import { RUN_REPAIRS, STEP_REPAIRS } from "../../../../sdk/src/portable/repair-kinds.ts";
 import { useLacks } from "../../api/identity.ts";
 import { jobs } from "../../api/queries.ts";
 import { runHistory } from "../../api/run-triage.ts";
@@ -46,8 +47,7 @@ export function useRepair(job: Job | undefined): Repair {
   const command = history?.items.find(
     ({ at, kind, step }) =>
       at >= (job?.finishedAt ?? "") &&
-      (["retried", "restarted", "superseded"].includes(kind) ||
-        (["rerun", "redriven", "skipped"].includes(kind) && step === job?.step?.name)),
+      (RUN_REPAIRS.includes(kind) || (STEP_REPAIRS.includes(kind) && step === job?.step?.name)),
   );
   return { command: isDead ? command : undefined, copies: copies?.pages[0]?.items ?? [] };
 }

@@ -1,4 +1,6 @@
 /** Expressions that tell which jobs have the same error. Conditions are on a row called `job`. */
+import { RUN_REPAIRS, STEP_REPAIRS } from "@baton/sdk/internal";
+
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import { FINGERPRINT_PREFIX } from "../../domain/error-fingerprint.ts";
@@ -36,9 +38,9 @@ export function fingerprintOf(task: Statement, code: Statement, message: Stateme
 export const isUnrepaired = sql`(job.run_id is null or not exists (
   select from baton.run_command as command
    where command.run_id = job.run_id and command.at >= job.finished_at
-     and (command.kind in ('retried', 'restarted', 'superseded')
+     and (command.kind = any(${RUN_REPAIRS}::text[])
           or command.step = job.step % ${STEP_NUMBERS}::integer
-          or command.kind in ('rerun', 'redriven', 'skipped', 'commanded')
+          or command.kind = any(${[...STEP_REPAIRS, "commanded"]}::text[])
              and exists (select from baton.run_finished as run where run.id = job.run_id and run.outcome = 'succeeded'))))`;
 
 /** The lanes of the jobs that run durable functions. */
