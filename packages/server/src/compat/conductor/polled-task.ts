@@ -5,7 +5,7 @@ import type { StepPlace } from "../../workflows/domain/run-view.ts";
 import type { EntryPlace } from "../../workflows/operations/run-journals.ts";
 import { knownDefinition } from "./domain/known-definition.ts";
 import { outputSoFar } from "./domain/reported.ts";
-import { shownTaskDef, shownWorkflowTask } from "./domain/shown-definition.ts";
+import { SHOWN_TASK_DEFAULTS, shownTaskDef, shownWorkflowTask } from "./domain/shown-definition.ts";
 import { asObject } from "./domain/system-output.ts";
 import { withTemplate } from "./domain/task-definition.ts";
 import { showTask } from "./interpreter/show-task.ts";
@@ -14,18 +14,13 @@ import type { PolledDefinition } from "./polled-definitions.ts";
 
 /** What Conductor says of every task that is given out for the first time. */
 const SAME = {
+  ...SHOWN_TASK_DEFAULTS,
   status: "IN_PROGRESS",
   outputData: {},
   pollCount: 1,
   endTime: 0,
-  startDelayInSeconds: 0,
   retried: false,
   executed: false,
-  callbackFromWorker: true,
-  callbackAfterSeconds: 0,
-  subworkflowChanged: false,
-  firstStartTime: 0,
-  executionMetadata: { additionalContext: {}, additionalContextMap: {}, empty: true },
 } as const;
 
 /** @param place of the job in a workflow; undefined when no workflow started it */
@@ -63,8 +58,6 @@ export function polledTask(
     iteration,
     loopOverTask: iteration > 0,
     workflowPriority: job.priority,
-    rateLimitPerFrequency: 0,
-    rateLimitFrequencyInSeconds: 1,
     taskDefinition: shown,
     ...(task &&
       !isBranch && { workflowTask: { ...shownWorkflowTask(task), taskDefinition: shown } }),

@@ -4,25 +4,19 @@ import { bigintArray, integerArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views/worker-view.ts";
+import type { WorkerHello } from "../domain/worker-hello.ts";
 import { runsWith } from "./jobs/lease-batch.ts";
 import { slotsTaken } from "./lane.ts";
 import { isWorkerPaused } from "./pause.ts";
 
 /** A worker as it introduces itself. */
-export interface NewWorker {
+type Told = "instance" | "connection" | "name" | "host" | "pid" | "sdk" | "slots" | "labels";
+
+export interface NewWorker extends Pick<WorkerHello, Told> {
   readonly namespaceId: number;
-  readonly instance: string;
-  /** Number of its connection, from 1, as the worker counts them. 0: an older worker, which does not count. */
-  readonly connection: number;
   readonly serverId: number;
-  readonly name: string;
-  readonly host: string;
-  readonly pid: number;
-  readonly sdk: string;
-  readonly slots: number;
   readonly tasks: readonly string[];
   readonly queues: readonly string[];
-  readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number;
   /** Kept as `is_polling` by its first connection: see {@link workerDetachedPolling}. */
   readonly outlivesServer?: boolean | undefined;

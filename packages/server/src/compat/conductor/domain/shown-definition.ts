@@ -103,3 +103,15 @@ function withoutNulls(value: object): object {
   // A number at this level is an option, which typed clients read as an integer.
   return Object.fromEntries(members.map(([name, member]) => [name, rounded(member)]));
 }
+
+/** What Conductor says of a task of an execution, where nothing else is known. */
+export const SHOWN_TASK_DEFAULTS = {
+  callbackFromWorker: true,
+  subworkflowChanged: false,
+  firstStartTime: 0,
+  rateLimitPerFrequency: 0,
+  startDelayInSeconds: 0,
+  callbackAfterSeconds: 0,
+  rateLimitFrequencyInSeconds: 1,
+  executionMetadata: { additionalContext: {}, additionalContextMap: {}, empty: true },
+} as const;

@@ -3,6 +3,7 @@ import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
 import type { ShownTask } from "../domain/execution.ts";
 import { memberOf } from "../domain/references.ts";
 import { pollsOf, reportedReason, reportedSeconds, type Polls } from "../domain/reported.ts";
+import { SHOWN_TASK_DEFAULTS } from "../domain/shown-definition.ts";
 import { entryTaskId } from "../domain/task-id.ts";
 import { hasEnded, isFork, iterationOf, shownReference, type Task } from "./task.ts";
 
@@ -18,8 +19,6 @@ export interface TaskFacts {
   readonly workflowTask: object;
   readonly taskDefinition: object | undefined;
 }
-
-const NO_METADATA = { additionalContext: {}, additionalContextMap: {}, empty: true };
 
 /** Workers poll for this. */
 export function shownType({ type, name, path }: Pick<Task, "type" | "name" | "path">): string {
@@ -42,6 +41,7 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
   const waitSeconds = postponed === undefined ? task.callbackSeconds : reportedSeconds(postponed);
   const named = memberOf(facts.output, ["subWorkflowId"]);
   const shown = {
+    ...SHOWN_TASK_DEFAULTS,
     taskType: shownType(task),
     status: isLeased && !hasEnded(task) ? "IN_PROGRESS" : task.status,
     inputData: facts.input,
@@ -62,7 +62,6 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
         : entryTaskId(run.id, { ...task, number: retryOf, epoch: task.retryOfEpoch }),
     retried: task.isRetried === true,
     executed: task.isExecuted === true && task.status !== "SKIPPED",
-    callbackFromWorker: true,
     responseTimeoutSeconds: task.responseSeconds ?? 0,
     workflowInstanceId: run.id,
     workflowType: run.workflow,
@@ -73,15 +72,11 @@ export function showTask(task: Task, facts: TaskFacts): ShownTask {
     outputData: facts.output,
     workflowTask: facts.workflowTask,
     domain: task.domain,
-    rateLimitPerFrequency: 0,
     rateLimitFrequencyInSeconds: 0,
     ...(hasRateLimits(task, taskDefinition) && rateLimitsOf(taskDefinition)),
     workflowPriority: task.priority,
     iteration,
     subWorkflowId: task.child?.id ?? (typeof named === "string" ? named : undefined),
-    subworkflowChanged: false,
-    firstStartTime: 0,
-    executionMetadata: NO_METADATA,
     loopOverTask: iteration > 0,
     taskDefinition,
     queueWaitTime: startTime > 0 ? Math.max(0, startTime - scheduledMs) : 0,

@@ -18,6 +18,7 @@ import { isBranch } from "../domain/given-workflow.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
 import {
+  SHOWN_TASK_DEFAULTS,
   shownTaskDef,
   shownWorkflow,
   shownWorkflowTask,
@@ -265,22 +266,15 @@ function shownTask(
     ...taskDefinition,
   };
   const more = {
+    ...SHOWN_TASK_DEFAULTS,
     seq,
     correlationId: run.correlationId,
     pollCount: task.startTime > 0 && !UNPOLLED.has(task.taskType) ? 1 : 0,
-    startDelayInSeconds: 0,
     executed: task.endTime > 0,
-    callbackFromWorker: true,
     responseTimeoutSeconds,
     workflowInstanceId: run.id,
     workflowType: run.workflow,
-    callbackAfterSeconds: 0,
-    rateLimitPerFrequency: 0,
-    rateLimitFrequencyInSeconds: 1,
     workflowPriority: run.jobDefaults?.priority ?? 0,
-    subworkflowChanged: false,
-    firstStartTime: 0,
-    executionMetadata: { additionalContext: {}, additionalContextMap: {}, empty: true },
     taskDefinition,
     queueWaitTime: task.startTime > 0 ? task.startTime - task.scheduledTime : 0,
   };

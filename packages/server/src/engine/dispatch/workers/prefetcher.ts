@@ -5,22 +5,16 @@
  * using an attempt, even while the worker is blocked or after it has crashed. That happens when one has waited too long, and whenever
  * the queue might decide otherwise now: after a pause, a cancel, a changed limit or a more urgent job.
  */
-import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
-import type { Effects } from "../../transactions/effects.ts";
-import type { JobOwners } from "../../transactions/job-owner.ts";
 import { undoLeases } from "../../transactions/undo-leases.ts";
+import type { EndWriterOptions } from "../outcomes/end-writer.ts";
 import { PREFETCH_WAIT_MS_MAX, type PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { JobDelivery, WorkerSession } from "./worker-session.ts";
 import type { Workers } from "./workers.ts";
 
-export interface PrefetcherOptions {
-  readonly db: Database;
-  readonly owners: JobOwners;
+export interface PrefetcherOptions extends EndWriterOptions {
   readonly workers: Workers;
-  readonly announce: (effects: Effects) => void;
   readonly now: () => number;
-  readonly onError: (error: unknown) => void;
 }
 
 type Buffer = PrefetchBuffer<JobDelivery>;
