@@ -11,5 +11,14 @@ export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
 export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-characters.ts";
 export { valueText } from "./base/logger.ts";
 export { retryDelayMs } from "./jobs/retry-delay.ts";
-export * from "./functions/fold-record.ts";
+export {
+  FAILURE,
+  foldRecord,
+  HALT,
+  isFinal,
+  isMarker,
+  SECOND_STOP,
+  STOP,
+  UNWIND,
+} from "./functions/fold-record.ts";
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";

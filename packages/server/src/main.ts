@@ -6,7 +6,7 @@ import { listenDuringStartup, type FreePort } from "./api/http/startup-listener.
 import { appModule } from "./app/module.ts";
 import { startApp, type App } from "./app/start-app.ts";
 import { doorRecordList } from "./app/store/door-record.ts";
-import { AppError } from "./base/errors.ts";
+import type { AppError } from "./base/errors.ts";
 import { COMPATIBILITY_APIS } from "./compat/apis.ts";
 import { queueHandlers } from "./compat/conductor/events/queue-handlers.ts";
 import { handlerSource } from "./compat/conductor/kafka-events.ts";

@@ -31,11 +31,8 @@ export const RUN_HISTORIES = {
         );
         const commanded = commands.toReversed().map(({ at, kind, by, step, reason, input }) => ({
           ...{ at, kind, by: by ?? undefined },
-          ...(step === null
-            ? {
-                [kind === "undone" || kind === "dismissed" ? "step" : "reason"]:
-                  reason ?? undefined,
-              }
+          ...(kind === "undone" || kind === "dismissed"
+            ? { step: reason ?? undefined }
             : decider.commandedStep(program, step, reason ?? undefined)),
           isEdited: input !== null,
           input: input || undefined,

@@ -4,7 +4,7 @@ import type { SystemType } from "../../../workflows/domain/program.ts";
 import type { StepState } from "../../../workflows/domain/run-state.ts";
 import type { RunView, StepView, StepWorkView } from "../../../workflows/domain/run-view.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
-import { ConductorTask, isAsync, typeOf } from "../domain/definition.ts";
+import { isAsync, typeOf, type ConductorTask } from "../domain/definition.ts";
 import {
   ofJob,
   outputOf,

@@ -75,7 +75,7 @@ export interface StepReader {
   /** The reverse, for a stored command, whose `reason` may be that name. */
   commandedStep(
     program: Program,
-    step: number,
+    step: number | null,
     reason: string | undefined,
   ): Pick<RunHistoryEntryView, "step" | "reason">;
   /** Whether the program tells what follows a step, and so which approvals a repair affects. */

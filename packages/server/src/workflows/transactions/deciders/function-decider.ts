@@ -81,7 +81,7 @@ export const FUNCTION_DECIDER: Decider = {
     }
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
-    const { state, end, jobs, timers, stopped, records, plan = [] } = run;
+    const { state, end, jobs, timers, stopped, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
     if (end !== undefined && !run.isEndedAgain)
       await startFollower(tx, parts, row, program, end, children);

@@ -53,7 +53,8 @@ export const FUNCTION_STEPS: StepReader = {
   },
 
   placeOf: (_program, name) => ({ step: FUNCTION_STEP, name }),
-  commandedStep: (_program, _step, name) => ({ step: name }),
+  commandedStep: (_program, step, reason) =>
+    step === null ? { step: undefined, reason } : { step: reason },
   isOrderKnown: false,
   parentSteps: () => [FUNCTION_STEP, CLEAN_UP_STEP],
 

@@ -132,7 +132,7 @@ export const GRAPH_STEPS: StepReader = {
 
   workNames: (steps) => (_id, packed) => steps[unpackStep(packed).step]?.name ?? "",
   placeOf: (program, name) => ({ step: requireStep(stepNumber(program, name), name) }),
-  commandedStep: ({ steps }, step, reason) => ({ step: steps[step]?.name, reason }),
+  commandedStep: ({ steps }, step, reason) => ({ step: steps[step ?? -1]?.name, reason }),
   isOrderKnown: true,
   parentSteps: ({ steps }, isAffected) =>
     steps.flatMap((step, number) => (isAffected(number) && childOf(step) ? number : [])),
