@@ -1,62 +1,44 @@
-/** The JSON Schemas of definition files, which ship in `@baton/server` for editors. */
+/** The JSON Schemas of definition files, which ship in `@baton/server` for editors. They are emitted from the schemas that read the files. */
 import { z } from "zod";
 
-import { CalendarsFile, SchedulesFile } from "../../packages/server/src/cli/input/file-shapes.ts";
 import { configFileSchema } from "../../packages/server/src/config/config-schema.ts";
-import { CHANNEL_FIELDS } from "../../packages/server/src/notifications/domain/channel.ts";
+import { PolicyFile } from "../../packages/server/src/config/policy-file.ts";
 import {
-  EXPECT_FIELDS,
-  NOTIFICATION_EVENTS,
-  type RULE_FIELDS,
-} from "../../packages/server/src/notifications/domain/notification-rule.ts";
-import { WorkflowFile } from "./workflow-schema.ts";
+  BUILT_IN_CHANNELS,
+  COMMON_FIELDS,
+} from "../../packages/server/src/notifications/domain/channel-kinds.ts";
+import {
+  CHANNEL_KINDS,
+  SECRET_FIELDS,
+} from "../../packages/server/src/notifications/domain/channel.ts";
+import { NotificationRule } from "../../packages/server/src/notifications/domain/notification-rule.ts";
+import {
+  CalendarsFile,
+  SchedulesFile,
+} from "../../packages/server/src/schedules/domain/schedules-file.ts";
+import { workflowShape } from "../../packages/server/src/workflows/domain/read-definition.ts";
 
-const texts = z.array(z.string());
-const RULE: Readonly<Record<(typeof RULE_FIELDS)[number], z.ZodType>> = {
-  name: z.string(),
-  events: z.array(z.enum(NOTIFICATION_EVENTS)),
-  expect: z
-    .strictObject(Object.fromEntries(EXPECT_FIELDS.map((name) => [name, z.int()])))
-    .partial(),
-  tasks: texts,
-  queues: texts,
-  schedules: texts,
-  workflows: texts,
-  workers: texts,
-  channels: texts,
-  groupMs: z.int(),
-  repeatMs: z.int(),
-  isUrgent: z.boolean(),
-  title: z.string(),
-  text: z.string(),
-};
-const Channel = z.looseObject({
-  name: z.string(),
-  kind: z.union([
-    z.enum(Object.keys(CHANNEL_FIELDS)),
-    z.string().describe("A kind that a plugin adds."),
-  ]),
-  quietHours: z
-    .strictObject({ from: z.string(), to: z.string(), timeZone: z.string().optional() })
-    .optional(),
-  ...Object.fromEntries(
-    Object.values(CHANNEL_FIELDS).flatMap((names) =>
-      names.map((name) => [name, z.unknown().optional()]),
-    ),
-  ),
+type Schema = z.core.JSONSchema.BaseSchema;
+
+/** A file may leave out the secrets that the server has stored. */
+const builtInChannels = CHANNEL_KINDS.map((kind) => {
+  const { required = [] } = z.toJSONSchema(BUILT_IN_CHANNELS[kind], { io: "input" });
+  return BUILT_IN_CHANNELS[kind].meta({
+    required: required.filter((name) => !SECRET_FIELDS[kind].includes(name)),
+  });
+});
+const PluginChannel = z.looseObject({
+  kind: z
+    .string()
+    .meta({ description: "A kind that a plugin adds.", not: { enum: CHANNEL_KINDS } }),
+  ...COMMON_FIELDS,
 });
 const ChannelsFile = z.strictObject({
-  channels: z.array(Channel),
-  rules: z
-    .array(z.strictObject(RULE).partial().extend({ name: z.string(), channels: texts }))
-    .optional(),
+  channels: z.array(z.union([...builtInChannels, PluginChannel])),
+  rules: z.array(NotificationRule).optional(),
 });
 
-const granted = { description: z.string().optional(), permissions: texts };
-const PolicyFile = z.strictObject({
-  roles: z.array(z.strictObject({ name: z.string(), ...granted })),
-  policies: z.array(z.strictObject({ method: z.string(), ...granted })).optional(),
-});
+const STEPS_OR_FUNCTION = { anyOf: [{ required: ["steps"] }, { required: ["function"] }] };
 
 const DURATION = {
   type: "string",
@@ -65,32 +47,36 @@ const DURATION = {
 };
 
 /** Each `…Ms` property also takes text, and has a twin without the suffix. */
-function schemaOf(shape: z.ZodType): z.core.JSONSchema.BaseSchema {
-  return z.toJSONSchema(shape, {
-    io: "input",
-    target: "draft-7",
-    override: ({ jsonSchema: schema }) => {
-      if (schema.maximum === Number.MAX_SAFE_INTEGER) delete schema.maximum;
-      if (schema.minimum === Number.MIN_SAFE_INTEGER) delete schema.minimum;
-      for (const [name, property] of Object.entries(schema.properties ?? {})) {
-        if (!name.endsWith("Ms") || typeof property === "boolean") continue;
-        const { description } = property;
-        const either = { description, anyOf: [{ type: "integer" }, DURATION] };
-        Object.assign(schema.properties ?? {}, {
-          [name]: either,
-          [name.slice(0, -2)]: { ...DURATION, description },
-        });
-        if (schema.required?.includes(name))
-          schema.required = schema.required.filter((one) => one !== name);
-      }
-    },
+function withDurations(_key: string, schema: Schema | null): Schema | null {
+  const durations = Object.entries(schema?.properties ?? {}).flatMap(([name, property]) => {
+    if (!name.endsWith("Ms") || typeof property === "boolean") return [];
+    const { description, ...number } = property;
+    return [
+      [name, { description, anyOf: [number, DURATION] }],
+      [name.slice(0, -2), { ...DURATION, description }],
+    ] as const;
   });
+  if (schema === null || durations.length === 0) return schema;
+  const properties = Object.assign({ ...schema.properties }, Object.fromEntries<object>(durations));
+  const required = schema.required?.filter((name) => !name.endsWith("Ms"));
+  return { ...schema, properties, ...(required && { required }) };
+}
+
+function schemaOf(shape: z.ZodType): Schema {
+  const { allOf, ...schema } = z.toJSONSchema(shape, { io: "input", target: "draft-7" });
+  // A schema that contains itself is only a reference. The root needs its own properties, to get `$schema` among them.
+  const root = allOf?.[0]?.$ref?.split("/").at(-1);
+  const definitions = z
+    .record(z.string(), z.looseObject({}))
+    .optional()
+    .parse(schema["definitions"]);
+  return { ...(root !== undefined && definitions?.[root]), ...schema };
 }
 
 /** The text of each file, by its path in the repository. */
 export function fileSchemas(): ReadonlyMap<string, string> {
   const schemas: Readonly<Record<string, { readonly properties?: object | undefined }>> = {
-    workflow: schemaOf(WorkflowFile),
+    workflow: { ...schemaOf(workflowShape(Infinity)), ...STEPS_OR_FUNCTION },
     schedules: schemaOf(SchedulesFile),
     calendars: schemaOf(CalendarsFile),
     channels: schemaOf(ChannelsFile),
@@ -103,7 +89,10 @@ export function fileSchemas(): ReadonlyMap<string, string> {
         ...schema,
         properties: { $schema: { type: "string" }, ...schema.properties },
       };
-      return [`packages/server/schemas/${name}.json`, `${JSON.stringify(whole, undefined, 2)}\n`];
+      return [
+        `packages/server/schemas/${name}.json`,
+        `${JSON.stringify(whole, withDurations, 2)}\n`,
+      ];
     }),
   );
 }

@@ -95,7 +95,7 @@ export function withMilliseconds<Fields extends object>(
       const hint =
         typeof value === "number"
           ? `; for milliseconds, use ${msName}`
-          : durationHint(String(value));
+          : durationHint(typeof value === "string" ? value : "");
       onProblem({
         field,
         problem: `must be a duration such as ${DURATION_EXAMPLES}, got ${shown(value)}${hint}`,

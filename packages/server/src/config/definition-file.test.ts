@@ -137,6 +137,7 @@ describe("the JSON Schemas for editors", () => {
       assert.notEqual(own.length, 0);
       for (const example of own) {
         assert.ok(check(example), JSON.stringify([example, check.errors]));
+        assert.ok(check(Object.assign({ $schema: `${name}.json` }, example)));
         assert.equal(check(Object.assign({ misspelt: 1 }, example)), false);
       }
     });

@@ -4,10 +4,10 @@ import { readFile } from "node:fs/promises";
 import { ADMINISTRATOR_ROLE, permissionsNamed, type RoleView } from "../access/domain/access.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
-import { FieldReader, readText } from "../base/field-reader.ts";
-import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../base/limits.ts";
-import { checkName } from "../base/names.ts";
+import { ROLES_MAX } from "../base/limits.ts";
 import { PERMISSIONS } from "../base/scope.ts";
+import { mustBe, readShape } from "../base/shape/read-shape.ts";
+import * as shape from "../base/shape/shapes.ts";
 import { readSettingsFile } from "./definition-file.ts";
 
 const PROBLEMS_SHOWN_MAX = 5;
@@ -34,6 +34,50 @@ const ADMINISTRATOR_PERMISSIONS = [
   ...["cluster:view", "cluster:manage"],
 ].flatMap(permissionsNamed);
 
+const Permission = shape.textThat(
+  `a permission (${PERMISSIONS.join(", ")})`,
+  (name) => permissionsNamed(name).length > 0,
+);
+
+const Role = shape.fields(
+  {
+    name: shape.plainName,
+    description: shape.descriptionText.optional(),
+    permissions: shape.list(Permission, PERMISSIONS.length),
+  },
+  ({ name, permissions = [] }, context) => {
+    const given = new Set(permissions.flatMap(permissionsNamed));
+    if (name !== ADMINISTRATOR_ROLE || ADMINISTRATOR_PERMISSIONS.every((one) => given.has(one)))
+      return;
+    const problem = `must be ["*"]: the role ${name} always has every permission. Use another name for a role with less`;
+    shape.refuseAt(context, ["permissions"], problem);
+  },
+);
+
+const MethodPolicy = shape.fields(
+  {
+    method: shape.textThat(`one of ${Object.keys(METHODS).join(", ")}`, (name) =>
+      Object.hasOwn(METHODS, name),
+    ),
+    permissions: shape.list(shape.text, PERMISSIONS.length).optional(),
+    description: shape.anything.optional(),
+  },
+  ({ method = "", permissions = [] }, context) => {
+    const possible = METHODS[method];
+    permissions.forEach((permission, index) => {
+      if (possible === undefined || possible.includes(permission)) return;
+      const expected = `${possible.join(" or ")}, which Baton always asks for ${method}`;
+      shape.refuseAt(context, ["permissions", index], mustBe(expected, permission));
+    });
+  },
+);
+
+/** The content of a policy file. */
+export const PolicyFile = shape.fields({
+  roles: shape.list(Role, ROLES_MAX).superRefine(shape.uniqueNames("roles")),
+  policies: shape.list(MethodPolicy, Object.keys(METHODS).length).optional(),
+});
+
 /**
  * The roles in a file of JSON or YAML: `{"roles": [{"name", "description", "permissions"}]}`.
  *
@@ -44,82 +88,20 @@ export async function readPolicyFile(file: string): Promise<readonly RoleView[]>
     throw invalid(`Cannot read the policy file ${file}: ${reasonOf(error)}`, error);
   });
   const definition = readSettingsFile(file, bytes);
-  const reader = new FieldReader(definition.value, "", ["roles", "policies"]);
-  if (!reader.has("roles")) reader.refuse(".roles", "a list", undefined);
-  const roles = reader.list("roles", ROLES_MAX, readRole) ?? [];
-  reader.list("policies", Object.keys(METHODS).length, checkPolicy);
-  noteRepeated(reader, roles);
-  if (reader.problems.length === 0) return roles;
-  const problems = reader.problems
-    .slice(0, PROBLEMS_SHOWN_MAX)
-    .map(
-      (problem) => `line ${definition.placeOf(problem.field).line}: ${problem.message.slice(1)}`,
-    );
-  throw invalid(`${file}: ${problems.join(". ")}`);
-}
-
-function readRole(parent: FieldReader, value: unknown, path: string): RoleView {
-  const reader = new FieldReader(value, path, FIELDS_OF_ROLES, parent.problems);
-  const name = reader.field("name", readText) ?? "";
-  const badName = checkName(`${path}.name`, name);
-  if (badName !== undefined) reader.problems.push(badName);
-  if (!reader.has("permissions")) reader.refuse(`${path}.permissions`, "a list", undefined);
-  const permissions = reader.list("permissions", PERMISSIONS.length, (_, permission, field) => {
-    const named = typeof permission === "string" ? permissionsNamed(permission) : [];
-    if (named.length > 0) return named;
-    return reader.refuse(field, `a permission (${PERMISSIONS.join(", ")})`, permission);
-  });
-  const given = new Set(permissions?.flat());
-  if (name === ADMINISTRATOR_ROLE && ADMINISTRATOR_PERMISSIONS.some((one) => !given.has(one))) {
-    reader.note(
-      `${path}.permissions`,
-      `must be ["*"]: the role ${name} always has every permission. Use another name for a role with less`,
-    );
+  const { value, problems } = readShape(PolicyFile, definition.value);
+  if (value === undefined) {
+    const lines = problems
+      .slice(0, PROBLEMS_SHOWN_MAX)
+      .map(({ field, message }) => `line ${definition.placeOf(field).line}: ${message}`);
+    throw invalid(`${file}: ${lines.join(". ")}`);
   }
-  const description = reader.field("description", readText);
-  if (description !== undefined && description.length > DESCRIPTION_CHARACTERS_MAX) {
-    reader.note(
-      `${path}.description`,
-      `must be at most ${DESCRIPTION_CHARACTERS_MAX} characters, got ${description.length}`,
-    );
-  }
-  return {
+  return value.roles.map(({ name, permissions, description }) => ({
     name,
-    permissions: [...given],
+    permissions: [...new Set(permissions.flatMap(permissionsNamed))],
     description,
     isBuiltIn: false,
     isFromFile: true,
-  };
-}
-
-const FIELDS_OF_ROLES = ["name", "description", "permissions"];
-
-function checkPolicy(parent: FieldReader, value: unknown, path: string): void {
-  const fields = ["method", "permissions", "description"];
-  const reader = new FieldReader(value, path, fields, parent.problems);
-  const method = reader.field("method", readText) ?? "";
-  const possible = Object.hasOwn(METHODS, method) ? METHODS[method] : undefined;
-  if (possible === undefined) {
-    reader.refuse(`${path}.method`, `one of ${Object.keys(METHODS).join(", ")}`, method);
-    return;
-  }
-  reader.list("permissions", PERMISSIONS.length, (_, permission, field) =>
-    typeof permission === "string" && possible.includes(permission)
-      ? permission
-      : reader.refuse(
-          field,
-          `${possible.join(" or ")}, which Baton always asks for ${method}`,
-          permission,
-        ),
-  );
-}
-
-function noteRepeated(reader: FieldReader, roles: readonly RoleView[]): void {
-  const names = roles.map(({ name }) => name);
-  for (const [index, name] of names.entries()) {
-    const first = names.indexOf(name);
-    if (first < index) reader.note(`.roles[${index}].name`, `is that of roles[${first}], too`);
-  }
+  }));
 }
 
 function invalid(message: string, cause?: unknown): AppError {

@@ -3,10 +3,11 @@ import { optionsAt } from "@baton/sdk/internal";
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { SCHEDULE_SPREAD_MS_MAX, TICK_FAILURES_MAX } from "../../base/limits.ts";
 import { jsonText, optional, orNull, refTo, resource, type View } from "../../base/schema.ts";
-import { CATCH_UPS, OVERLAPS } from "../../schedules/domain/decide-ticks.ts";
 import {
+  CATCH_UPS,
   CRON_DIALECTS,
   DOUBLED_TIMES,
+  OVERLAPS,
   SKIPPED_TIMES,
   WEEKDAYS,
 } from "../../schedules/domain/rule.ts";

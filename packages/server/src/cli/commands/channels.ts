@@ -32,7 +32,7 @@ function applyCommand(): Command {
     .argument("<file>", 'YAML or JSON with "channels" and "rules", or "-" for standard input')
     .action(async (file: string, flags: ClientFlags) => {
       const { readShapedFile, withLines } = await import("../input/definitions.ts");
-      const { ChannelsFile } = await import("../input/file-shapes.ts");
+      const { ChannelsFile } = await import("../input/channels-file.ts");
       const { value, placed } = await readShapedFile(file, ChannelsFile, "channels");
       const applied = await useClient(flags, (client) => client.channels.apply(value)).catch(
         (error: unknown) => {

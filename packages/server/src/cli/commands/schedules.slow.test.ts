@@ -78,9 +78,9 @@ describe("baton schedules", () => {
     const { exitCode, stderr } = await baton(["schedules", "apply", "-"], { input });
 
     assert.equal(exitCode, 2);
-    assert.match(stderr, /schedules\[0\]\.rule\.cron: must be a string or a list of strings/);
-    assert.match(stderr, /schedules\[1\]\.rule\.tickCount must be a number, got "3"/);
-    assert.match(stderr, /unknown property schedules\[1\]\.jobs/);
+    assert.match(stderr, /schedules\[0\]\.rule\.cron must be text or a list, got 5/);
+    assert.match(stderr, /schedules\[1\]\.rule\.tickCount must be a whole number .*, got "3"/);
+    assert.match(stderr, /schedules\[1\]\.jobs is not a known field/);
   });
 
   it("imports a crontab, and says which worker can run it", async () => {

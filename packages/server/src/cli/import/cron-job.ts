@@ -1,11 +1,11 @@
 /** A Kubernetes CronJob as a schedule of the task `container`. Unsupported fields that change its behaviour are refused. */
-import { issueText } from "@baton/sdk/contract";
 import { readDuration } from "@baton/sdk/time";
 import { z } from "zod";
 
 import { MAX_ATTEMPTS_MAX } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
-import type { ScheduleEntry } from "../input/file-shapes.ts";
+import { readShape } from "../../base/shape/read-shape.ts";
+import type { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
 import { withoutReferences } from "./imported-schedule.ts";
 
 const NO_EQUIVALENT =
@@ -103,16 +103,9 @@ export function readCronJob(
   value: unknown,
   options: { readonly prefix: string; readonly timeZone?: string },
 ): ReadCronJob {
-  const parsed = CronJob.safeParse(value);
-  if (!parsed.success) {
-    const problems = parsed.error.issues.map((issue) => {
-      const field = z.core.toDotPath(issue.path);
-      const isOwn = /^(?:must|has) /.test(issue.message);
-      return { field, message: isOwn ? `${field} ${issue.message}` : issueText(issue, value, "") };
-    });
-    return { kind: "problems", problems };
-  }
-  const { metadata, spec } = parsed.data;
+  const { value: cronJob, problems } = readShape(CronJob, value);
+  if (cronJob === undefined) return { kind: "problems", problems };
+  const { metadata, spec } = cronJob;
   const job = spec.jobTemplate.spec;
   const pod = job.template.spec;
   const [container] = pod.containers;

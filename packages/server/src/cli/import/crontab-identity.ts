@@ -11,7 +11,7 @@ import type { Schedule } from "@baton/sdk";
 
 import { hashText } from "../../base/hash-text.ts";
 import { TAGS_MAX } from "../../base/limits.ts";
-import type { ScheduleEntry } from "../input/file-shapes.ts";
+import type { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
 
 const FILE_TAG = "crontab:";
 

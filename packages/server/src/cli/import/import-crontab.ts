@@ -6,7 +6,7 @@ import type { AppliedSchedule, Client } from "@baton/sdk";
 
 import { useClient, type ClientFlags } from "../client.ts";
 import { refuseProblems } from "../input/definitions.ts";
-import { SchedulesFile, type ScheduleEntry } from "../input/file-shapes.ts";
+import { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
 import { readText, STDIN } from "../input/input.ts";
 import { requestOf } from "../input/schedule-file.ts";
 import { countText } from "../output/count-text.ts";
@@ -128,10 +128,8 @@ async function release(
   }
   const { description, rule, policy, job } = stored;
   const tags = job.tags?.filter((tag) => tag !== fileTag);
-  const [entry] = SchedulesFile.parse({
-    schedules: [{ name, description, rule, policy, job: { ...job, tags } }],
-  }).schedules;
-  if (entry !== undefined) await client.schedules.put(requestOf(entry));
+  const entry = ScheduleEntry.parse({ name, description, rule, policy, job: { ...job, tags } });
+  await client.schedules.put(requestOf(entry));
   return { name, result: "updated" };
 }
 

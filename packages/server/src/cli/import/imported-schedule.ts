@@ -6,7 +6,7 @@ import type { FileProblem, Place } from "../../config/definition-file.ts";
 import { NO_KINDS } from "../../schedules/domain/custom-ticks.ts";
 import { checkSchedule } from "../../schedules/domain/schedule-spec.ts";
 import { usageError } from "../failure.ts";
-import type { ScheduleEntry } from "../input/file-shapes.ts";
+import type { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
 
 export interface ImportedSchedule {
   /** As `baton schedules apply` reads it. */

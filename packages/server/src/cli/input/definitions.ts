@@ -1,9 +1,8 @@
 /** Definition files for commands: warnings go to standard error, and problems name their lines. */
-import { issueText } from "@baton/sdk/contract";
 import { z } from "zod";
 
-import { readTyped } from "../../base/json/typed-values.ts";
 import type { SpecProblem } from "../../base/names.ts";
+import { readShape } from "../../base/shape/read-shape.ts";
 import {
   NO_PLACE,
   problemText,
@@ -28,11 +27,14 @@ export async function readDefinitionFile(file: string): Promise<DefinitionFile> 
 
 /** @throws CliError invalid_file */
 export function refuseProblems(all: readonly FileProblem[]): void {
-  if (all.length === 0) return;
+  if (all.length > 0) throw invalidFile(all);
+}
+
+function invalidFile(all: readonly FileProblem[]): CliError {
   const problems = all.slice(0, PROBLEMS_SHOWN_MAX);
   const lines = problems.map((problem) => `\n${problemText(problem)}`).join("");
   const what = all.length === 1 ? "1 problem" : `${all.length} problems`;
-  throw new CliError("invalid_file", `${what}, nothing was changed.${lines}`, { problems });
+  return new CliError("invalid_file", `${what}, nothing was changed.${lines}`, { problems });
 }
 
 export interface ShapedFile<Value> {
@@ -47,7 +49,7 @@ export interface ShapedFile<Value> {
  * @param list the property that a file which is only a list stands for
  * @throws CliError invalid_file, file_unreadable
  */
-export async function readShapedFile<Value>(
+export async function readShapedFile<Value extends object>(
   file: string,
   shape: z.ZodType<Value>,
   list: string,
@@ -57,23 +59,16 @@ export async function readShapedFile<Value>(
   const definition = onlyOne(file, definitions, list);
   const given = withPlainOptions(definition.value);
   const isList = Array.isArray(given);
-  const value = isList ? { [list]: given } : given;
+  const whole = isList ? { [list]: given } : given;
   const placed = (problems: readonly SpecProblem[]): readonly FileProblem[] =>
     problems.map(({ field, message }) => ({
       file,
       ...definition.placeOf(isList ? field.slice(list.length) : field),
       message,
     }));
-  const problems: SpecProblem[] = [];
-  readTyped(z.toJSONSchema(shape, { io: "input" }), value, problems);
-  const checked = shape.safeParse(value);
-  for (const issue of checked.error?.issues ?? []) {
-    const path =
-      issue.code === "unrecognized_keys" ? [...issue.path, ...issue.keys.slice(0, 1)] : issue.path;
-    problems.push({ field: z.core.toDotPath(path), message: issueText(issue, value, "").trim() });
-  }
-  refuseProblems(placed(problems));
-  return { value: shape.parse(value), placed };
+  const { value, problems } = readShape(shape, whole, { allowsEmptyLists: true });
+  if (value === undefined) throw invalidFile(placed(problems));
+  return { value, placed };
 }
 
 function onlyOne(file: string, [first, second]: readonly Definition[], list: string): Definition {

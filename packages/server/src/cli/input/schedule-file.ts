@@ -2,10 +2,13 @@
 import { schedulesOf, type Calendar, type ScheduleRequest } from "@baton/sdk";
 
 import type { SpecProblem } from "../../base/names.ts";
-import { checkCalendar } from "../../schedules/domain/check-rule.ts";
+import {
+  CalendarsFile,
+  SchedulesFile,
+  type ScheduleEntry,
+} from "../../schedules/domain/schedules-file.ts";
 import { usageError } from "../failure.ts";
-import { readShapedFile, refuseProblems, withLines } from "./definitions.ts";
-import { CalendarsFile, SchedulesFile, type ScheduleEntry } from "./file-shapes.ts";
+import { readShapedFile, withLines } from "./definitions.ts";
 import { isModuleFile } from "./input.ts";
 
 export interface ScheduleFile {
@@ -29,9 +32,6 @@ export async function readScheduleFile(path: string): Promise<ScheduleFile> {
   }
   const { value, placed } = await readShapedFile(path, SchedulesFile, "schedules");
   const { calendars, schedules } = value;
-  refuseProblems(
-    placed([...calendarProblems(calendars), ...repeatedNames("schedules", schedules)]),
-  );
   // The server names the schedule in the message.
   const inFile = ({ field, message }: SpecProblem): SpecProblem => {
     const index = schedules.findIndex(({ name }) =>
@@ -67,42 +67,6 @@ export async function readCalendarFile(
   }
   if (name !== undefined)
     throw usageError("--name is for .ics files; other files name their calendars.");
-  const { value, placed } = await readShapedFile(path, CalendarsFile, "calendars");
-  refuseProblems(placed(calendarProblems(value.calendars)));
+  const { value } = await readShapedFile(path, CalendarsFile, "calendars");
   return value.calendars;
-}
-
-/** Calendars are saved one by one, so all are checked before. */
-function calendarProblems(calendars: readonly Calendar[]): readonly SpecProblem[] {
-  const problems = calendars.flatMap((calendar, index) => {
-    const checked = checkCalendar(withoutEmptyLists(calendar));
-    const inFile = (text: string): string => text.replace(/^calendar/, `calendars[${index}]`);
-    return checked.kind === "calendar"
-      ? []
-      : checked.problems.map(({ field, message }) => ({
-          field: inFile(field),
-          message: inFile(message),
-        }));
-  });
-  return [...problems, ...repeatedNames("calendars", calendars)];
-}
-
-/** As on the wire. */
-function withoutEmptyLists(calendar: Calendar): object {
-  return Object.fromEntries(
-    Object.entries(calendar).filter(([, value]) => !Array.isArray(value) || value.length > 0),
-  );
-}
-
-/** The second would replace the first. */
-function repeatedNames(
-  list: string,
-  items: readonly { readonly name: string }[],
-): readonly SpecProblem[] {
-  const seen = new Set<string>();
-  return items.flatMap(({ name }, index) => {
-    const field = `${list}[${index}].name`;
-    const isNew = seen.size < seen.add(name).size;
-    return isNew ? [] : [{ field, message: `${field} ${JSON.stringify(name)} is there twice` }];
-  });
 }

@@ -6,7 +6,7 @@ import { SMTPServer } from "smtp-server";
 
 import { aReceiver } from "../../../test/notifications/a-receiver.ts";
 import { aSend } from "../../../test/plugins/a-plugin.ts";
-import type { EmailChannel } from "../domain/channel.ts";
+import type { BuiltInChannel } from "../domain/channel.ts";
 import { testMessage } from "../domain/notification.ts";
 
 const ID = "0190a6b2-7c3e-7000-8000-000000000001";
@@ -52,7 +52,10 @@ async function aMailServer(
   return { port: address.port, mail: received.promise };
 }
 
-function anEmailChannel(port: number, different: Partial<EmailChannel> = {}): EmailChannel {
+function anEmailChannel(
+  port: number,
+  different: Partial<BuiltInChannel<"email">> = {},
+): BuiltInChannel<"email"> {
   return {
     name: "mail",
     kind: "email",

@@ -6,14 +6,14 @@ import type { ChannelMessage } from "@baton/sdk";
 import { reasonOf } from "../../base/error-reason.ts";
 import { SEND_MS_MAX } from "../../base/limits.ts";
 import type { ChannelAddresses } from "../domain/channel-addresses.ts";
-import { memberOf, type EmailChannel } from "../domain/channel.ts";
+import { memberOf, type BuiltInChannel } from "../domain/channel.ts";
 import type { SendResult } from "../domain/notification.ts";
 import { networkOptions, sendErrorOf } from "./addresses.ts";
 import { SendError } from "./send-error.ts";
 
 /** Sends a message to all recipients at once. @returns a result for each of them */
 export type SendEmail = (
-  channel: EmailChannel,
+  channel: BuiltInChannel<"email">,
   id: string,
   message: ChannelMessage,
   signal: AbortSignal,

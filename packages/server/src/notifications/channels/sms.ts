@@ -2,7 +2,7 @@
 import type { ChannelMessage } from "@baton/sdk";
 
 import { cutText } from "../../base/cut-text.ts";
-import type { SmsChannel } from "../domain/channel.ts";
+import type { BuiltInChannel } from "../domain/channel.ts";
 import type { SendResult } from "../domain/notification.ts";
 import type { Post } from "./post.ts";
 import { resultOf } from "./send-error.ts";
@@ -15,7 +15,7 @@ const FINAL_STATUSES = [400, 410, 422];
 
 /** Posts one request for each number, all at once: in turn they could outlast the message's lease. */
 export function sendSms(
-  channel: SmsChannel,
+  channel: BuiltInChannel<"sms">,
   id: string,
   { title, jobs, runs = [] }: ChannelMessage,
   post: Post,
@@ -42,7 +42,10 @@ export function sendSms(
   return Promise.all(channel.to.map(sendTo));
 }
 
-function authorization({ username, password }: SmsChannel): Readonly<Record<string, string>> {
+function authorization({
+  username,
+  password,
+}: BuiltInChannel<"sms">): Readonly<Record<string, string>> {
   if (password === undefined) return {};
   const credentials = Buffer.from(`${username}:${password}`).toString("base64");
   return { authorization: username === undefined ? `Bearer ${password}` : `Basic ${credentials}` };

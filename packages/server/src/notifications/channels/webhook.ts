@@ -8,12 +8,12 @@ import { createHmac } from "node:crypto";
 
 import type { ChannelMessage } from "@baton/sdk";
 
-import type { WebhookChannel } from "../domain/channel.ts";
+import type { BuiltInChannel } from "../domain/channel.ts";
 import type { Post } from "./post.ts";
 
 /** @param nowMs of this process: receivers compare it with their own clock */
 export function sendWebhook(
-  { url, secret }: WebhookChannel,
+  { url, secret }: BuiltInChannel<"webhook">,
   id: string,
   { event, ...data }: ChannelMessage,
   post: Post,

@@ -37,7 +37,7 @@ describe("checkChannel", () => {
     [{ ...HOOK, secret: "short" }, /^channels\[0\].secret must be whsec_ .*, got "5 characters"$/],
     [{ ...HOOK, host: "x" }, /^channels\[0\]\.host is not a known field/],
     [{ ...HOOK, quietHours: { from: "22:00" } }, /quietHours.to must be a local time like 22:00/],
-    [{ ...MAIL, to: [] }, /^channels\[0\].to must be a list of 1 to 50 recipients/],
+    [{ ...MAIL, to: [] }, /^channels\[0\].to must have 1 to 50 entries/],
     [{ ...MAIL, from: "nobody" }, /^channels\[0\].from must be an e-mail address/],
   ] as const) {
     it(`refuses ${JSON.stringify(value)}`, () => {
@@ -50,6 +50,19 @@ describe("checkChannel", () => {
       assert.ok(messages.some(isSaid), messages.join("\n"));
     });
   }
+
+  it("reads the kind in any letter case, and does not drop the channel", () => {
+    assert.deepEqual(check({ ...HOOK, kind: "Webhook" }), { kind: "channel", channel: HOOK });
+  });
+
+  it("quotes no secret of a wrong type", () => {
+    for (const password of [123_456, ["123456"], { value: "123456" }]) {
+      const checked = check({ ...MAIL, password });
+
+      assert.equal(checked.kind, "problems");
+      assert.doesNotMatch(JSON.stringify(checked), /123456/);
+    }
+  });
 
   it("keeps a secret that is left out, but only for the same address", () => {
     const { secret: _secret, ...given } = HOOK;

@@ -1,70 +1,29 @@
 /** Channels: ways to tell people or systems about events. */
 import { isDeepStrictEqual } from "node:util";
+import type { z } from "zod";
 
-import {
-  FieldReader,
-  readInteger,
-  readMember,
-  readText,
-  withoutUndefined,
-} from "../../base/field-reader.ts";
 import { isJsonObject } from "../../base/json/exact-json.ts";
+import { memberNamed } from "../../base/json/typed-values.ts";
 import { SECRET_CHARACTERS_MIN } from "../../base/limits.ts";
-import { checkName, isPlain, type SpecProblem } from "../../base/names.ts";
-import { secretNames } from "../../base/secret-text.ts";
-import { checkQuietHours, type QuietHours } from "./quiet-hours.ts";
+import type { SpecProblem } from "../../base/names.ts";
+import { mustBe, problemAt, readShape, type Shaped } from "../../base/shape/read-shape.ts";
+import * as shape from "../../base/shape/shapes.ts";
+import { zoneProblems } from "../../schedules/domain/read-times.ts";
+import {
+  BUILT_IN_CHANNELS,
+  COMMON_FIELDS,
+  hasReference,
+  SMTP_PORT,
+  SMTP_TLS_PORT,
+} from "./channel-kinds.ts";
 
-interface ChannelBase {
-  readonly name: string;
-  /** Messages wait for the end of these hours, and are put together. */
-  readonly quietHours?: QuietHours | undefined;
-}
+const ChannelBase = shape.fields(COMMON_FIELDS);
+type ChannelBase = z.output<typeof ChannelBase>;
 
-/** Posts JSON that is signed as Standard Webhooks says. */
-export interface WebhookChannel extends ChannelBase {
-  readonly kind: "webhook";
-  readonly url: string;
-  /** `whsec_` and 24 to 64 bytes in base64. */
-  readonly secret: string;
-}
-
-/** Posts `{ "text": … }` to an incoming webhook of Slack, Mattermost, Rocket.Chat and others that take the same. */
-export interface SlackChannel extends ChannelBase {
-  readonly kind: "slack";
-  /** A secret: anyone who has it can post. */
-  readonly url: string;
-}
-
-export const EMAIL_SECURITIES = ["starttls", "tls", "none"] as const;
-
-export interface EmailChannel extends ChannelBase {
-  readonly kind: "email";
-  readonly host: string;
-  readonly port: number;
-  readonly security: (typeof EMAIL_SECURITIES)[number];
-  readonly username?: string | undefined;
-  readonly password?: string | undefined;
-  readonly from: string;
-  readonly to: readonly string[];
-}
-
-export const SMS_FORMATS = ["form", "json"] as const;
-
-/** Posts one request for each number to an HTTP gateway. */
-export interface SmsChannel extends ChannelBase {
-  readonly kind: "sms";
-  readonly url: string;
-  readonly format: (typeof SMS_FORMATS)[number];
-  /** What the gateway wants; `${to}` and `${text}` are filled in. */
-  readonly fields: Readonly<Record<string, string>>;
-  readonly to: readonly string[];
-  readonly username?: string | undefined;
-  /** With a username: HTTP Basic. Without: a bearer token. */
-  readonly password?: string | undefined;
-}
-
-export type BuiltInChannel = WebhookChannel | SlackChannel | EmailChannel | SmsChannel;
-type BuiltInKind = BuiltInChannel["kind"];
+type BuiltInKind = keyof typeof BUILT_IN_CHANNELS;
+export type BuiltInChannel<Kind extends BuiltInKind = BuiltInKind> = z.output<
+  (typeof BUILT_IN_CHANNELS)[Kind]
+>;
 
 export const CHANNEL_KINDS = ["webhook", "slack", "email", "sms"] as const satisfies BuiltInKind[];
 
@@ -108,16 +67,15 @@ export const SECRET_FIELDS: Readonly<Record<BuiltInKind, readonly string[]>> = {
   sms: ["password"],
 };
 
-const URL_CHARACTERS_MAX = 2_000;
-const TEXT_CHARACTERS_MAX = 1_000;
+/** Fields that say where the secrets go. */
+const DESTINATION_FIELDS: Readonly<Record<BuiltInKind, readonly string[]>> = {
+  webhook: ["url"],
+  slack: [],
+  email: ["host", "username"],
+  sms: ["url", "username"],
+};
+
 const PLUGIN_FIELDS_CHARACTERS_MAX = 16_384;
-const RECIPIENTS_MAX = 50;
-const FIELDS_MAX = 32;
-const SECRET_BYTES_MIN = 24;
-const SECRET_BYTES_MAX = 64;
-/** RFC 8314 section 3.3. */
-const SMTP_PORT = 587;
-const SMTP_TLS_PORT = 465;
 
 /** @param mayChange whether the caller needs all that is not secret, to apply the channel again. Others get no field that can hold a token. */
 export function channelView(channel: Channel, mayChange: boolean): ChannelView {
@@ -173,54 +131,73 @@ export function checkChannel(
     isStored = false,
   }: { readonly kinds?: ChannelKinds | undefined; readonly isStored?: boolean } = {},
 ): CheckedChannel {
-  const given = String(memberOf(value, "kind"));
-  const kind = CHANNEL_KINDS.find((one) => one === given);
-  const own = Object.entries(isJsonObject(value) ? value : {}).filter(
-    ([field]) => !BASE_FIELDS.includes(field),
-  );
-  const reader = new FieldReader(value, path, [
-    ...BASE_FIELDS,
-    ...(kind === undefined ? own.map(([field]) => field) : CHANNEL_FIELDS[kind]),
-  ]);
-  const { problems } = reader;
-  const need: Need = (field, read, fallback) =>
-    reader.has(field)
-      ? (reader.field(field, read) ?? fallback)
-      : (read(reader, undefined, `${path}.${field}`) ?? fallback);
-  const name = need("name", readChannelName, "");
-  const before = known.get(name);
-  const quietHours = reader.field("quietHours", (_, hours, field) =>
-    checkQuietHours(
-      hours,
-      field,
-      problems,
-      isStored ? memberOf(hours, "timeZone") : before?.quietHours?.timeZone,
-    ),
-  );
-  const base = { name, quietHours };
-  const added = kinds.get(given);
-  let channel: Specific<Channel>;
-  if (kind !== undefined) {
-    channel = READ[kind]({ reader, need, known: before && "shown" in before ? undefined : before });
-  } else if (added === undefined) {
-    need("kind", readMember([...new Set([...CHANNEL_KINDS, ...kinds.keys()])]), "webhook");
-    return { kind: "problems", problems };
-  } else {
-    channel = pluginChannel(given, own, added, before);
-    problems.push(...pluginProblems({ ...channel, ...base }, added, path));
-  }
-  if (problems.length > 0) return { kind: "problems", problems };
-  return { kind: "channel", channel: withoutUndefined({ ...channel, ...base }) };
+  if (!isJsonObject(value))
+    return { kind: "problems", problems: [problemAt(path, mustBe("an object", value))] };
+  const before = typeof value["name"] === "string" ? known.get(value["name"]) : undefined;
+  const read = readChannel(value, path, before, kinds);
+  const zone = read.readable.quietHours?.timeZone;
+  const storedZone = isStored ? zone : before?.quietHours?.timeZone;
+  const problems = [
+    ...read.problems,
+    ...zoneProblems(`${path}.quietHours.timeZone`, zone, [storedZone]),
+  ];
+  return read.value === undefined || problems.length > 0
+    ? { kind: "problems", problems }
+    : { kind: "channel", channel: read.value };
 }
 
-const BASE_FIELDS = ["name", "kind", "quietHours"];
+function readChannel(
+  given: Fields,
+  path: string,
+  before: Channel | undefined,
+  kinds: ChannelKinds,
+): Shaped<Channel> {
+  const { name, kind: named, quietHours, ...own } = given;
+  const all = [...new Set([...CHANNEL_KINDS, ...kinds.keys()])];
+  const kind =
+    memberNamed(all, Array.isArray(named) && named.length === 1 ? named[0] : named) ?? "";
+  const builtIn = CHANNEL_KINDS.find((one) => one === kind);
+  if (builtIn !== undefined)
+    return readShape<Channel>(BUILT_IN_CHANNELS[builtIn], completed(builtIn, given, before), {
+      path,
+    });
+  const {
+    value: base,
+    readable,
+    problems,
+  } = readShape(ChannelBase, { name, quietHours }, { path });
+  const added = kinds.get(kind);
+  if (added === undefined) {
+    const unknown = problemAt(`${path}.kind`, mustBe(`one of ${all.join(", ")}`, named));
+    return { value: undefined, readable, problems: [...problems, unknown] };
+  }
+  const channel = pluginChannel(kind, Object.entries(own), added, before);
+  const ofPlugin = pluginProblems({ ...channel.shown, ...channel.secrets }, added, path);
+  return { value: base && { ...channel, ...base }, readable, problems: [...problems, ...ofPlugin] };
+}
+
+/** Adds what a channel keeps from the one that it replaces, and the port that follows from TLS. */
+function completed(kind: BuiltInKind, given: Fields, before: Channel | undefined): Fields {
+  const stored = before?.kind === kind && !("shown" in before) ? fieldsOf(before) : {};
+  const isSame = (name: string): boolean => (given[name] ?? undefined) === stored[name];
+  const channel: Record<string, unknown> = { ...given, kind };
+  if (DESTINATION_FIELDS[kind].every(isSame))
+    for (const name of SECRET_FIELDS[kind]) channel[name] ??= stored[name];
+  if (kind === "email" && memberNamed(["tls"], given["security"]) !== undefined) {
+    // 7599a007 gave every channel 587, and applying the same file again must not change that.
+    const keepsPort =
+      isSame("host") && stored["security"] === "tls" && stored["port"] === SMTP_PORT;
+    channel["port"] ??= keepsPort ? SMTP_PORT : SMTP_TLS_PORT;
+  }
+  return channel;
+}
 
 function pluginChannel(
   kind: string,
   given: readonly (readonly [string, unknown])[],
   { secretFields }: ChannelFields,
   before: Channel | undefined,
-): Specific<PluginChannel> {
+): Omit<PluginChannel, keyof ChannelBase> {
   const shown = Object.fromEntries(given.filter(([name]) => !secretFields.includes(name)));
   const secrets = Object.fromEntries(given.filter(([name]) => secretFields.includes(name)));
   // Any other field may say where the secrets go.
@@ -229,12 +206,7 @@ function pluginChannel(
   return { kind, shown, secrets: { ...(isSame && before.secrets), ...secrets } };
 }
 
-function pluginProblems(
-  channel: Channel,
-  kind: ChannelFields,
-  path: string,
-): readonly SpecProblem[] {
-  const fields = fieldsOf(channel);
+function pluginProblems(fields: Fields, kind: ChannelFields, path: string): readonly SpecProblem[] {
   if (JSON.stringify(fields).length > PLUGIN_FIELDS_CHARACTERS_MAX) {
     const message = `${path} must have at most ${PLUGIN_FIELDS_CHARACTERS_MAX} characters of JSON`;
     return [{ field: path, message }];
@@ -249,179 +221,6 @@ function pluginProblems(
         ? { ...problem, message: `${problem.field} is invalid` }
         : problem,
     );
-}
-
-type Read<T> = (reader: FieldReader, value: unknown, field: string) => T | undefined;
-/** Reads a field that must be there. The fallback stands for one that was refused. */
-type Need = <T>(name: string, read: Read<T>, fallback: T) => T;
-
-interface Given {
-  readonly reader: FieldReader;
-  readonly need: Need;
-  /** The channel of the same name. */
-  readonly known: BuiltInChannel | undefined;
-}
-
-type Specific<Each> = Each extends Channel ? Omit<Each, keyof ChannelBase> : never;
-
-export const CHANNEL_FIELDS = {
-  webhook: ["url", "secret"],
-  slack: ["url"],
-  email: ["host", "port", "security", "username", "password", "from", "to"],
-  sms: ["url", "format", "fields", "to", "username", "password"],
-} as const satisfies Readonly<Record<BuiltInKind, readonly string[]>>;
-
-const READ: Readonly<Record<BuiltInKind, (given: Given) => Specific<BuiltInChannel>>> = {
-  webhook: ({ reader, need, known }) => {
-    const url = need("url", readHttpUrl, "");
-    const kept = known?.kind === "webhook" && known.url === url ? known.secret : undefined;
-    return {
-      kind: "webhook",
-      url,
-      secret: reader.has("secret") || kept === undefined ? need("secret", readSecret, "") : kept,
-    };
-  },
-  slack: ({ reader, need, known }) => ({
-    kind: "slack",
-    url: known?.kind === "slack" && !reader.has("url") ? known.url : need("url", readHttpUrl, ""),
-  }),
-  email: ({ reader, need, known }) => {
-    const host = need("host", readHost, "");
-    const kept = known?.kind === "email" && known.host === host ? known : undefined;
-    const security = reader.field("security", readMember(EMAIL_SECURITIES)) ?? "starttls";
-    // 7599a007 gave every channel 587, and applying the same file again must not change that.
-    const hasPlainPort =
-      security !== "tls" || (kept?.security === "tls" && kept.port === SMTP_PORT);
-    return {
-      kind: "email",
-      host,
-      port:
-        reader.field("port", readInteger(1, 65_535)) ?? (hasPlainPort ? SMTP_PORT : SMTP_TLS_PORT),
-      security,
-      ...readLogin(reader, kept),
-      from: need("from", readAddress, ""),
-      to: need("to", readRecipients(readAddress), []),
-    };
-  },
-  sms: ({ reader, need, known }) => {
-    const url = need("url", readHttpUrl, "");
-    const kept = known?.kind === "sms" && known.url === url ? known : undefined;
-    return {
-      kind: "sms",
-      url,
-      format: reader.field("format", readMember(SMS_FORMATS)) ?? "form",
-      fields: need("fields", readFields, {}),
-      to: need("to", readRecipients(readPhoneNumber), []),
-      ...readLogin(reader, kept),
-    };
-  },
-};
-
-interface Login {
-  readonly username?: string | undefined;
-  readonly password?: string | undefined;
-}
-
-function readLogin(reader: FieldReader, kept: Login | undefined): Login {
-  const username = reader.field("username", readShortText);
-  const isSameUser = kept !== undefined && kept.username === username;
-  const password =
-    reader.field("password", readShortText) ?? (isSameUser ? kept.password : undefined);
-  return { username, password };
-}
-
-const readChannelName: Read<string> = (reader, value, field) => {
-  const name = readText(reader, value, field);
-  const problem = name === undefined ? undefined : checkName(field, name);
-  if (problem === undefined) return name;
-  reader.problems.push(problem);
-  return undefined;
-};
-
-const readShortText: Read<string> = (reader, value, field) =>
-  typeof value === "string" && value.length <= TEXT_CHARACTERS_MAX && isPlain(value)
-    ? value
-    : reader.refuse(field, `text of at most ${TEXT_CHARACTERS_MAX} characters`, hidden(value));
-
-/** Such a field is checked when a message is sent, with the values of its secrets. */
-function hasReference(value: unknown): value is string {
-  return (
-    typeof value === "string" && value.length <= URL_CHARACTERS_MAX && secretNames(value).length > 0
-  );
-}
-
-const readHttpUrl: Read<string> = (reader, value, field) => {
-  if (hasReference(value)) return value;
-  const url =
-    typeof value === "string" && value.length <= URL_CHARACTERS_MAX ? URL.parse(value) : null;
-  const isUsable =
-    url !== null && /^https?:$/.test(url.protocol) && url.username === "" && url.password === "";
-  return isUsable && typeof value === "string"
-    ? value
-    : reader.refuse(field, "an http or https URL without user name and password", hidden(value));
-};
-
-const readHost: Read<string> = (reader, value, field) =>
-  typeof value === "string" && /^[A-Za-z0-9_.:-]{1,253}$/.test(value)
-    ? value
-    : reader.refuse(field, "a host name or an IP address", value);
-
-const readAddress: Read<string> = (reader, value, field) =>
-  typeof value === "string" &&
-  value.length <= TEXT_CHARACTERS_MAX &&
-  isPlain(value) &&
-  /^(?:[^<>@,;]*<[^\s<>@,;]+@[^\s<>@,;]+>|[^\s<>@,;]+@[^\s<>@,;]+)$/.test(value)
-    ? value
-    : reader.refuse(field, "an e-mail address such as ops@example.com", value);
-
-const readPhoneNumber: Read<string> = (reader, value, field) =>
-  typeof value === "string" && /^\+?[0-9]{3,20}$/.test(value)
-    ? value
-    : reader.refuse(field, "a phone number such as +351210000000", value);
-
-function readRecipients(read: Read<string>): Read<readonly string[]> {
-  return (reader, value, field) => {
-    const items: readonly unknown[] = Array.isArray(value) ? value : [];
-    if (items.length < 1 || items.length > RECIPIENTS_MAX) {
-      return reader.refuse(field, `a list of 1 to ${RECIPIENTS_MAX} recipients`, value);
-    }
-    return items.flatMap((item, index) => read(reader, item, `${field}[${index}]`) ?? []);
-  };
-}
-
-const readFields: Read<Readonly<Record<string, string>>> = (reader, value, field) => {
-  const entries = typeof value === "object" && value !== null ? Object.entries(value) : [];
-  const isText = (one: unknown): one is string =>
-    typeof one === "string" && one.length <= TEXT_CHARACTERS_MAX;
-  const texts = entries.flatMap(([name, text]: [string, unknown]) =>
-    isText(text) ? [[name, text] as const] : [],
-  );
-  const isComplete = texts.some(([, text]) => text.includes("${text}"));
-  return texts.length === entries.length && texts.length <= FIELDS_MAX && isComplete
-    ? Object.fromEntries(texts)
-    : reader.refuse(
-        field,
-        'an object of at most 32 texts, one of them with ${text}, such as { "To": "${to}", "Body": "${text}" }',
-        value,
-      );
-};
-
-const readSecret: Read<string> = (reader, value, field) => {
-  if (hasReference(value)) return value;
-  const encoded = typeof value === "string" ? /^whsec_([A-Za-z0-9+/]+=*)$/.exec(value)?.[1] : "";
-  const { length } = Buffer.from(encoded ?? "", "base64");
-  return typeof value === "string" && length >= SECRET_BYTES_MIN && length <= SECRET_BYTES_MAX
-    ? value
-    : reader.refuse(
-        field,
-        `whsec_ and ${SECRET_BYTES_MIN} to ${SECRET_BYTES_MAX} random bytes in base64`,
-        hidden(value),
-      );
-};
-
-/** Of what may be a secret only the size is told. */
-function hidden(value: unknown): unknown {
-  return typeof value === "string" ? `${value.length} characters` : value;
 }
 
 /** An own member of a value that is not checked yet. */

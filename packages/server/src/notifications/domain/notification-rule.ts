@@ -1,13 +1,7 @@
 /** Which events are told through which channels. */
+import type { z } from "zod";
+
 import { storableText } from "../../base/cut-text.ts";
-import {
-  FieldReader,
-  readBoolean,
-  readInteger,
-  readMember,
-  readText,
-  withoutUndefined,
-} from "../../base/field-reader.ts";
 import {
   CHANNELS_MAX,
   DESCRIPTION_CHARACTERS_MAX,
@@ -15,7 +9,9 @@ import {
   EXPECTED_MS_MIN,
   NOTIFICATION_REPEAT_MS_MAX,
 } from "../../base/limits.ts";
-import { checkName, checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { mustBe, problemAt, readShape } from "../../base/shape/read-shape.ts";
+import * as shape from "../../base/shape/shapes.ts";
 import { checkMessageTemplate } from "./message-template.ts";
 
 /** Events that people can be told of. */
@@ -42,38 +38,61 @@ export function isLateEvent(event: string): event is LateEvent {
   return LATE_EVENTS.some((late) => late === event);
 }
 
-/** What should happen, in milliseconds. */
-export interface Expectations {
-  /** A job starts so soon after it could. */
-  readonly startWithinMs?: number | undefined;
-  /** A job ends so soon after it was submitted. */
-  readonly finishWithinMs?: number | undefined;
-  /** A job succeeds at least this often. */
-  readonly runEveryMs?: number | undefined;
-}
+const NAMES_MAX = 100;
 
-export interface NotificationRule {
-  readonly name: string;
-  readonly events: readonly (typeof NOTIFICATION_EVENTS)[number][];
-  /** Of the tasks or schedules that the rule names. */
-  readonly expect?: Expectations | undefined;
-  /** Names, or beginnings of names with a star behind: `mail-*`. Absent: all. */
-  readonly tasks?: readonly string[] | undefined;
-  readonly queues?: readonly string[] | undefined;
-  readonly schedules?: readonly string[] | undefined;
-  readonly workflows?: readonly string[] | undefined;
-  readonly workers?: readonly string[] | undefined;
-  readonly channels: readonly string[];
-  /** How long to collect events about one subject before the first message. @default NOTIFICATION_GROUP_MS_DEFAULT */
-  readonly groupMs?: number | undefined;
-  /** Least time between two messages about one subject. @default NOTIFICATION_REPEAT_MS_DEFAULT */
-  readonly repeatMs?: number | undefined;
-  /** Whether messages also go out in quiet hours. */
-  readonly isUrgent?: boolean | undefined;
-  /** Templates of its messages, see message-template.ts. Those that tell of an end have their own text. */
-  readonly title?: string | undefined;
-  readonly text?: string | undefined;
-}
+const Pattern = shape.textThat(
+  "a name or a prefix pattern (mail-*)",
+  (pattern) => pattern === "*" || checkWorkName("", pattern.replace(/\*$/, "")) === undefined,
+);
+const Patterns = shape
+  .list(Pattern, NAMES_MAX)
+  .describe("Names or prefix patterns such as mail-*. Default: all.");
+const ExpectedMs = shape.integer(EXPECTED_MS_MIN, EXPECTED_MS_MAX).optional();
+const PauseMs = shape.integer(0, NOTIFICATION_REPEAT_MS_MAX);
+const Template = shape
+  .textThat(
+    `text of 1 to ${DESCRIPTION_CHARACTERS_MAX} characters without NUL and lone surrogates`,
+    (text) =>
+      text !== "" && text.length <= DESCRIPTION_CHARACTERS_MAX && storableText(text) === text,
+  )
+  .check(shape.passing(checkMessageTemplate))
+  .describe("A template for its messages. Those that report a recovery have their own text.");
+
+const Expectations = shape.fields({
+  startWithinMs: ExpectedMs.describe("Longest time from when a job could start until it does."),
+  finishWithinMs: ExpectedMs.describe("Longest time from the submit of a job to its end."),
+  runEveryMs: ExpectedMs.describe("A job succeeds at least this often."),
+});
+
+export const NotificationRule = shape.fields(
+  {
+    name: shape.plainName,
+    events: shape.list(shape.oneOf(NOTIFICATION_EVENTS), NAMES_MAX).default([]),
+    ...shape.optional({
+      expect: Expectations.describe("What the rule's tasks or schedules should do."),
+      tasks: Patterns,
+      queues: Patterns,
+      schedules: Patterns,
+      workflows: Patterns,
+      workers: Patterns,
+    }),
+    channels: shape.list(shape.text, CHANNELS_MAX),
+    ...shape.optional({
+      groupMs: PauseMs.describe("How long to collect a subject's events before the first message."),
+      repeatMs: PauseMs.describe("Least time between two messages about one subject."),
+      isUrgent: shape.flag.describe("Whether messages also go out in quiet hours."),
+      title: Template,
+      text: Template,
+    }),
+  },
+  (rule, context) => {
+    if (rule.events?.length === 0 && !("expect" in rule))
+      shape.refuseAt(context, [], "must have events or expect, got neither");
+    if ("expect" in rule && !("tasks" in rule) && !("schedules" in rule))
+      shape.refuseAt(context, [], "must have tasks or schedules with expect, got neither");
+  },
+);
+export type NotificationRule = z.output<typeof NotificationRule>;
 
 /** Something that happened, as rules look at it. */
 export interface Fact {
@@ -107,31 +126,6 @@ export type CheckedNotificationRule =
   | { readonly kind: "rule"; readonly rule: NotificationRule }
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
 
-export const RULE_FIELDS = [
-  "name",
-  "events",
-  "expect",
-  "tasks",
-  "queues",
-  "schedules",
-  "workflows",
-  "workers",
-  "channels",
-  "groupMs",
-  "repeatMs",
-  "isUrgent",
-  "title",
-  "text",
-] as const satisfies readonly (keyof NotificationRule)[];
-
-export const EXPECT_FIELDS = [
-  "startWithinMs",
-  "finishWithinMs",
-  "runEveryMs",
-] as const satisfies readonly (keyof Expectations)[];
-
-const NAMES_MAX = 100;
-
 /**
  * The rule in a JSON value, or everything that is wrong with it.
  *
@@ -143,52 +137,14 @@ export function checkNotificationRule(
   path: string,
   channels: ReadonlySet<string>,
 ): CheckedNotificationRule {
-  const reader = new FieldReader(value, path, RULE_FIELDS);
-  const { problems } = reader;
-  const name = reader.field("name", readText) ?? "";
-  const badName = checkName(`${path}.name`, name);
-  if (badName !== undefined) problems.push(badName);
-  if (!reader.has("channels")) reader.refuse(`${path}.channels`, "a list", undefined);
-  if (!reader.has("events") && !reader.has("expect")) {
-    reader.note(path, "must have events or expect, got neither");
-  }
-  if (reader.has("expect") && !reader.has("tasks") && !reader.has("schedules")) {
-    reader.note(path, "must have tasks or schedules with expect, got neither");
-  }
-  const rule: NotificationRule = {
-    name,
-    events: reader.list("events", NAMES_MAX, readMember(NOTIFICATION_EVENTS)) ?? [],
-    expect: reader.field("expect", (_, expected, field) => {
-      const fields = new FieldReader(expected, field, EXPECT_FIELDS, problems);
-      return withoutUndefined({
-        startWithinMs: fields.field("startWithinMs", readInteger(EXPECTED_MS_MIN, EXPECTED_MS_MAX)),
-        finishWithinMs: fields.field(
-          "finishWithinMs",
-          readInteger(EXPECTED_MS_MIN, EXPECTED_MS_MAX),
-        ),
-        runEveryMs: fields.field("runEveryMs", readInteger(EXPECTED_MS_MIN, EXPECTED_MS_MAX)),
-      });
-    }),
-    tasks: reader.list("tasks", NAMES_MAX, readPattern),
-    queues: reader.list("queues", NAMES_MAX, readPattern),
-    schedules: reader.list("schedules", NAMES_MAX, readPattern),
-    workflows: reader.list("workflows", NAMES_MAX, readPattern),
-    workers: reader.list("workers", NAMES_MAX, readPattern),
-    channels:
-      reader.list("channels", CHANNELS_MAX, (_, channel, field) =>
-        typeof channel === "string" && channels.has(channel)
-          ? channel
-          : reader.refuse(field, `one of the channels (${[...channels].join(", ")})`, channel),
-      ) ?? [],
-    groupMs: reader.field("groupMs", readInteger(0, NOTIFICATION_REPEAT_MS_MAX)),
-    repeatMs: reader.field("repeatMs", readInteger(0, NOTIFICATION_REPEAT_MS_MAX)),
-    isUrgent: reader.field("isUrgent", readBoolean),
-    title: reader.field("title", readTemplate),
-    text: reader.field("text", readTemplate),
-  };
-  return problems.length > 0
-    ? { kind: "problems", problems }
-    : { kind: "rule", rule: withoutUndefined(rule) };
+  const { value: rule, readable, problems } = readShape(NotificationRule, value, { path });
+  const expected = `one of the channels (${[...channels].join(", ")})`;
+  const unknown = (readable.channels ?? []).flatMap((name, index) =>
+    channels.has(name) ? [] : problemAt(`${path}.channels[${index}]`, mustBe(expected, name)),
+  );
+  return rule === undefined || unknown.length > 0
+    ? { kind: "problems", problems: [...problems, ...unknown] }
+    : { kind: "rule", rule };
 }
 
 /** Whether a rule tells of such events, of whatever subject. */
@@ -214,26 +170,4 @@ function fits(patterns: readonly string[] | undefined, name: string | undefined)
   return patterns.some((pattern) =>
     pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
   );
-}
-
-function readTemplate(reader: FieldReader, value: unknown, field: string): string | undefined {
-  if (typeof value !== "string" || value === "" || value.length > DESCRIPTION_CHARACTERS_MAX) {
-    const expected = `text of 1 to ${DESCRIPTION_CHARACTERS_MAX} characters`;
-    return reader.refuse(field, expected, value);
-  }
-  if (storableText(value) !== value) {
-    return reader.refuse(field, "text without NUL and lone surrogates", value);
-  }
-  const problem = checkMessageTemplate(field, value);
-  if (problem === undefined) return value;
-  reader.problems.push(problem);
-  return undefined;
-}
-
-function readPattern(reader: FieldReader, value: unknown, field: string): string | undefined {
-  const name = typeof value === "string" ? value.replace(/\*$/, "") : "";
-  const isPattern = value === "*" || checkWorkName(field, name) === undefined;
-  return typeof value === "string" && isPattern
-    ? value
-    : reader.refuse(field, "a name or a prefix pattern (mail-*)", value);
 }

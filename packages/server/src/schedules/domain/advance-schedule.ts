@@ -7,7 +7,8 @@
 import { RUNNING_TICKS_MAX } from "../../base/limits.ts";
 import type { FinalState } from "../../engine/domain/job.ts";
 import type { CompiledRule } from "./compile-rule.ts";
-import { decideTicks, type SchedulePolicy, type SkippedTicks } from "./decide-ticks.ts";
+import { decideTicks, type SkippedTicks } from "./decide-ticks.ts";
+import type { SchedulePolicy } from "./rule.ts";
 
 /** A tick whose job has not reached its final state. */
 export interface RunningTick {

@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 
-import { checkCalendar, checkPolicy, checkRule } from "./check-rule.ts";
+import { readShape } from "../../base/shape/read-shape.ts";
+import { checkRule } from "./check-rule.ts";
 import { describeRule } from "./describe-rule.ts";
-import type { Calendar } from "./rule.ts";
+import { Calendar, SchedulePolicy } from "./rule.ts";
 
 const CALENDARS: readonly Calendar[] = [
   { name: "holidays", yearlyDates: ["12-25"] },
@@ -82,7 +83,10 @@ describe("checkRule", () => {
       { every: { intervalMs: 60_000 }, calendars: { leaveOut: ["past"], isMovedToNextDay: true } },
       "rule.calendars.isMovedToNextDay must be false without rule.cron, got true",
     ],
-    [{ every: {} }, "rule.every.intervalMs must be given, got nothing"],
+    [
+      { every: {} },
+      "rule.every.intervalMs must be a whole number from 1000 to 315360000000, got nothing",
+    ],
     [
       { every: { intervalMs: 10 } },
       "rule.every.intervalMs must be a whole number from 1000 to 315360000000, got 10",
@@ -112,9 +116,9 @@ describe("checkRule", () => {
       [
         "rule.tz is not a known field: ",
         'rule.dialect: "unix"',
+        "rule.spreadMs: -1",
         "rule.cron[0] minute: 61",
         "rule.cron[0] hour: 24",
-        "rule.spreadMs: -1",
       ],
     );
   });
@@ -155,7 +159,7 @@ describe("checkRule", () => {
   });
 });
 
-describe("checkCalendar", () => {
+describe("a calendar", () => {
   it("accepts days and hours", () => {
     const calendar = {
       name: "quiet",
@@ -165,7 +169,7 @@ describe("checkCalendar", () => {
       hours: [0, 23],
     };
 
-    assert.deepEqual(checkCalendar(calendar), { kind: "calendar", calendar });
+    assert.deepEqual(readShape(Calendar, calendar).value, calendar);
   });
 
   for (const [value, problem] of [
@@ -181,28 +185,28 @@ describe("checkCalendar", () => {
     [{ name: "a", hours: [24] }, "calendar.hours[0] must be a whole number from 0 to 23, got 24"],
   ] as const) {
     it(`refuses ${JSON.stringify(value)}: ${problem}`, () => {
-      const checked = checkCalendar(value);
+      const checked = readShape(Calendar, value, { path: "calendar" });
 
       assert.deepEqual(
-        checked.kind === "problems" && checked.problems.map(({ message }) => message),
+        checked.problems.map(({ message }) => message),
         [problem],
       );
     });
   }
 });
 
-describe("checkPolicy", () => {
+describe("a policy", () => {
   it("accepts what a schedule does when it is busy or late", () => {
     const policy = { overlap: "buffer_one", catchUp: "all", catchUpWindowMs: 3_600_000 };
 
-    assert.deepEqual(checkPolicy({ ...policy }), { kind: "policy", policy });
-    assert.deepEqual(checkPolicy({ overlap: null }), { kind: "policy", policy: {} });
+    assert.deepEqual(readShape(SchedulePolicy, policy).value, policy);
+    assert.deepEqual(readShape(SchedulePolicy, { overlap: null }).value, {});
   });
 
   it("refuses others, naming those that it knows", () => {
-    const checked = checkPolicy({ catchUp: "some" });
+    const checked = readShape(SchedulePolicy, { catchUp: "some" }, { path: "policy" });
 
-    assert.deepEqual(checked.kind === "problems" && checked.problems, [
+    assert.deepEqual(checked.problems, [
       {
         field: "policy.catchUp",
         message: 'policy.catchUp must be one of none, last, all, got "some"',

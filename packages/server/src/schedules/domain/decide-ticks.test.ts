@@ -4,7 +4,8 @@ import fc from "fast-check";
 
 import { BUFFERED_TICKS_MAX } from "../../base/limits.ts";
 import { compileRule } from "./compile-rule.ts";
-import { CATCH_UPS, decideTicks, OVERLAPS, type DueSchedule } from "./decide-ticks.ts";
+import { decideTicks, type DueSchedule } from "./decide-ticks.ts";
+import { CATCH_UPS, OVERLAPS } from "./rule.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

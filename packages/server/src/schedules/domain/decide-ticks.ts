@@ -12,32 +12,8 @@ import {
   TICK_GRACE_MS,
 } from "../../base/limits.ts";
 import type { CompiledRule } from "./compile-rule.ts";
+import type { SchedulePolicy } from "./rule.ts";
 import type { Tick } from "./tick.ts";
-
-export const OVERLAPS = ["allow", "skip", "buffer_one", "buffer_all", "cancel_running"] as const;
-/**
- * What happens to a tick while an earlier one still runs: it runs too, is skipped, waits if no other one waits, waits in any
- * case, or waits while the running one is cancelled.
- */
-export type Overlap = (typeof OVERLAPS)[number];
-
-export const CATCH_UPS = ["none", "last", "all"] as const;
-/** Which ticks still run that an outage delayed by more than `TICK_GRACE_MS`; `all` within a window. */
-export type CatchUp = (typeof CATCH_UPS)[number];
-
-/** What a schedule does when it is busy or late; plain JSON data. */
-export interface SchedulePolicy {
-  /** Default: `skip`. */
-  readonly overlap?: Overlap | undefined;
-  /** Default: `last`. */
-  readonly catchUp?: CatchUp | undefined;
-  /** How late a tick may be that `all` still runs. Default: a day. */
-  readonly catchUpWindowMs?: number | undefined;
-  /** Pause the schedule after this number of failed ticks in a row. Default: never. */
-  readonly pauseAfterFailures?: number | undefined;
-  /** Channels that are told when its jobs are dead or its runs fail, and rules of notifications that hold for it, too. */
-  readonly notify?: readonly string[] | undefined;
-}
 
 export interface DueSchedule extends SchedulePolicy {
   readonly compiled: CompiledRule;

@@ -1,4 +1,11 @@
-/** What a schedule's rule and a calendar are: plain JSON data, kept and sent as it is. */
+/** What a schedule's rule, its policy and a calendar are: plain JSON data. `check-rule.ts` checks what a rule means. */
+import { z } from "zod";
+
+import * as limits from "../../base/limits.ts";
+import { mustBe } from "../../base/shape/read-shape.ts";
+import * as shape from "../../base/shape/shapes.ts";
+import { isDate } from "../../base/time/days.ts";
+import { INSTANT_EXAMPLES } from "../../base/time/instant.ts";
 
 export const CRON_DIALECTS = ["standard", "quartz", "spring"] as const;
 /**
@@ -18,66 +25,82 @@ export const DOUBLED_TIMES = ["first", "last", "both"] as const;
  * What happens to a local time that a clock change skips or repeats. It applies to cron lines that leave out at least one
  * hour of the day. A line that runs in every hour, such as `*\/15 * * * *`, follows elapsed time.
  */
-export interface ClockChangePolicy {
+const ClockChangePolicy = shape.fields({
   /**
    * When clocks jump from 02:00 to 03:00, a tick at 02:30 is left out (`skip`), runs at 03:30 (`shift`), or runs at 03:00
    * (`run_at_jump`, the default), once however many ticks the jump skipped.
    */
-  readonly skipped?: (typeof SKIPPED_TIMES)[number] | undefined;
+  skipped: shape.oneOf(SKIPPED_TIMES).optional(),
   /** Which of two equal local times runs when clocks are set back. Default: `first`. */
-  readonly doubled?: (typeof DOUBLED_TIMES)[number] | undefined;
-}
+  doubled: shape.oneOf(DOUBLED_TIMES).optional(),
+});
+export type ClockChangePolicy = z.output<typeof ClockChangePolicy>;
 
-/** A fixed interval in elapsed time, whatever clocks do. */
-export interface IntervalRule {
-  readonly intervalMs: number;
-  /** An instant at which a tick falls; the others lie whole intervals from it. Default: 1970-01-01T00:00:00Z. */
-  readonly anchorAt?: string | undefined;
-}
+const Instant = z.string(shape.expecting(`an instant like ${INSTANT_EXAMPLES}`));
 
-/** A rule of a kind that a plugin adds. */
-export interface CustomRule {
-  readonly kind: string;
-  readonly options?: unknown;
-}
+const IntervalRule = shape.fields({
+  intervalMs: shape.integer(limits.TICK_INTERVAL_MS_MIN, limits.TICK_INTERVAL_MS_MAX),
+  anchorAt: Instant.optional().describe("The instant of one tick. Default: 1970-01-01T00:00:00Z."),
+});
 
-/** Calendars of a rule, by name, read in the rule's time zone. */
-export interface RuleCalendars {
-  /** Ticks inside of any of these are left out. */
-  readonly leaveOut?: readonly string[] | undefined;
-  /** Ticks outside of all of these are left out. */
-  readonly keep?: readonly string[] | undefined;
+const CustomRule = shape.fields({ kind: shape.text, options: shape.anything.optional() });
+export type CustomRule = z.output<typeof CustomRule>;
+
+const CalendarNames = shape.list(shape.text, limits.SCHEDULE_CALENDARS_MAX).optional();
+const RuleCalendars = shape.fields({
+  leaveOut: CalendarNames.describe("Ticks inside of any of these are left out."),
+  keep: CalendarNames.describe("Ticks outside of all of these are left out."),
   /** A tick that would be left out runs at the same local time on the next day that allows it. For cron rules only. */
-  readonly isMovedToNextDay?: boolean | undefined;
-}
+  isMovedToNextDay: shape.flag.optional(),
+});
+export type RuleCalendars = z.output<typeof RuleCalendars>;
+
+export const RULE_FIELDS = shape.optional({
+  /** Lines of one dialect; the rule ticks when any of them does. One can name its own zone: `TZ=Asia/Tokyo 0 9 * * *`. */
+  cron: oneOrMore(shape.text, limits.CRON_LINES_MAX),
+  dialect: shape.oneOf(CRON_DIALECTS).describe("Default: standard."),
+  every: IntervalRule.describe("A fixed interval in elapsed time, whatever clocks do."),
+  at: oneOrMore(Instant, limits.SCHEDULE_INSTANTS_MAX).describe("Instants; a one-shot has one."),
+  custom: CustomRule.describe("A rule of a kind that a plugin adds."),
+  timeZone: shape.text.describe("IANA name. Default: UTC."),
+  clockChange: ClockChangePolicy,
+  calendars: RuleCalendars.describe("By name, read in the rule's time zone."),
+  startAt: Instant.describe("No tick before this instant."),
+  endAt: Instant.describe("No tick at this instant or later."),
+  /** The rule ends after this number of ticks, counted from `startAt`, whether they were run or skipped. */
+  tickCount: shape.integer(1, limits.SCHEDULE_TICKS_MAX),
+  /** Each schedule runs later than its nominal times by a constant of its own, from 0 to this. Default: 0. */
+  spreadMs: shape.integer(0, limits.SCHEDULE_SPREAD_MS_MAX),
+});
 
 /**
  * When a schedule ticks. Exactly one of `cron`, `every`, `at` and `custom` is given. Instants are ISO 8601 with an offset.
  *
  * @example { "cron": ["0 9 * * 1-5"], "timeZone": "Europe/Lisbon", "calendars": { "leaveOut": ["holidays"] } }
  */
-export interface ScheduleRule {
-  /** Lines of one dialect; the rule ticks when any of them does. One can name its own zone: `TZ=Asia/Tokyo 0 9 * * *`. */
-  readonly cron?: readonly string[] | undefined;
-  /** Default: `standard`. */
-  readonly dialect?: CronDialect | undefined;
-  readonly every?: IntervalRule | undefined;
-  /** Instants; a one-shot has one. */
-  readonly at?: readonly string[] | undefined;
-  readonly custom?: CustomRule | undefined;
-  /** IANA name. Default: `UTC`. */
-  readonly timeZone?: string | undefined;
-  readonly clockChange?: ClockChangePolicy | undefined;
-  readonly calendars?: RuleCalendars | undefined;
-  /** No tick before this instant. */
-  readonly startAt?: string | undefined;
-  /** No tick at this instant or later. */
-  readonly endAt?: string | undefined;
-  /** The rule ends after this number of ticks, counted from `startAt`, whether they were run or skipped. */
-  readonly tickCount?: number | undefined;
-  /** Each schedule runs later than its nominal times by a constant of its own, from 0 to this. Default: 0. */
-  readonly spreadMs?: number | undefined;
-}
+export type ScheduleRule = shape.FieldsOf<typeof RULE_FIELDS>;
+
+/**
+ * What happens to a tick while an earlier one still runs: it runs too, is skipped, waits if no other one waits, waits in any
+ * case, or waits while the running one is cancelled.
+ */
+export const OVERLAPS = ["allow", "skip", "buffer_one", "buffer_all", "cancel_running"] as const;
+
+/** Which ticks still run that an outage delayed by more than `TICK_GRACE_MS`; `all` within a window. */
+export const CATCH_UPS = ["none", "last", "all"] as const;
+
+/** What a schedule does when it is busy or late. */
+export const SchedulePolicy = shape.fields({
+  overlap: shape.oneOf(OVERLAPS).optional().describe("Default: skip."),
+  catchUp: shape.oneOf(CATCH_UPS).optional().describe("Default: last."),
+  /** How late a tick may be that `all` still runs. Default: a day. */
+  catchUpWindowMs: shape.integer(0, limits.CATCH_UP_WINDOW_MS_MAX).optional(),
+  /** Pause the schedule after this number of failed ticks in a row. Default: never. */
+  pauseAfterFailures: shape.integer(1, limits.TICK_FAILURES_MAX).optional(),
+  /** Channels that are told when its jobs are dead or its runs fail, and rules of notifications that hold for it, too. */
+  notify: shape.list(shape.plainName, limits.NOTIFY_NAMES_MAX).optional(),
+});
+export type SchedulePolicy = z.output<typeof SchedulePolicy>;
 
 export const WEEKDAYS = [
   "sunday",
@@ -88,7 +111,9 @@ export const WEEKDAYS = [
   "friday",
   "saturday",
 ] as const;
-export type Weekday = (typeof WEEKDAYS)[number];
+
+const FullDate = shape.textThat("a date like 2026-12-25", isDate);
+const YearlyDate = shape.textThat("a month and day like 12-25", (date) => isDate(`2024-${date}`));
 
 /**
  * A named set of days or hours. A day belongs to it when any of `dates`, `yearlyDates` and `weekdays` names it; without
@@ -96,13 +121,28 @@ export type Weekday = (typeof WEEKDAYS)[number];
  *
  * @example { "name": "holidays", "dates": ["2026-04-03"], "yearlyDates": ["12-25"] }
  */
-export interface Calendar {
-  readonly name: string;
-  /** `YYYY-MM-DD`. */
-  readonly dates?: readonly string[] | undefined;
-  /** `MM-DD`. */
-  readonly yearlyDates?: readonly string[] | undefined;
-  readonly weekdays?: readonly Weekday[] | undefined;
-  /** From 0 to 23: 9 is 09:00 to 09:59. */
-  readonly hours?: readonly number[] | undefined;
+export const Calendar = shape.fields(
+  {
+    name: shape.plainName,
+    dates: shape.list(FullDate, limits.CALENDAR_DATES_MAX).optional().describe("YYYY-MM-DD."),
+    yearlyDates: shape.list(YearlyDate, 366).optional().describe("MM-DD."),
+    weekdays: shape.list(shape.oneOf(WEEKDAYS), 7).optional(),
+    hours: shape.list(shape.integer(0, 23), 24).optional().describe("9 is 09:00 to 09:59."),
+  },
+  ({ name: _name, ...lists }, context) => {
+    if (Object.values(lists).some((items) => items?.length !== 0)) return;
+    const problem = "must have dates, yearlyDates, weekdays or hours, got none of them";
+    shape.refuseAt(context, [], problem);
+  },
+);
+export type Calendar = z.output<typeof Calendar>;
+
+/** One cron line or instant may stand without its list. */
+function oneOrMore(item: z.ZodString, countMax: number): z.ZodType<readonly string[]> {
+  const asList = (value: unknown, context: z.RefinementCtx): unknown => {
+    if (typeof value === "string") return [value];
+    if (!Array.isArray(value)) context.addIssue(mustBe("text or a list", value));
+    return value;
+  };
+  return z.preprocess(asList, shape.list(item, countMax)).meta({ type: ["string", "array"] });
 }

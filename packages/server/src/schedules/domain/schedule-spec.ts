@@ -2,12 +2,12 @@
 import { checkTemplate } from "../../base/expression/template-input.ts";
 import { DESCRIPTION_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkText, checkName, type SpecProblem } from "../../base/names.ts";
+import { readShape } from "../../base/shape/read-shape.ts";
 import { checkRunOptions, checkSpec } from "../../engine/domain/check-spec.ts";
 import type { JobTarget, RunOptions } from "../../engine/domain/job-target.ts";
-import { checkPolicy, checkRule, type RuleBounds } from "./check-rule.ts";
+import { checkRule, type RuleBounds } from "./check-rule.ts";
 import type { CustomKinds } from "./custom-ticks.ts";
-import type { SchedulePolicy } from "./decide-ticks.ts";
-import type { Calendar, ScheduleRule } from "./rule.ts";
+import { SchedulePolicy, type Calendar, type ScheduleRule } from "./rule.ts";
 import { TICK_PROPERTIES } from "./tick-context.ts";
 
 export interface ScheduleTarget {
@@ -49,34 +49,25 @@ export function checkSchedule(
   { kinds, stored }: Pick<RuleBounds, "stored"> & { readonly kinds: CustomKinds },
 ): CheckedSchedule {
   const { name, description, job, run, origin } = request;
-  const rule = checkRule(withLists(request.rule), { calendars, kinds, stored });
-  const policy = checkPolicy(request.policy ?? {});
+  const rule = checkRule(request.rule, { calendars, kinds, stored });
+  const policy = readShape(SchedulePolicy, request.policy ?? {}, { path: "policy" });
   const problems = [
     checkName("name", name),
     checkText("description", description, DESCRIPTION_CHARACTERS_MAX),
     ...(rule.kind === "problems" ? rule.problems : []),
-    ...(policy.kind === "problems" ? policy.problems : []),
+    ...policy.problems,
     inJob(checkSpec(job)),
     checkRunOptions(run ?? {}),
     inJob(checkTemplate(JSON.parse(job.input), ["tick"], { tick: TICK_PROPERTIES })),
   ].filter((problem) => problem !== undefined);
-  if (rule.kind === "problems" || policy.kind === "problems" || problems.length > 0) {
+  if (rule.kind === "problems" || policy.value === undefined || problems.length > 0) {
     return { kind: "problems", problems };
   }
   const target = { job, run, origin };
   return {
     kind: "schedule",
-    spec: { name, description, rule: rule.rule, policy: policy.policy, target },
+    spec: { name, description, rule: rule.rule, policy: policy.value, target },
   };
-}
-
-/** One cron line or instant may stand without its list. */
-export function withLists(rule: unknown): unknown {
-  if (typeof rule !== "object" || rule === null || Array.isArray(rule)) return rule;
-  const lists = Object.entries(rule)
-    .filter(([name, value]) => (name === "cron" || name === "at") && typeof value === "string")
-    .map(([name, value]) => [name, [value]]);
-  return lists.length === 0 ? rule : { ...rule, ...Object.fromEntries(lists) };
 }
 
 /** Names the field as the request does. */

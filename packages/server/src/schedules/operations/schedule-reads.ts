@@ -12,7 +12,6 @@ import { SKIP_REASONS } from "../domain/decide-ticks.ts";
 import { describeRule } from "../domain/describe-rule.ts";
 import { planChange } from "../domain/plan-change.ts";
 import type { Calendar, ScheduleRule } from "../domain/rule.ts";
-import { withLists } from "../domain/schedule-spec.ts";
 import type {
   SchedulePreview,
   ScheduleView,
@@ -227,7 +226,7 @@ async function checkedRule(
   value: unknown,
 ): Promise<{ readonly rule: ScheduleRule; readonly calendars: readonly Calendar[] }> {
   const calendars = await calendarsOf(context, value);
-  const checked = checkRule(withLists(value), { calendars, kinds: context.schedules.kinds });
+  const checked = checkRule(value, { calendars, kinds: context.schedules.kinds });
   if (checked.kind === "problems") throw badSchedule(checked.problems);
   return { rule: checked.rule, calendars };
 }

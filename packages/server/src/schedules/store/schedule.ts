@@ -8,8 +8,7 @@ import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { ScheduleState } from "../domain/advance-schedule.ts";
-import type { SchedulePolicy } from "../domain/decide-ticks.ts";
-import type { Calendar, ScheduleRule } from "../domain/rule.ts";
+import type { Calendar, SchedulePolicy, ScheduleRule } from "../domain/rule.ts";
 import type { ScheduleSpec, ScheduleTarget } from "../domain/schedule-spec.ts";
 
 /** What a decision about the ticks of a schedule needs. Instants are milliseconds since 1970. */

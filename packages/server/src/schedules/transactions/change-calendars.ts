@@ -1,11 +1,11 @@
 /** Calendars, and what their changes mean for schedules. */
 import { AppError } from "../../base/errors.ts";
 import { contentTag, requirePrecondition, type Precondition } from "../../base/precondition.ts";
+import { readShape } from "../../base/shape/read-shape.ts";
 import type { Database } from "../../db/db.ts";
 import { namespaceLock, resourceLock } from "../../engine/store/namespace.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
-import { checkCalendar } from "../domain/check-rule.ts";
-import type { Calendar } from "../domain/rule.ts";
+import { Calendar } from "../domain/rule.ts";
 import * as store from "../store/schedule.ts";
 import { DUE_NOW } from "./advance-schedules.ts";
 import { badSchedule } from "./check-requests.ts";
@@ -17,9 +17,8 @@ export function putCalendar(
   value: unknown,
   precondition: Precondition = {},
 ): Promise<{ readonly calendar: Calendar; readonly effects: Effects }> {
-  const checked = checkCalendar(value);
-  if (checked.kind === "problems") throw badSchedule(checked.problems);
-  const { calendar } = checked;
+  const { value: calendar, problems } = readShape(Calendar, value, { path: "calendar" });
+  if (calendar === undefined) throw badSchedule(problems);
   return database.transaction(async (tx) => {
     await resourceLock(tx, namespaceId, "calendar", calendar.name);
     const [stored] = await store.calendarList(tx, namespaceId, [calendar.name]);

@@ -148,6 +148,21 @@ describe("checkWorkflow", () => {
       { a: { end: { state: "failed" } }, b: { ...pass, needs: "a" } },
       "steps.b can never run: it comes after a, which ends the run",
     ],
+    [
+      "a need that is no name",
+      { a: pass, b: { ...pass, needs: [1, "a"] } },
+      "steps.b.needs[0] must be text, got 1",
+    ],
+    [
+      "a step that is no object, but not those that need it",
+      { a: null, b: { ...pass, needs: "a" } },
+      "steps.a must be an object, got null",
+    ],
+    [
+      "a duration without a unit, once",
+      { a: { wait: { for: JSON.rawJSON("5.0") } } },
+      "steps.a.wait.for must be a duration such as 90s, 1h30m or 2d, got 5; for milliseconds, use forMs",
+    ],
     ["10,001 steps", chain(10_001), "steps must be at most 10000 steps, got 10001"],
   ];
   it("warns about a step that reads itself, and variables that an item would lose", () => {
@@ -174,8 +189,8 @@ describe("checkWorkflow", () => {
     const steps = { a: { task: "t", maxAttempts: "many" }, b: { pass: "${c.output}" } };
 
     assert.deepEqual(problemsOf({ steps }), [
-      'steps.a.maxAttempts must be a whole number from 1 to 1000, got "many"',
       "name is missing",
+      'steps.a.maxAttempts must be a whole number from 1 to 1000, got "many"',
       "steps.b.pass refers to c, which does not exist",
     ]);
   });

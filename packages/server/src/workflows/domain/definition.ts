@@ -1,164 +1,241 @@
-/** What people write: a workflow as JSON or YAML. `compile-workflow.ts` makes a program of it. */
-import type { JobTarget } from "../../engine/domain/job-target.ts";
-import type {
-  Approvers,
-  Computation,
-  StepAttempts,
-  StepCondition,
-  SystemType,
-  WorkflowLimit,
-} from "./program.ts";
+/**
+ * What people write: the fields of a workflow in JSON or YAML. `read-definition.ts` checks which of them go together, and
+ * `compile-workflow.ts` makes a program. Stored definitions are compared as text, so fields never change places.
+ */
+import { JOB_OPTIONS, optionsAt } from "@baton/sdk/internal";
+import { z } from "zod";
 
-export interface WorkflowDefinition {
+import * as limits from "../../base/limits.ts";
+import { checkWorkName } from "../../base/names.ts";
+import { mustBe } from "../../base/shape/read-shape.ts";
+import * as shape from "../../base/shape/shapes.ts";
+import { INSTANT_EXAMPLES } from "../../base/time/instant.ts";
+import { optionShapes } from "../../engine/domain/option-shapes.ts";
+import { WHEN_FULL } from "../../engine/domain/when-full.ts";
+import { COMPUTATION_NAMES, STEP_CONDITIONS, SYSTEM_TYPES } from "./program.ts";
+import { readUntil } from "./read-until.ts";
+
+const { anyObject, anything, fields, flag, integer, needsOneOf, oneOf, optional, text } = shape;
+
+const ITERATIONS_MAX = 100_000;
+const KEPT_ITERATIONS_MAX = 100;
+const BRANCHES_MAX = 100_000;
+
+/** Unlike zod's own inference, this allows types that contain themselves. */
+type Given<Shape> = { readonly [Name in keyof Shape]?: z.output<Shape[Name]> | undefined };
+
+export interface WorkflowDefinition extends Given<typeof WORKFLOW_FIELDS> {
   readonly name: string;
-  readonly description?: string | undefined;
-  /** JSON Schema of the input. */
-  readonly inputSchema?: unknown;
-  readonly variables?: Readonly<Record<string, unknown>> | undefined;
-  /** By name. A step starts when the steps that it needs or refers to have ended. */
   readonly steps: StepDefinitions;
-  /** In place of steps: a worker runs the workflow as a durable function, in jobs of this task. */
-  readonly function?: StepDefinition | undefined;
-  /** Steps that run at the end, whatever happened. */
-  readonly finally?: StepDefinitions | undefined;
-  /** A template. Default: the output of the last step; of several, an object of them by name. */
-  readonly output?: unknown;
-  readonly timeoutMs?: number | undefined;
-  /** The first failure stops all other steps. Default: what does not depend on the failed step runs. */
-  readonly failFast?: boolean | undefined;
-  /** The number of its runs that may run at the same time. A call that starts a run with a limit of its own replaces it. */
-  readonly limit?: WorkflowLimit | undefined;
-  /** Channels that are told when a run fails, and rules of notifications that hold for it, too. */
-  readonly notify?: readonly string[] | undefined;
-  /** A workflow that is started when a run fails. */
-  readonly onFailure?: string | undefined;
-  /**
-   * Templates by name, with the names `run` and `error`: what that workflow gets beside the members of the failed run's input.
-   * Default: its input has `runId`, `error` and `input`.
-   */
-  readonly onFailureInput?: Readonly<Record<string, unknown>> | undefined;
-  /**
-   * What is told of the failure to that workflow, which then also follows a run that one of its own steps cancelled. A job of
-   * `EVENT_TASK` starts it, because it gets the whole execution. Only for workflows that were translated.
-   */
-  readonly onFailureCompute?: Computation | undefined;
-  /** Steps follow the rules of this system where they differ from Baton's. Only for workflows that were translated. */
-  readonly dialect?: "conductor" | undefined;
-  /** The definition that this one was translated from, as it was sent. Runs show it, and failure workflows of Conductor are read from it. */
-  readonly origin?: unknown;
 }
 
 export type StepDefinitions = Readonly<Record<string, StepDefinition>>;
 
 /** Has exactly one member that says what the step does. */
-export interface StepDefinition extends Partial<Omit<JobTarget, "task" | "input">> {
-  /** One name or several. */
-  readonly needs?: string | readonly string[] | undefined;
-  /** Start when the first of `needs` has succeeded. Default: when all have ended. */
-  readonly needsAny?: boolean | undefined;
-  readonly when?: StepCondition | undefined;
-  /** An expression; the step is left out when it is false. */
-  readonly if?: string | undefined;
-  readonly optional?: boolean | undefined;
-  /** A job or a workflow that undoes the step if the run fails or is cancelled. */
-  readonly compensate?: StepDefinition | undefined;
-  /** A template: of a job or of a workflow. */
-  readonly input?: unknown;
-  readonly delayMs?: number | undefined;
+export interface StepDefinition extends Given<typeof STEP_FIELDS> {}
 
-  // What it does.
-  /** A template: a job of this task. */
-  readonly task?: string | undefined;
-  /** JavaScript that computes the output; it sees `input`. */
-  readonly script?: string | undefined;
-  /** A jq filter that is applied to `input`. */
-  readonly jq?: string | undefined;
-  /** A request: the input of the built-in task `http`, as a template. */
-  readonly http?: Readonly<Record<string, unknown>> | undefined;
-  /** The input of the built-in task `container`, as a template. */
-  readonly container?: Readonly<Record<string, unknown>> | undefined;
-  readonly workflow?: string | undefined;
-  /** Its latest version, unless this says another. */
-  readonly workflowVersion?: number | undefined;
-  /** A template of its version, known when the step starts. Only for workflows that were translated. */
-  readonly workflowVersionFrom?: string | undefined;
-  /** With `workflow`: its definition, which need not be registered. */
-  readonly definition?: WorkflowDefinition | undefined;
-  /** With `workflow`: a template of Conductor's definition, translated when the step starts. Only for translated workflows. */
-  readonly definitionFrom?: unknown;
-  /** With `workflow`: the step has succeeded when the workflow has started. Its output has the `runId`. */
-  readonly detached?: boolean | undefined;
+// These hold the places and types of the fields that nest. `read-definition.ts` fills them in, with a bound on their depth.
+const NestedSteps: z.ZodType<StepDefinitions> = z.never();
+const NestedCases: z.ZodType<Readonly<Record<string, StepDefinitions>>> = z.never();
+const NestedStep: z.ZodType<StepDefinition> = z.never();
+const NestedWorkflow: z.ZodType<WorkflowDefinition> = z.never();
+
+const Loop = fields(
+  optional({
+    items: anything.describe("A list with one iteration for each item."),
+    while: text.describe("An expression."),
+    iterationsMax: integer(1, ITERATIONS_MAX).describe("Default: 1,000."),
+    keptMax: integer(0, KEPT_ITERATIONS_MAX).describe(
+      "Iterations whose outputs are kept. Default: 1.",
+    ),
+    /**
+     * A template of what is kept of each iteration. The output of the loop is then an object of these by the numbers of their
+     * iterations, with `iteration`, the last number; of a loop over a list also with `loopItem` and `loopIndex`.
+     */
+    outputs: translated(anything),
+  }),
+  needsOneOf(["items", "while"], "must have items or while"),
+);
+
+/** A text that is no instant stays in the definition: earlier releases stored such workflows. */
+const WaitEnd = text.superRefine((until, context) => {
+  const read = until.includes("${") ? undefined : readUntil(until);
+  if (read === undefined || read.ms !== undefined) return;
+  shape.refuseAt(context, [], mustBe(`an instant such as ${INSTANT_EXAMPLES}`, until) + read.hint);
+});
+
+const Wait = fields(
+  optional({
+    forMs: integer(0, limits.DELAY_MS_MAX).describe("A duration."),
+    until: WaitEnd.describe("RFC 3339 with an offset, or a template."),
+    signal: text.describe("The name of a signal."),
+  }),
+  needsOneOf(["forMs", "until", "signal"], "must have forMs, until or signal, got none"),
+).refine((wait) => !("forMs" in wait && "until" in wait), "must have forMs or until, got both");
+
+const ApproverNames = shape.list(
+  shape.textThat("a literal name", (name) => name !== "" && !name.includes("${")),
+  limits.GRANTED_NAMES_MAX,
+);
+
+const Approval = fields(
+  optional({
+    timeoutMs: integer(1, limits.DELAY_MS_MAX).describe("Until the step fails."),
+    approvers: fields(
+      optional({
+        names: ApproverNames.describe("People."),
+        roles: ApproverNames.describe("Roles."),
+      }),
+      needsOneOf(["names", "roles"], "must have names or roles"),
+    ).describe("Who may decide."),
+    title: text.describe("What approvers are asked. A template."),
+    details: anything.describe("What approvers should know. A template."),
+  }),
+);
+
+const End = fields({
+  state: oneOf(["succeeded", "failed", "cancelled"]),
+  output: anything.optional().describe("Of the run."),
+  reason: text.optional(),
+});
+
+/** Translated workflows have one field more than the option of jobs. */
+const Retry = fields({
+  ...optionShapes(JOB_OPTIONS.retry.fields),
+  isTimeoutFatal: translated(flag).optional(),
+}).describe(JOB_OPTIONS.retry.about);
+
+const Attempts = fields({
+  count: integer(1, limits.MAX_ATTEMPTS_MAX).default(1),
+  retry: Retry.default({}),
+  timeoutMs: integer(0, limits.TIMEOUT_MS_MAX).default(0),
+});
+
+/** A name, or a template of one, which is checked when it is filled in. */
+const TaskName = text.check(
+  shape.passing((field, name) => (name.includes("${") ? undefined : checkWorkName(field, name))),
+);
+
+const StepNames: z.ZodType<string | readonly string[]> = z
+  .union([text, shape.anyList(text)], shape.expecting("a name or a list of names"))
+  // The compiler takes no holes, which refused names leave.
+  .overwrite((names) => (typeof names === "string" ? names : names.flat()));
+
+// Stored definitions have the delay apart from the other options.
+const { delayMs, ...jobOptions } = optionShapes(optionsAt("step"));
+
+export const STEP_FIELDS = {
+  needs: StepNames.describe("Steps that must end first."),
+  needsAny: flag.describe("Starts when the first of needs has succeeded."),
+  when: oneOf(STEP_CONDITIONS).describe("How the steps before it must end."),
+  if: text.describe("An expression; the step is skipped when it is false."),
+  optional: flag.describe("Its failure does not fail the run."),
+  compensate: NestedStep,
+  task: TaskName.describe("Runs a job of this task."),
+  script: text.describe("JavaScript that computes the output; it sees input."),
+  jq: text.describe("A jq filter that is applied to input."),
+  http: anyObject.describe("The input of the built-in task http."),
+  container: anyObject.describe("The input of the built-in task container."),
+  workflow: text.describe("Starts a run of this workflow."),
+  workflowVersion: integer(1, 2 ** 31 - 1).describe("Default: the latest."),
+  /** A template of its version, known when the step starts. */
+  workflowVersionFrom: translated(text),
+  /** What is made of `pass`. */
+  compute: translated(oneOf(COMPUTATION_NAMES)),
+  /** Templates by name, of which those are filled in that `compute` turns out to need. They can refer to steps that have not run. */
+  onDemand: translated(anyObject),
+  /** Of `workflow`, which then need not be registered. */
+  definition: NestedWorkflow,
+  /** A template of Conductor's definition, translated when the step starts. */
+  definitionFrom: translated(anything),
+  /** The step has succeeded when the workflow has started. Its output has the `runId`. */
+  detached: flag.describe("Nothing waits for the end of the workflow."),
+  input: anything.describe("Of the job or workflow."),
+  delayMs,
   /** Steps that belong together; with `each`, they run for each item. */
-  readonly steps?: StepDefinitions | undefined;
-  readonly switch?: unknown;
-  readonly loop?:
-    | {
-        readonly items?: unknown;
-        readonly while?: string | undefined;
-        /** Default: 1,000. */
-        readonly iterationsMax?: number | undefined;
-        /** Default: 1. */
-        readonly keptMax?: number | undefined;
-        /**
-         * A template of what is kept of each iteration. The output of the loop is then an object of these by the numbers of their
-         * iterations, with `iteration`, the last number; of a loop over a list also with `loopItem` and `loopIndex`.
-         */
-        readonly outputs?: unknown;
-      }
-    | undefined;
-  readonly wait?:
-    | {
-        readonly forMs?: number | undefined;
-        readonly until?: string | undefined;
-        readonly signal?: string | undefined;
-      }
-    | undefined;
-  readonly approval?:
-    | {
-        readonly timeoutMs?: number | undefined;
-        readonly approvers?: Approvers | undefined;
-        /** Templates of what approvers are shown. */
-        readonly title?: string | undefined;
-        readonly details?: unknown;
-      }
-    | undefined;
-  readonly set?: Readonly<Record<string, unknown>> | undefined;
-  /** In place of what `set` has: a template of all variables. Only for workflows that were translated. */
-  readonly setFrom?: string | undefined;
-  readonly end?:
-    | {
-        readonly state: "succeeded" | "failed" | "cancelled";
-        readonly output?: unknown;
-        readonly reason?: string | undefined;
-      }
-    | undefined;
-  /** Does nothing but give this output, a template. */
-  readonly pass?: unknown;
-  /** With `pass`: what is made of it. Only for workflows that were translated. */
-  readonly compute?: Computation | undefined;
-  /**
-   * With `compute`: templates by name, of which those are filled in that turn out to be needed. They can refer to steps that have
-   * not run. Only for workflows that were translated.
-   */
-  readonly onDemand?: Readonly<Record<string, unknown>> | undefined;
+  steps: NestedSteps,
+  switch: anything.describe("The value that selects one of the cases."),
+  cases: NestedCases,
+  loop: Loop.describe("Repeats steps."),
+  wait: Wait.describe("Waits for a time or a signal."),
+  approval: Approval.describe("Waits until a person decides."),
+  set: anyObject.describe("Sets variables of the run."),
+  /** In place of what `set` has: a template of all variables. */
+  setFrom: translated(text),
+  end: End.describe("Ends the run."),
+  /** `pass:` alone gives null. */
+  pass: anything.nullable().describe("Gives this output."),
+  each: anything.describe("A list; the step runs once for each item."),
+  parallelMax: integer(1, BRANCHES_MAX).describe("Branches that run at the same time."),
+  failuresMax: integer(0, BRANCHES_MAX).describe("Branches that may fail."),
+  /** An expression of `item`. A branch for which it is true may fail. */
+  optionalIf: translated(text),
+  /** Others see the job's result, or its error, as the output of this type of Conductor's tasks. */
+  outputAs: translated(oneOf(SYSTEM_TYPES)),
+  /** Retries and a time limit, as jobs have them. */
+  attempts: translated(Attempts),
+  /** Queues by task, in place of those that this run hands on. */
+  queues: translated(shape.record(shape.plainName)),
+  /** A template of Conductor's task, whose retries and timeouts the job of an item gets. */
+  optionsFrom: translated(text),
+  /** Its failure stops only the steps behind it that have a `when`, and fails its block at the end. */
+  permissive: translated(flag),
+  ...jobOptions,
+  retry: Retry,
+};
 
-  // What belongs to some of them.
-  /** With `task`, `workflow` or `steps`: a template of a list; once for each item. */
-  readonly each?: unknown;
-  readonly parallelMax?: number | undefined;
-  readonly failuresMax?: number | undefined;
-  /** With `each`: an expression of `item`. A branch for which it is true may fail. Only for workflows that were translated. */
-  readonly optionalIf?: string | undefined;
-  /** With `task`: others see its result, or its error, as the output of this type of Conductor's tasks. Only for workflows that were translated. */
-  readonly outputAs?: SystemType | undefined;
-  /** With `wait` or `workflow`: retries and a time limit, as jobs have them. Only for workflows that were translated. */
-  readonly attempts?: StepAttempts | undefined;
-  /** With `workflow`: queues by task, in place of those that this run hands on. Only for workflows that were translated. */
-  readonly queues?: Readonly<Record<string, string>> | undefined;
-  /** With `each` and `task`: a template of Conductor's task, whose retries and timeouts the job gets. Only for workflows that were translated. */
-  readonly optionsFrom?: string | undefined;
-  /** Its failure stops only the steps behind it that have a `when`, and fails its block at the end. Only for workflows that were translated. */
-  readonly permissive?: boolean | undefined;
-  /** Of a switch: steps by the value of the case; `default` for all others. */
-  readonly cases?: Readonly<Record<string, StepDefinitions>> | undefined;
+const Limit = fields({
+  count: integer(1, limits.RUN_LIMIT_MAX),
+  key: text.optional().describe("A template."),
+  whenFull: oneOf(WHEN_FULL).optional(),
+});
+
+const FunctionJob: z.ZodType<StepDefinition> = fields({
+  task: text.check(shape.passing(checkWorkName)),
+  ...optionShapes(optionsAt("function")),
+}).describe(
+  "Of a durable function, in place of steps: the task whose jobs run it. The SDK writes it.",
+);
+
+export const WORKFLOW_FIELDS = {
+  name: z.string({
+    error: ({ input }) => (input === undefined ? "is missing" : mustBe("text", input)),
+  }),
+  description: shape.descriptionText,
+  inputSchema: anyObject.describe("JSON Schema of the input.") as z.ZodType,
+  variables: anyObject.describe("Their values at the start."),
+  /** By name. A step starts when the steps that it needs or refers to have ended. */
+  steps: NestedSteps,
+  function: FunctionJob,
+  /** Steps that run at the end, whatever happened. */
+  finally: NestedSteps,
+  output: anything.describe("Default: the output of the last step; of several, an object by name."),
+  timeoutMs: integer(1, limits.TIMEOUT_MS_MAX).describe("Time limit of a run."),
+  /** Default: what does not depend on the failed step runs. */
+  failFast: flag.describe("The first failure stops all other steps."),
+  /** A call that starts a run with a limit of its own replaces it. */
+  limit: Limit.describe("How many runs run at the same time."),
+  notify: shape
+    .list(shape.plainName, limits.NOTIFY_NAMES_MAX)
+    .describe("Channels that are told when a run fails, and notification rules that apply."),
+  onFailure: text.describe("A workflow that is started when a run fails."),
+  /**
+   * Templates by name, with the names `run` and `error`: what that workflow gets beside the members of the failed run's input.
+   * Default: its input has `runId`, `error` and `input`.
+   */
+  onFailureInput: translated(anyObject),
+  /** Steps follow the rules of this system where they differ from Baton's. */
+  dialect: translated(oneOf(["conductor"])),
+  /**
+   * What is told of the failure to the workflow `onFailure`, which then also follows a run that one of its own steps cancelled.
+   * A job of `EVENT_TASK` starts it, because it gets the whole execution.
+   */
+  onFailureCompute: translated(oneOf(COMPUTATION_NAMES)),
+  /** The definition that this one was translated from, as it was sent. Runs show it, and failure workflows of Conductor are read from it. */
+  origin: translated(anything),
+};
+
+/** Marks a field that people do not write. */
+export function translated<Value>(field: z.ZodType<Value>): z.ZodType<Value> {
+  return field.meta({ description: "Only for translated workflows.", deprecated: true });
 }

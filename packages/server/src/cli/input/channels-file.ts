@@ -1,0 +1,18 @@
+import { z } from "zod";
+
+const texts = z.array(z.string());
+
+/** What the SDK needs to send a file of channels. The server reads their fields: it knows its plugins and the stored secrets. */
+export const ChannelsFile = z
+  .looseObject({
+    channels: z.array(z.looseObject({ name: z.string(), kind: z.string() })),
+    rules: z
+      .array(z.looseObject({ name: z.string(), events: texts.optional(), channels: texts }))
+      .optional(),
+  })
+  // The file replaces all rules, so a misspelt `rules` would delete them.
+  .refine((file) => file.rules !== undefined || Object.keys(file).length === 1, {
+    path: ["rules"],
+    error: "is missing, and the file has an unknown property instead",
+  })
+  .transform(({ channels, rules = [] }) => ({ channels, rules }));
