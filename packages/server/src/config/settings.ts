@@ -48,11 +48,12 @@ export const whole = (least: number, most: number) =>
     )
     .meta({ type: "integer", minimum: least, maximum: most })
     .transform(Number);
+const commaList = z.string().transform((text) => text.split(",").map((part) => part.trim()));
 /** Names separated by commas. */
-const nameList = z
-  .string()
-  .transform((text) => text.split(",").map((name) => name.trim()))
-  .refine((parts) => parts.every((part) => part !== ""), "must be names separated by commas");
+const nameList = commaList.refine(
+  (parts) => parts.every((part) => part !== ""),
+  "must be names separated by commas",
+);
 const addressRange = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
 const port = whole(0, 65_535);
 /** Milliseconds, or numbers with units such as `5m` and `1m30s`. */
@@ -65,7 +66,10 @@ export const duration = (most: number) =>
 export const JWT_SECRET_CHARACTERS_MIN = 32;
 const days = whole(1, RETENTION_DAYS_MAX);
 export const SECRET_KEYS_RULE = "must be keys of 64 hexadecimal digits, separated by commas";
-const file = z.string().min(1).optional();
+const someText = z.string().min(1);
+const optionalText = someText.optional();
+const offByDefault = z.enum(["true", "false"]).default("false");
+const httpUrl = z.url({ protocol: /^https?$/, error: "must be an http or https URL" });
 
 export const PROFILES = ["development", "staging", "production"] as const;
 export type Profile = (typeof PROFILES)[number];
@@ -104,13 +108,9 @@ const SETTINGS = {
     .describe(
       "development, staging or production. It selects the configuration file, and production refuses unsafe settings.",
     ),
-  BATON_CONFIG_FILE: z
-    .string()
-    .min(1)
-    .optional()
-    .describe(
-      "YAML file with settings. Default: baton.PROFILE.yaml or baton.yaml in the current directory, if it exists.",
-    ),
+  BATON_CONFIG_FILE: optionalText.describe(
+    "YAML file with settings. Default: baton.PROFILE.yaml or baton.yaml in the current directory, if it exists.",
+  ),
   DATABASE_URL: z
     .string()
     .regex(/^postgres(ql)?:\/\//, "must begin with postgres:// or postgresql://")
@@ -120,20 +120,12 @@ const SETTINGS = {
         "Connection string of your PostgreSQL (15 to 18). With several hosts, as in postgres://baton@a:5432,b:5432/baton, connections follow the primary. Without it, Baton uses the embedded one.",
       isSecret: true,
     }),
-  BATON_DATA_DIRECTORY: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({
-      description:
-        "Data directory of the embedded PostgreSQL. Default: .baton in the current directory.",
-      otherKeys: ["cluster.data_dir"],
-    }),
-  BATON_HOST: z
-    .string()
-    .min(1)
-    .default("127.0.0.1")
-    .describe("Address on which HTTP and gRPC listen."),
+  BATON_DATA_DIRECTORY: optionalText.meta({
+    description:
+      "Data directory of the embedded PostgreSQL. Default: .baton in the current directory.",
+    otherKeys: ["cluster.data_dir"],
+  }),
+  BATON_HOST: someText.default("127.0.0.1").describe("Address on which HTTP and gRPC listen."),
   BATON_ACCESS: z
     .enum(["on", "off"])
     .optional()
@@ -145,7 +137,7 @@ const SETTINGS = {
       "An API key with all permissions. Without it, the first start with access control prints one.",
     isSecret: true,
   }),
-  BATON_POLICY_FILE: file.meta({
+  BATON_POLICY_FILE: optionalText.meta({
     description: "File with roles and their permissions, see docs/access.md.",
     otherKeys: ["security.rbac.policy_file"],
     isReloadable: true,
@@ -160,55 +152,37 @@ const SETTINGS = {
       otherKeys: ["security.jwt.secret_key"],
       isSecret: true,
     }),
-  BATON_JWT_KEY_FILE: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({
-      description:
-        "File with the public keys of your identity provider, PEM or JWKS. It may change while the server runs.",
-      otherKeys: ["security.jwt.public_key_path"],
-    }),
-  BATON_JWT_KEYS_URL: z
-    .url({ protocol: /^https?$/ })
-    .optional()
-    .describe("JWKS URL of your identity provider."),
-  BATON_JWT_ISSUER: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({
-      description: "Required issuer (iss) of tokens. Default: any.",
-      otherKeys: ["security.jwt.issuer"],
-    }),
-  BATON_JWT_AUDIENCE: z
-    .string()
-    .min(1)
-    .default("baton")
-    .meta({
-      description: "Required audience (aud) of tokens.",
-      otherKeys: ["security.jwt.audience"],
-    }),
+  BATON_JWT_KEY_FILE: optionalText.meta({
+    description:
+      "File with the public keys of your identity provider, PEM or JWKS. It may change while the server runs.",
+    otherKeys: ["security.jwt.public_key_path"],
+  }),
+  BATON_JWT_KEYS_URL: httpUrl.optional().describe("JWKS URL of your identity provider."),
+  BATON_JWT_ISSUER: optionalText.meta({
+    description: "Required issuer (iss) of tokens. Default: any.",
+    otherKeys: ["security.jwt.issuer"],
+  }),
+  BATON_JWT_AUDIENCE: someText.default("baton").meta({
+    description: "Required audience (aud) of tokens.",
+    otherKeys: ["security.jwt.audience"],
+  }),
   BATON_JWT_TOLERANCE_MS: whole(0, 600_000)
     .default(30_000)
     .describe("Allowed clock skew between the identity provider and Baton."),
   BATON_JWT_ROLES_CLAIM: nameList
     .default(["roles"])
     .describe("Claims that name the roles, separated by commas. For Keycloak: realm_access.roles."),
-  BATON_JWT_NAMESPACES_CLAIM: z
-    .string()
-    .min(1)
+  BATON_JWT_NAMESPACES_CLAIM: someText
     .default("namespaces")
     .describe("The claim that lists the namespaces. * means all."),
   BATON_JWT_NAMESPACES: nameList
     .default(["default"])
     .describe("Namespaces of tokens without that claim, separated by commas. * means all."),
-  BATON_OIDC_ISSUER: z
-    .url({ protocol: /^https?$/ })
+  BATON_OIDC_ISSUER: httpUrl
     .optional()
     .describe("OpenID Connect (OIDC) issuer URL, for single sign-on to the dashboard."),
-  BATON_OIDC_CLIENT_ID: z.string().min(1).default("baton").describe("OIDC client id."),
-  BATON_OIDC_CLIENT_SECRET: z.string().min(1).optional().meta({
+  BATON_OIDC_CLIENT_ID: someText.default("baton").describe("OIDC client id."),
+  BATON_OIDC_CLIENT_SECRET: optionalText.meta({
     description: "OIDC client secret. Public clients have none.",
     isSecret: true,
   }),
@@ -222,32 +196,22 @@ const SETTINGS = {
     .string()
     .default("openid profile email")
     .describe("OIDC scopes to request, separated by spaces or commas. openid is always requested."),
-  BATON_PUBLIC_URL: z
-    .url({ protocol: /^https?$/ })
+  BATON_PUBLIC_URL: httpUrl
     .transform((url) => (url.endsWith("/") ? url : `${url}/`))
     .optional()
     .describe(
       "External URL of Baton, for links in approvals and notifications, and the OIDC redirect URI. Default: the server's own address for links, and the request's for the redirect URI.",
     ),
-  BATON_AUDIT: z
-    .string()
-    .min(1)
-    .optional()
-    .describe(
-      "Where the audit log goes: database, stdout, the path of a file, or off. Default: database with access control, otherwise off.",
-    ),
+  BATON_AUDIT: optionalText.describe(
+    "Where the audit log goes: database, stdout, the path of a file, or off. Default: database with access control, otherwise off.",
+  ),
   BATON_AUDIT_DAYS: days
     .default(AUDIT_DAYS_DEFAULT)
     .describe("Number of days to keep the audit log in the database."),
-  BATON_ALLOW_UNAUTHENTICATED: z
-    .enum(["true", "false"])
-    .default("false")
-    .describe(
-      "true allows a BATON_HOST that other machines can reach without access control. Everyone who reaches it has full access.",
-    ),
-  BATON_ALLOWED_HOSTS: z
-    .string()
-    .transform((text) => text.split(",").map((name) => name.trim()))
+  BATON_ALLOW_UNAUTHENTICATED: offByDefault.describe(
+    "true allows a BATON_HOST that other machines can reach without access control. Everyone who reaches it has full access.",
+  ),
+  BATON_ALLOWED_HOSTS: commaList
     .refine(
       (names) => names.every((name) => /^(\*|[\w.-]+)$/.test(name) || isIPv6(name)),
       "must be host names or addresses without scheme and port, separated by commas",
@@ -265,16 +229,16 @@ const SETTINGS = {
     .describe(
       "Comma-separated addresses and CIDR ranges of proxies whose X-Forwarded-For and X-Forwarded-Prefix are trusted. Default: none.",
     ),
-  BATON_TLS_CERT_FILE: file.meta({
+  BATON_TLS_CERT_FILE: optionalText.meta({
     description:
       "PEM file with the server's certificate, followed by intermediate ones. HTTP and gRPC then accept only TLS. A renewed file is used within seconds.",
     otherKeys: ["security.tls.cert_file"],
   }),
-  BATON_TLS_KEY_FILE: file.meta({
+  BATON_TLS_KEY_FILE: optionalText.meta({
     description: "PEM file with the server's private key.",
     otherKeys: ["security.tls.key_file"],
   }),
-  BATON_TLS_CLIENT_CA_FILE: file.meta({
+  BATON_TLS_CLIENT_CA_FILE: optionalText.meta({
     description: "PEM file with the CAs that sign client certificates. Enables mutual TLS.",
     otherKeys: ["security.tls.ca_file"],
   }),
@@ -313,7 +277,7 @@ const SETTINGS = {
         "Key that encrypts secrets: 64 hexadecimal digits, the same on all servers. Several keys are separated by commas; the first one encrypts. Default: a generated key in the data directory.",
       isSecret: true,
     }),
-  BATON_SECRETS_KEY_FILE: file.describe(
+  BATON_SECRETS_KEY_FILE: optionalText.describe(
     "File with the keys, one on each line, instead of BATON_SECRETS_KEY. A changed file is used at once.",
   ),
   BATON_HTTP_PORT: port
@@ -330,9 +294,7 @@ const SETTINGS = {
         "Prometheus metrics port. 0 picks a free port, off disables metrics. Default: 9090, or a free port if that is in use.",
       otherKeys: ["metrics.port", "scheduler.metrics_port"],
     }),
-  BATON_METRICS_HOST: z
-    .string()
-    .min(1)
+  BATON_METRICS_HOST: someText
     .default("127.0.0.1")
     .describe("Address on which metrics listen. Everyone who reaches it can read them."),
   BATON_METRICS_PREFIX: z
@@ -340,9 +302,7 @@ const SETTINGS = {
     .regex(/^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/, "must be 1 to 64 letters, digits or _")
     .default("baton")
     .describe("Prefix of metric names."),
-  BATON_SERVER_NAME: z
-    .string()
-    .min(1)
+  BATON_SERVER_NAME: someText
     .max(128)
     .optional()
     .meta({
@@ -417,15 +377,12 @@ const SETTINGS = {
       "Packages or files of plugins, separated by commas, or JSON with their settings. See docs/plugins.md.",
     )
     .meta({ isSecret: true, type: ["string", "array", "object"] }),
-  BATON_HEARTBEAT_URL: z
-    .url({ protocol: /^https?$/, error: "must be an http or https URL" })
+  BATON_HEARTBEAT_URL: httpUrl
     .optional()
     .describe(
       "URL that each server calls every minute while it works. A monitoring service can raise an alarm when the calls stop.",
     ),
-  BATON_KAFKA_BROKERS: z
-    .string()
-    .transform((text) => text.split(",").map((broker) => broker.trim()))
+  BATON_KAFKA_BROKERS: commaList
     .refine(
       (brokers) => brokers.every((broker) => /^[\w.-]+:\d{1,5}$/.test(broker)),
       "must be host:port, separated by commas",
@@ -434,12 +391,8 @@ const SETTINGS = {
     .describe("Kafka brokers as host:port, separated by commas. See docs/kafka.md."),
   BATON_KAFKA_EVENTS_TOPIC: kafkaTopic.describe("Topic to which all events are sent."),
   BATON_KAFKA_JOBS_TOPIC: kafkaTopic.describe("Topic whose messages are submitted as jobs."),
-  BATON_KAFKA_USERNAME: z.string().min(1).optional().describe("User for SASL."),
-  BATON_KAFKA_PASSWORD: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({ description: "Password for SASL.", isSecret: true }),
+  BATON_KAFKA_USERNAME: optionalText.describe("User for SASL."),
+  BATON_KAFKA_PASSWORD: optionalText.meta({ description: "Password for SASL.", isSecret: true }),
   BATON_KAFKA_SASL_MECHANISM: z
     .enum(KAFKA_SASL_MECHANISMS)
     .default("PLAIN")
@@ -451,16 +404,10 @@ const SETTINGS = {
     .describe(
       "Consumer group for jobs; event handlers add -conductor. Default: see docs/kafka.md.",
     ),
-  BATON_KAFKA_TLS: z
-    .enum(["true", "false"])
-    .default("false")
-    .describe("true encrypts the connections to Kafka."),
-  BATON_KAFKA_PUBLISH: z
-    .enum(["true", "false"])
-    .default("false")
-    .describe(
-      "true: servers run Conductor's KAFKA_PUBLISH tasks. false: your workers poll for them.",
-    ),
+  BATON_KAFKA_TLS: offByDefault.describe("true encrypts the connections to Kafka."),
+  BATON_KAFKA_PUBLISH: offByDefault.describe(
+    "true: servers run Conductor's KAFKA_PUBLISH tasks. false: your workers poll for them.",
+  ),
   BATON_AMQP_URL: z
     .url({ protocol: /^amqps?$/, error: "must be an amqp or amqps URL" })
     .optional()
@@ -508,23 +455,17 @@ const SETTINGS = {
   )
     .optional()
     .describe("Statuses for that listener, separated by commas. Default: SCHEDULED."),
-  BATON_CONDUCTOR_STRICT: z
-    .enum(["true", "false"])
-    .default("false")
-    .describe(
-      "true: refuses as Conductor does a batch with an invalid definition, and the skip of a task that is already scheduled.",
-    ),
+  BATON_CONDUCTOR_STRICT: offByDefault.describe(
+    "true: refuses as Conductor does a batch with an invalid definition, and the skip of a task that is already scheduled.",
+  ),
   BATON_CONDUCTOR_LISTENER_HEADER: z
     .string()
     .regex(/^[\w-]+: *[ -~]+$/, "must be a header such as Authorization: Bearer abc")
     .optional()
     .meta({ description: "Header of the requests to these URLs, as name: value.", isSecret: true }),
-  BATON_STRICT: z
-    .enum(["true", "false"])
-    .default("false")
-    .describe(
-      "true refuses the untidy input that otherwise gets a warning, see docs/upgrading.md. The SDK reads it too.",
-    ),
+  BATON_STRICT: offByDefault.describe(
+    "true refuses the untidy input that otherwise gets a warning, see docs/upgrading.md. The SDK reads it too.",
+  ),
   BATON_LOG_LEVEL: z
     .enum(["trace", "debug", "info", "warn", "error", "silent"])
     .default("info")
