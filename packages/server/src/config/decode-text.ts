@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { markedEncoding } from "@baton/sdk/internal";
 
 /**
  * The text of a file as editors save it: UTF-8 or UTF-16, with or without a byte order mark, and with any kind of line end.
@@ -6,7 +7,7 @@ import { isUtf8 } from "node:buffer";
  * @throws Error for other encodings: a guess could change a password
  */
 export function decodeText(bytes: Buffer): string {
-  const encoding = markedEncoding(bytes);
+  const encoding = markedEncoding(bytes) ?? "utf-8";
   const text = new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, "\n");
   if (text.includes("\0")) throw new Error("it is neither UTF-8 nor UTF-16. Save it as UTF-8.");
   if (encoding !== "utf-8" || isUtf8(bytes)) return text;
@@ -14,10 +15,4 @@ export function decodeText(bytes: Buffer): string {
   const line = text.split("\n").findIndex((one) => one.replace(/(^|\s)#.*/, "").includes("\uFFFD"));
   if (line >= 0) throw new Error(`line ${line + 1} is not UTF-8. Save the file as UTF-8.`);
   return text;
-}
-
-/** YAML 1.2 §5.2: a file starts with a byte order mark or an ASCII character. */
-export function markedEncoding([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  if (first === 0 || (first === 0xfe && second === 0xff)) return "utf-16be";
-  return second === 0 || (first === 0xff && second === 0xfe) ? "utf-16le" : "utf-8";
 }

@@ -1,6 +1,7 @@
 /** Bytes as text without a byte order mark, and with line feeds for all kinds of line end. */
 import { isAscii } from "node:buffer";
 import { TextDecoder } from "node:util";
+import { markedEncoding } from "@baton/sdk/internal";
 
 import { TableError } from "./table-error.ts";
 
@@ -76,13 +77,6 @@ const HELD_BYTES_MAX = 4;
 function lastAsciiEnd(bytes: Buffer): number {
   const end = bytes.findLastIndex((byte) => byte < 0x80) + 1;
   return bytes.length - end > HELD_BYTES_MAX ? bytes.length : end;
-}
-
-/** By the byte order mark. Without one, UTF-16 shows in the zero byte of a Latin letter. */
-function markedEncoding([first, second]: Uint8Array): string | undefined {
-  if (first === 0xef && second === 0xbb) return "utf-8";
-  if (first === 0 || (first === 0xfe && second === 0xff)) return "utf-16be";
-  return second === 0 || (first === 0xff && second === 0xfe) ? "utf-16le" : undefined;
 }
 
 async function* withEnd(chunks: ReturnType<Bytes>): AsyncGenerator<Uint8Array | undefined> {

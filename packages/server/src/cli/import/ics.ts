@@ -3,13 +3,13 @@ import path from "node:path";
 import { runInNewContext } from "node:vm";
 
 import type { Calendar } from "@baton/sdk";
+import { markedEncoding } from "@baton/sdk/internal";
 import ICAL from "ical.js";
 
 import { shown } from "../../base/cut-text.ts";
 import { isDate, YEAR_END } from "../../base/time/days.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import { CALENDAR_DATES_MAX } from "../../base/limits.ts";
-import { markedEncoding } from "../../config/decode-text.ts";
 import { CliError } from "../failure.ts";
 import { readInput } from "../input/input.ts";
 import { note } from "../output/output.ts";

@@ -1,7 +1,7 @@
 /** Where `baton submit --file` takes its jobs from: JSON Lines, or the rows of a table. */
 import { TextDecoder } from "node:util";
+import { markedEncoding } from "@baton/sdk/internal";
 
-import { markedEncoding } from "../../config/decode-text.ts";
 import { CliError, usageError } from "../failure.ts";
 import { warn } from "../output/warnings.ts";
 import { readChunks, requireFile, STDIN } from "./input.ts";
@@ -38,7 +38,7 @@ async function* asJsonLines(path: string, chunks: AsyncIterable<Buffer>): AsyncG
   let decoder: TextDecoder | undefined;
   let hasOnlyReturns: boolean | undefined;
   for await (const given of chunks) {
-    if (hasOnlyReturns === undefined && markedEncoding(given) !== "utf-8")
+    if (hasOnlyReturns === undefined && markedEncoding(given)?.startsWith("utf-16"))
       decoder = new TextDecoder(markedEncoding(given));
     const chunk =
       decoder === undefined ? given : Buffer.from(decoder.decode(given, { stream: true }));
