@@ -78,7 +78,7 @@ export function withDefault<Schema extends TSchema>(
   return Type.Optional(Type.Unsafe<Static<Schema> | undefined>({ ...schema, default: value }));
 }
 
-/** A property that may be left out or be null; both mean absent. For schemas with one `type`. */
+/** A property that may be left out or be null; both mean absent. For schemas with a `type`. */
 export function optional<Schema extends TSchema>(
   schema: Schema,
 ): TOptional<TUnsafe<Static<Schema> | null>> {
@@ -91,7 +91,7 @@ export function orNull<Schema extends TSchema>(schema: Schema): TUnsafe<Static<S
     "enum" in schema && Array.isArray(schema.enum) ? schema.enum : undefined;
   return Type.Unsafe<Static<Schema> | null>({
     ...schema,
-    type: ["type" in schema ? schema.type : "string", "null"],
+    type: ["type" in schema ? schema.type : "string", "null"].flat(),
     ...(values === undefined ? {} : { enum: [...values, null] }),
   });
 }

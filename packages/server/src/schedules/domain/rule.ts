@@ -30,9 +30,14 @@ const ClockChangePolicy = shape.fields({
    * When clocks jump from 02:00 to 03:00, a tick at 02:30 is left out (`skip`), runs at 03:30 (`shift`), or runs at 03:00
    * (`run_at_jump`, the default), once however many ticks the jump skipped.
    */
-  skipped: shape.oneOf(SKIPPED_TIMES).optional(),
-  /** Which of two equal local times runs when clocks are set back. Default: `first`. */
-  doubled: shape.oneOf(DOUBLED_TIMES).optional(),
+  skipped: shape
+    .oneOf(SKIPPED_TIMES)
+    .optional()
+    .describe("A local time that does not exist. Default: run_at_jump."),
+  doubled: shape
+    .oneOf(DOUBLED_TIMES)
+    .optional()
+    .describe("A local time that occurs twice. Default: first."),
 });
 export type ClockChangePolicy = z.output<typeof ClockChangePolicy>;
 
@@ -50,27 +55,33 @@ const CalendarNames = shape.list(shape.text, limits.SCHEDULE_CALENDARS_MAX).opti
 const RuleCalendars = shape.fields({
   leaveOut: CalendarNames.describe("Ticks inside of any of these are left out."),
   keep: CalendarNames.describe("Ticks outside of all of these are left out."),
-  /** A tick that would be left out runs at the same local time on the next day that allows it. For cron rules only. */
-  isMovedToNextDay: shape.flag.optional(),
+  isMovedToNextDay: shape.flag
+    .optional()
+    .describe("Moves excluded ticks of cron rules to the same local time on the next allowed day."),
 });
 export type RuleCalendars = z.output<typeof RuleCalendars>;
 
 export const RULE_FIELDS = shape.optional({
-  /** Lines of one dialect; the rule ticks when any of them does. One can name its own zone: `TZ=Asia/Tokyo 0 9 * * *`. */
-  cron: oneOrMore(shape.text, limits.CRON_LINES_MAX),
-  dialect: shape.oneOf(CRON_DIALECTS).describe("Default: standard."),
+  cron: oneOrMore(shape.text, limits.CRON_LINES_MAX).describe(
+    "Cron expressions, such as 0 9 * * 1-5. One can name its own zone: TZ=Asia/Tokyo 0 9 * * *.",
+  ),
+  dialect: shape.oneOf(CRON_DIALECTS).describe("Default: standard, five fields."),
   every: IntervalRule.describe("A fixed interval in elapsed time, whatever clocks do."),
-  at: oneOrMore(Instant, limits.SCHEDULE_INSTANTS_MAX).describe("Instants; a one-shot has one."),
+  at: oneOrMore(Instant, limits.SCHEDULE_INSTANTS_MAX).describe(
+    "Timestamps: RFC 3339 with an offset.",
+  ),
   custom: CustomRule.describe("A rule of a kind that a plugin adds."),
-  timeZone: shape.text.describe("IANA name. Default: UTC."),
+  timeZone: shape.text.describe("IANA name, such as Europe/Lisbon. Default: UTC."),
   clockChange: ClockChangePolicy,
   calendars: RuleCalendars.describe("By name, read in the rule's time zone."),
   startAt: Instant.describe("No tick before this instant."),
   endAt: Instant.describe("No tick at this instant or later."),
-  /** The rule ends after this number of ticks, counted from `startAt`, whether they were run or skipped. */
-  tickCount: shape.integer(1, limits.SCHEDULE_TICKS_MAX),
-  /** Each schedule runs later than its nominal times by a constant of its own, from 0 to this. Default: 0. */
-  spreadMs: shape.integer(0, limits.SCHEDULE_SPREAD_MS_MAX),
+  tickCount: shape
+    .integer(1, limits.SCHEDULE_TICKS_MAX)
+    .describe("Maximum number of ticks from startAt, whether they were run or skipped."),
+  spreadMs: shape
+    .integer(0, limits.SCHEDULE_SPREAD_MS_MAX)
+    .describe("Delays each schedule by a fixed offset between 0 and this value."),
 });
 
 /**
@@ -89,17 +100,24 @@ export const OVERLAPS = ["allow", "skip", "buffer_one", "buffer_all", "cancel_ru
 /** Which ticks still run that an outage delayed by more than `TICK_GRACE_MS`; `all` within a window. */
 export const CATCH_UPS = ["none", "last", "all"] as const;
 
-/** What a schedule does when it is busy or late. */
-export const SchedulePolicy = shape.fields({
-  overlap: shape.oneOf(OVERLAPS).optional().describe("Default: skip."),
-  catchUp: shape.oneOf(CATCH_UPS).optional().describe("Default: last."),
-  /** How late a tick may be that `all` still runs. Default: a day. */
-  catchUpWindowMs: shape.integer(0, limits.CATCH_UP_WINDOW_MS_MAX).optional(),
-  /** Pause the schedule after this number of failed ticks in a row. Default: never. */
-  pauseAfterFailures: shape.integer(1, limits.TICK_FAILURES_MAX).optional(),
-  /** Channels that are told when its jobs are dead or its runs fail, and rules of notifications that hold for it, too. */
-  notify: shape.list(shape.plainName, limits.NOTIFY_NAMES_MAX).optional(),
+export const POLICY_FIELDS = shape.optional({
+  overlap: shape
+    .oneOf(OVERLAPS)
+    .describe("What a tick does while the job of an earlier one has not ended. Default: skip."),
+  catchUp: shape.oneOf(CATCH_UPS).describe("Which ticks run after an outage. Default: last."),
+  catchUpWindowMs: shape
+    .integer(0, limits.CATCH_UP_WINDOW_MS_MAX)
+    .describe("Maximum age of the ticks that catchUp: all runs. Default: one day."),
+  pauseAfterFailures: shape
+    .integer(1, limits.TICK_FAILURES_MAX)
+    .describe("Pause the schedule after this number of failed ticks in a row."),
+  notify: shape
+    .list(shape.plainName, limits.NOTIFY_NAMES_MAX)
+    .describe("Channels to notify of dead jobs and failed runs, or notification rules to apply."),
 });
+
+/** What a schedule does when it is busy or late. */
+export const SchedulePolicy = shape.fields(POLICY_FIELDS);
 export type SchedulePolicy = z.output<typeof SchedulePolicy>;
 
 export const WEEKDAYS = [
@@ -115,6 +133,13 @@ export const WEEKDAYS = [
 const FullDate = shape.textThat("a date like 2026-12-25", isDate);
 const YearlyDate = shape.textThat("a month and day like 12-25", (date) => isDate(`2024-${date}`));
 
+export const CALENDAR_FIELDS = shape.optional({
+  dates: shape.list(FullDate, limits.CALENDAR_DATES_MAX).describe("YYYY-MM-DD."),
+  yearlyDates: shape.list(YearlyDate, 366).describe("MM-DD."),
+  weekdays: shape.list(shape.oneOf(WEEKDAYS), 7),
+  hours: shape.list(shape.integer(0, 23), 24).describe("9 is 09:00 to 09:59. Default: all."),
+});
+
 /**
  * A named set of days or hours. A day belongs to it when any of `dates`, `yearlyDates` and `weekdays` names it; without
  * these three every day does. With `hours`, only these hours of its days belong to it.
@@ -122,13 +147,7 @@ const YearlyDate = shape.textThat("a month and day like 12-25", (date) => isDate
  * @example { "name": "holidays", "dates": ["2026-04-03"], "yearlyDates": ["12-25"] }
  */
 export const Calendar = shape.fields(
-  {
-    name: shape.plainName,
-    dates: shape.list(FullDate, limits.CALENDAR_DATES_MAX).optional().describe("YYYY-MM-DD."),
-    yearlyDates: shape.list(YearlyDate, 366).optional().describe("MM-DD."),
-    weekdays: shape.list(shape.oneOf(WEEKDAYS), 7).optional(),
-    hours: shape.list(shape.integer(0, 23), 24).optional().describe("9 is 09:00 to 09:59."),
-  },
+  { name: shape.plainName, ...CALENDAR_FIELDS },
   ({ name: _name, ...lists }, context) => {
     if (Object.values(lists).some((items) => items?.length !== 0)) return;
     const problem = "must have dates, yearlyDates, weekdays or hours, got none of them";
@@ -144,5 +163,5 @@ function oneOrMore(item: z.ZodString, countMax: number): z.ZodType<readonly stri
     if (!Array.isArray(value)) context.addIssue(mustBe("text or a list", value));
     return value;
   };
-  return z.preprocess(asList, shape.list(item, countMax)).meta({ type: ["string", "array"] });
+  return z.preprocess(asList, shape.list(item, countMax)).meta({ type: ["array", "string"] });
 }
