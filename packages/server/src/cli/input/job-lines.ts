@@ -3,8 +3,6 @@
  * cut at line feeds only, because other separators are legal inside of JSON strings.
  */
 import type { EnqueueOptions, JobRequest } from "@baton/sdk";
-import { JOB_OPTIONS } from "@baton/sdk/internal";
-import { INSTANT_EXAMPLES, readInstant } from "@baton/sdk/time";
 import { z } from "zod";
 
 import { shown } from "../../base/cut-text.ts";
@@ -13,6 +11,7 @@ import type { SpecProblem } from "../../base/names.ts";
 import { CliError } from "../failure.ts";
 import { parseJsonText, withPlainOptions } from "../output/json-text.ts";
 import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
+import { JobObject } from "./job-line-shape.ts";
 import { WrongLines } from "./wrong-lines.ts";
 
 /** One line that is not empty. */
@@ -34,52 +33,6 @@ export interface LineDefaults {
   readonly options: EnqueueOptions;
 }
 
-const milliseconds = z.int().min(0).optional();
-// UTF-8 has no lone surrogates; in JSON text they hide behind escapes.
-const wellFormed = z.string().refine((value) => value.isWellFormed(), "has a lone surrogate");
-const JobObject = z.strictObject({
-  task: wellFormed.min(1).optional(),
-  input: z.unknown().optional(),
-  inputContentType: wellFormed.optional(),
-  queue: wellFormed.optional(),
-  priority: z.int32().optional(),
-  delayMs: milliseconds,
-  runAt: z
-    .string()
-    .transform((text, context) => {
-      const instant = readInstant(text);
-      if (instant.kind === "instant") return new Date(instant.ms);
-      context.addIssue(
-        `expected a date and time with an offset such as ${INSTANT_EXAMPLES}, got ${shown(text)}${instant.hint}`,
-      );
-      return z.NEVER;
-    })
-    .optional(),
-  maxAttempts: z.int32().min(1).optional(),
-  retry: z
-    .strictObject({
-      strategy: z.enum(JOB_OPTIONS.retry.fields.strategy.choices).optional(),
-      baseMs: milliseconds,
-      maxMs: milliseconds,
-      jitter: z.enum(JOB_OPTIONS.retry.fields.jitter.choices).optional(),
-    })
-    .optional(),
-  attemptTimeoutMs: milliseconds,
-  queueTimeoutMs: milliseconds,
-  deadlineMs: milliseconds,
-  heartbeatTimeoutMs: milliseconds,
-  cancelGraceMs: milliseconds,
-  tags: z.array(wellFormed).optional(),
-  idempotencyKey: wellFormed.optional(),
-  uniqueKey: wellFormed.optional(),
-  onConflict: z.enum(JOB_OPTIONS.onConflict.choices).optional(),
-  debounce: z
-    .strictObject({ key: wellFormed, delayMs: z.int().min(1), maxDelayMs: milliseconds })
-    .optional(),
-  requires: z.record(wellFormed, wellFormed).optional(),
-  prefers: z.record(wellFormed, wellFormed).optional(),
-  slots: z.int32().min(1).optional(),
-});
 /** The members of a job. */
 export const JOB_SCHEMA = z.toJSONSchema(JobObject, { io: "input" });
 
