@@ -465,13 +465,7 @@ export class BatonClient implements Client {
   }
 
   async diagnose(): Promise<Diagnosis> {
-    const { findings, setAside } = await this.#ask(this.#services.servers.diagnose, {});
-    const items = setAside.map((item) => ({
-      ...item,
-      namespace: item.namespace,
-      content: item.content,
-    }));
-    return { findings, setAside: items };
+    return toView(await this.#ask(this.#services.servers.diagnose, {}));
   }
 
   async namespaces(): Promise<readonly NamespaceView[]> {

@@ -1,7 +1,7 @@
 /** The part of the client that is about identities, API keys and roles. */
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, optionNames, withoutUnknown } from "../base/option-names.ts";
-import type { View } from "../base/view.ts";
+import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/access.ts";
 import type { Calls } from "../transport/services.ts";
 
@@ -113,7 +113,7 @@ export function toIdentity(identity: wire.Identity): IdentityView {
 }
 
 function toRole(role: wire.Role): RoleView {
-  return { ...role, description: role.description === "" ? undefined : role.description };
+  return toView(role, "description");
 }
 
 /** On the wire an empty list means all. */

@@ -1,6 +1,6 @@
 /** The part of the client that is about the audit log. */
 import { toView, type View } from "../base/view.ts";
-import type { AuditRecord as WireRecord } from "../gen/baton/v1/access.ts";
+import type { AuditFault, AuditRecord as WireRecord } from "../gen/baton/v1/access.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 
@@ -29,13 +29,7 @@ export interface AuditVerification {
   readonly linkCount: number;
   readonly recordCount: number;
   /** Empty: no record was changed or removed. */
-  readonly faults: readonly {
-    readonly server: string;
-    readonly at: Date | undefined;
-    readonly chain: string;
-    readonly number: number;
-    readonly problem: string;
-  }[];
+  readonly faults: readonly View<AuditFault>[];
 }
 
 export interface Audit {
@@ -61,7 +55,7 @@ export function makeAudit({ services: { access }, ask }: Calls): Audit {
     },
     verify: async () => {
       const sum = { linkCount: 0, recordCount: 0 };
-      const faults: AuditVerification["faults"][number][] = [];
+      const faults: AuditFault[] = [];
       const parts = pagesOf((cursor) => ask(access.verifyAudit, { cursor }));
       for await (const part of parts) {
         sum.linkCount += part.linkCount;

@@ -1,17 +1,13 @@
 /** The part of the client that is about secrets. */
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
+import type { View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/secret.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
 
 /** A secret without its value, which the server gives only to workers. */
-export interface SecretView {
-  readonly name: string;
-  readonly updatedAt: Date | undefined;
-  /** Who set the value. */
-  readonly updatedBy: string;
-  /** Only jobs of these tasks get the value. Empty: all tasks, and channels. */
-  readonly tasks: readonly string[];
+export interface SecretView extends Omit<View<wire.Secret>, "warning"> {
   /** In the result of `set`: why the value is risky, if it is. */
   readonly warning?: string | undefined;
 }

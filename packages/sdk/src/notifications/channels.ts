@@ -1,5 +1,5 @@
 /** The part of the client that is about notifications. docs/notifications.md lists the fields of channels and rules. */
-import type { View } from "../base/view.ts";
+import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/channel.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
@@ -83,6 +83,6 @@ function isRule(value: object): value is NotificationRule {
   return "name" in value && "channels" in value;
 }
 
-function toDelivery({ rule, error, recipient, ...delivery }: wire.Delivery): Delivery {
-  return { ...delivery, recipient, rule: rule || undefined, error: error || undefined };
+function toDelivery(delivery: wire.Delivery): Delivery {
+  return toView(delivery, "rule", "error");
 }

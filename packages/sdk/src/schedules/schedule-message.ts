@@ -102,13 +102,14 @@ export function toWireCalendar(calendar: Calendar): WireCalendar {
 }
 
 export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse): Schedule {
-  const { spec, pause } = schedule;
+  const { id, summary, spec, source, sourceVersion, ...status } = schedule;
+  const { pause } = status;
   const { rule, policy, job } = spec ?? {};
   return {
-    id: schedule.id,
+    id,
     name: spec?.name ?? "",
     description: present(spec?.description),
-    summary: schedule.summary,
+    summary,
     rule: rule === undefined ? {} : toRule(rule),
     policy: withoutAbsent({
       overlap: present(policy?.overlap),
@@ -123,25 +124,11 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
       ...(job && pickOptions(JOB_ROWS, optionsOfSpec(job))),
       tags: job?.tags.length ? job.tags : undefined,
     }),
-    nextAt: schedule.nextAt,
-    lastAt: schedule.lastAt,
-    lastSuccessAt: schedule.lastSuccessAt,
-    failureCount: schedule.failureCount,
-    runningCount: schedule.runningCount,
-    bufferedCount: schedule.bufferedCount,
-    pause: pause && {
-      at: pause.at ?? new Date(0),
-      by: pause.by,
-      reason: present(pause.reason),
-      until: pause.until,
-    },
-    source:
-      schedule.source === ""
-        ? undefined
-        : { name: schedule.source, version: schedule.sourceVersion },
+    ...status,
+    pause: pause && { ...toView(pause, "reason"), at: pause.at ?? new Date(0) },
+    source: source === "" ? undefined : { name: source, version: sourceVersion },
     createdAt: schedule.createdAt ?? new Date(0),
     updatedAt: schedule.updatedAt ?? new Date(0),
-    warnings: schedule.warnings,
   };
 }
 

@@ -9,12 +9,16 @@ interface ScheduledJob extends Pick<JobOptions, keyof RowsAt<"schedule">> {
   readonly input: unknown;
 }
 
-export interface Schedule {
-  readonly id: string;
+interface SchedulePause extends View<wire.SchedulePause, "reason"> {
+  readonly at: Date;
+}
+
+export interface Schedule extends Omit<
+  View<wire.Schedule>,
+  "spec" | "pause" | "source" | "sourceVersion"
+> {
   readonly name: string;
   readonly description: string | undefined;
-  /** The rule in words. */
-  readonly summary: string;
   readonly rule: {
     readonly cron?: readonly string[] | undefined;
     readonly dialect?: string | undefined;
@@ -48,30 +52,11 @@ export interface Schedule {
   };
   /** The job of each tick. */
   readonly job: ScheduledJob;
-  /** When the next tick runs. Absent: none will, or none while it is paused. */
-  readonly nextAt: Date | undefined;
-  /** Nominal time of the latest tick that ran, and of the latest one whose job succeeded. */
-  readonly lastAt: Date | undefined;
-  readonly lastSuccessAt: Date | undefined;
-  /** Ticks in a row whose jobs died. */
-  readonly failureCount: number;
-  readonly runningCount: number;
-  readonly bufferedCount: number;
-  readonly pause:
-    | {
-        readonly at: Date;
-        readonly by: string;
-        readonly reason: string | undefined;
-        /** It resumes by itself then. */
-        readonly until: Date | undefined;
-      }
-    | undefined;
+  readonly pause: SchedulePause | undefined;
   /** The program that keeps it; absent for one that a person made. */
   readonly source: { readonly name: string; readonly version: string } | undefined;
   readonly createdAt: Date;
   readonly updatedAt: Date;
-  /** What is allowed and probably not meant. */
-  readonly warnings: readonly string[];
 }
 
 /** A tick, or a range of ticks that were skipped together. */
@@ -113,10 +98,7 @@ export interface SchedulePlan {
 }
 
 /** What became of a schedule that a program sent: created, updated, unchanged, removed, newer, foreign. */
-export interface AppliedSchedule {
-  readonly name: string;
-  readonly result: string;
-}
+export interface AppliedSchedule extends View<wire.AppliedSchedule> {}
 
 /**
  * A named set of days or hours. A day belongs to it when any of `dates`, `yearlyDates` and `weekdays` names it; without

@@ -62,11 +62,7 @@ export function toRunSummary(run: wire.Run): RunSummary {
     isWaiting: run.isWaiting,
     generation: run.generation,
     unresolvedCount: run.unresolvedCount,
-    pause: pause && {
-      at: pause.at ?? new Date(0),
-      by: pause.by,
-      reason: present(pause.reason),
-    },
+    pause: pause && { ...toView(pause, "reason"), at: pause.at ?? new Date(0) },
   };
 }
 
