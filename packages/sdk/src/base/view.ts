@@ -30,3 +30,15 @@ export function toView<Message extends object, Absent extends keyof Message = ne
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion
   return view as View<Message, Absent>;
 }
+
+/** A copy without the fields that are `undefined`. @param isAbsent which other values to omit */
+export function withoutAbsent<Fields extends object>(
+  fields: Fields,
+  isAbsent?: (value: unknown) => boolean,
+): Fields {
+  const copy = { ...fields };
+  for (const name in copy) {
+    if (copy[name] === undefined || isAbsent?.(copy[name]) === true) delete copy[name];
+  }
+  return copy;
+}

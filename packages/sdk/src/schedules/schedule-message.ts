@@ -1,7 +1,7 @@
 /** Schedules and calendars as messages. */
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
-import { toView } from "../base/view.ts";
+import { toView, withoutAbsent } from "../base/view.ts";
 import type {
   Calendar as WireCalendar,
   PlannedTick as WirePlannedTick,
@@ -10,6 +10,7 @@ import type {
   ScheduleSpec as WireSpec,
   Tick as WireTick,
 } from "../gen/baton/v1/schedule.ts";
+import { isEmpty } from "../jobs/filter.ts";
 import { present, type ParseJson } from "../jobs/from-wire.ts";
 import { toJobSpec } from "../jobs/job-spec.ts";
 import { isTask, stepsOf, type Task } from "../jobs/task.ts";
@@ -111,13 +112,7 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
     description: present(spec?.description),
     summary,
     rule: rule === undefined ? {} : toRule(rule),
-    policy: withoutAbsent({
-      overlap: present(policy?.overlap),
-      catchUp: present(policy?.catchUp),
-      catchUpWindowMs: policy?.catchUpWindowMs,
-      pauseAfterFailures: policy?.pauseAfterFailures,
-      notify: policy === undefined || policy.notify.length === 0 ? undefined : policy.notify,
-    }),
+    policy: policy === undefined ? {} : withoutEmpty(policy),
     job: withoutAbsent({
       task: job?.task ?? "",
       input: parse(job?.input.toString("utf8") || "null"),
@@ -132,35 +127,18 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
   };
 }
 
-function toRule(rule: WireRule): Schedule["rule"] {
+function toRule({ skippedTimes, doubledTimes, ...rule }: WireRule): Schedule["rule"] {
   const { every, custom, calendars } = rule;
-  const clockChange = withoutAbsent({
-    skipped: present(rule.skippedTimes),
-    doubled: present(rule.doubledTimes),
-  });
-  return withoutAbsent({
-    cron: rule.cron.length === 0 ? undefined : rule.cron,
-    dialect: present(rule.dialect),
-    every:
-      every && withoutAbsent({ intervalMs: every.intervalMs, anchorAt: present(every.anchorAt) }),
-    at: rule.at.length === 0 ? undefined : rule.at,
+  const clockChange = withoutEmpty({ skipped: skippedTimes, doubled: doubledTimes });
+  return withoutEmpty({
+    ...rule,
+    every: every && withoutEmpty(every),
     custom: custom && {
       kind: custom.kind,
       ...(custom.options !== "" && { options: JSON.parse(custom.options) as unknown }),
     },
-    timeZone: present(rule.timeZone),
     clockChange: Object.keys(clockChange).length === 0 ? undefined : clockChange,
-    calendars:
-      calendars &&
-      withoutAbsent({
-        leaveOut: calendars.leaveOut.length === 0 ? undefined : calendars.leaveOut,
-        keep: calendars.keep.length === 0 ? undefined : calendars.keep,
-        isMovedToNextDay: calendars.isMovedToNextDay || undefined,
-      }),
-    startAt: present(rule.startAt),
-    endAt: present(rule.endAt),
-    tickCount: rule.tickCount,
-    spreadMs: rule.spreadMs,
+    calendars: calendars && withoutEmpty(calendars),
   });
 }
 
@@ -179,14 +157,12 @@ export function toTick(tick: WireTick): Tick {
 }
 
 export function toCalendar(calendar: WireCalendar): Calendar {
-  const { name, dates, yearlyDates, weekdays, hours } = calendar;
-  return {
-    name,
-    ...(dates.length > 0 && { dates }),
-    ...(yearlyDates.length > 0 && { yearlyDates }),
-    ...(weekdays.length > 0 && { weekdays }),
-    ...(hours.length > 0 && { hours }),
-  };
+  return withoutEmpty(calendar);
+}
+
+/** Without the values by which a message says that a field is absent. */
+function withoutEmpty<Fields extends object>(fields: Fields): Fields {
+  return withoutAbsent(fields, (value) => value === false || isEmpty(value));
 }
 
 /** The schedules that a task or a workflow has, as `client.schedules.apply` takes them. */
@@ -201,14 +177,6 @@ export function schedulesOf(owner: Task | Workflow): readonly ScheduleRequest[] 
 
 function nameOf(task: Task | string): string {
   return isTask(task) ? task.name : task;
-}
-
-function withoutAbsent<Fields extends object>(fields: Fields): Fields {
-  const copy = { ...fields };
-  for (const name in copy) {
-    if (copy[name] === undefined) delete copy[name];
-  }
-  return copy;
 }
 
 function listOf(

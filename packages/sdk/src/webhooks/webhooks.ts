@@ -2,7 +2,7 @@
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { checkOptionNames } from "../base/option-names.ts";
-import { toView, type View } from "../base/view.ts";
+import { toView, withoutAbsent, type View } from "../base/view.ts";
 import * as wire from "../gen/baton/v1/webhook.ts";
 import { oneOf, parseTrusted, type ParseJson } from "../jobs/from-wire.ts";
 import { pagesOf } from "../transport/pages.ts";
@@ -72,7 +72,7 @@ export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls):
       const input = Buffer.from(
         webhook.input === undefined ? "" : jsonText("input", webhook.input),
       );
-      const message = { ...wire.Webhook.fromPartial({}), ...withoutUndefined(webhook), input };
+      const message = { ...wire.Webhook.fromPartial({}), ...withoutAbsent<object>(webhook), input };
       return toWebhook(await ask(webhooks.put, message), parseJson);
     },
     delete: async (name) => void (await ask(webhooks.delete, { name })),
@@ -94,10 +94,6 @@ function checkKinds({ secrets, trustsDeliveryHeader = false }: Webhook): void {
   if (!Array.isArray(secrets)) throw refusal("secrets", "an array of names", secrets);
   if (typeof trustsDeliveryHeader !== "boolean")
     throw refusal("trustsDeliveryHeader", "a boolean", trustsDeliveryHeader);
-}
-
-function withoutUndefined(fields: object): object {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
 function toWebhook(message: wire.Webhook, parse: ParseJson | undefined): WebhookView {
