@@ -407,13 +407,9 @@ export class BatonClient implements Client {
     filter: JobFilter,
     includePayloads: boolean,
   ): AsyncGenerator<Job<Output>, void, undefined> {
-    let cursor: string | undefined;
-    do {
-      const options = { includePayloads, limit: PAGE_JOBS, cursor };
-      const page: PageOf<Output> = await this.#page<Output>(filter, options);
-      yield* page.jobs;
-      cursor = page.nextCursor;
-    } while (cursor !== undefined);
+    const options = { includePayloads, limit: PAGE_JOBS };
+    const pages = pagesOf((cursor) => this.#page<Output>(filter, { ...options, cursor }));
+    for await (const page of pages) yield* page.jobs;
   }
 
   watch(filter: JobFilter = {}, options: WatchOptions = {}): AsyncIterable<JobEvent> {

@@ -55,9 +55,7 @@ export function makeChannels({ services: { channels }, ask, once }: Calls): Chan
       ),
     test: async (name) => toDelivery(await once(channels.test, { name })),
     deliveries: async function* ({ channel = "" } = {}) {
-      const pages = pagesOf((cursor) =>
-        ask(channels.listDeliveries, { channel, limit: undefined, cursor }),
-      );
+      const pages = pagesOf((cursor) => ask(channels.listDeliveries, { channel, cursor }));
       for await (const page of pages) yield* page.deliveries.map(toDelivery);
     },
   };

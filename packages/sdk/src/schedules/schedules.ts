@@ -112,9 +112,7 @@ export function makeSchedules({
     get: async (name) => toView(await ask(schedules.get, { name })),
     list: async function* ({ namePrefix = "", source = "", isPaused } = {}) {
       const filter = { namePrefix, source, isPaused };
-      const pages = pagesOf((cursor) =>
-        ask(schedules.list, { ...filter, limit: undefined, cursor }),
-      );
+      const pages = pagesOf((cursor) => ask(schedules.list, { ...filter, cursor }));
       for await (const page of pages) yield* page.schedules.map(toView);
     },
     delete: async (name) => {
@@ -151,9 +149,7 @@ export function makeSchedules({
       };
     },
     ticks: async function* (schedule) {
-      const pages = pagesOf((cursor) =>
-        ask(schedules.listTicks, { schedule, limit: undefined, cursor }),
-      );
+      const pages = pagesOf((cursor) => ask(schedules.listTicks, { schedule, cursor }));
       for await (const page of pages) yield* page.ticks.map(toTick);
     },
   };

@@ -77,9 +77,7 @@ export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls):
     },
     delete: async (name) => void (await ask(webhooks.delete, { name })),
     deliveries: async function* (name, { outcome = "" } = {}) {
-      const pages = pagesOf((cursor) =>
-        ask(webhooks.listDeliveries, { name, outcome, limit: undefined, cursor }),
-      );
+      const pages = pagesOf((cursor) => ask(webhooks.listDeliveries, { name, outcome, cursor }));
       for await (const page of pages) yield* page.deliveries.map((delivery) => toView(delivery));
     },
   };

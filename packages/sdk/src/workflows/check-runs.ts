@@ -21,7 +21,7 @@ export async function* checkRuns(
       `check needs a workflow with run(input, ctx), got ${shown(workflow)}`,
     );
   const filter = toWireRunFilter({ workflow: workflow.name, states: ["running"] });
-  const pages = pagesOf((cursor) => ask(runs.list, { ...filter, limit: undefined, cursor }));
+  const pages = pagesOf((cursor) => ask(runs.list, { ...filter, cursor }));
   for await (const page of pages) {
     for (const { id: runId, generation } of page.runs) {
       const records: StepRecord[] = [];

@@ -54,7 +54,7 @@ export function makeRunTriage({
   return {
     count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),
     approvals: async function* () {
-      const pages = pagesOf((cursor) => ask(runs.listApprovals, { limit: undefined, cursor }));
+      const pages = pagesOf((cursor) => ask(runs.listApprovals, { cursor }));
       for await (const page of pages) yield* page.items.map((approval) => toView(approval));
     },
     history: async (runId) => toView(await ask(runs.getHistory, { runId })),

@@ -133,7 +133,7 @@ export function makeWorkflows(calls: Calls): Workflows {
       await once(workflows.delete, { name, version });
     },
     list: async function* () {
-      const pages = pagesOf((cursor) => ask(workflows.list, { limit: undefined, cursor }));
+      const pages = pagesOf((cursor) => ask(workflows.list, { cursor }));
       for await (const page of pages)
         yield* page.workflows.map((workflow) => toWorkflowView(workflow, parseJson));
     },
@@ -284,7 +284,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       toRun<Output>(await ask(runs.get, { runId, ...checkedRange(range ?? {}) }), parseJson),
     watch,
     logs: async function* (runId) {
-      const pages = pagesOf((cursor) => ask(runs.listLogs, { runId, limit: undefined, cursor }));
+      const pages = pagesOf((cursor) => ask(runs.listLogs, { runId, cursor }));
       for await (const page of pages)
         yield* page.lines.map((line) => toRunLogLine(line, parseJson));
     },
