@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 
 import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/access.ts";
 import { makeAudit } from "./access/audit.ts";
-import { BatonError, hasItemCode } from "./base/errors.ts";
+import { lacksDefinition } from "./base/errors.ts";
 import {
   CALL_TIMEOUT_MS_DEFAULT,
   CONNECT_TIMEOUT_MS_DEFAULT,
@@ -509,7 +509,7 @@ export class BatonClient implements Client {
     try {
       return await submit();
     } catch (error) {
-      const missing = missingTasks(error, tasks);
+      const missing = lacksDefinition(error, "task") ? tasks.filter((task) => isTask(task)) : [];
       if (missing.length === 0) throw error;
       for (const task of missing) await this.tasks.put(task);
       return submit();
@@ -535,15 +535,4 @@ export class BatonClient implements Client {
 
 interface PageOf<Output> extends JobPage {
   readonly jobs: readonly Job<Output>[];
-}
-
-/** The task objects among `tasks` that the error says are unknown to the server. */
-function missingTasks(error: unknown, tasks: readonly (Task | string)[]): readonly Task[] {
-  if (!(error instanceof BatonError)) return [];
-  const isMissing =
-    error.code === "task_not_found" ||
-    // A new namespace has no tasks; the first definition creates it.
-    error.code === "namespace_not_found" ||
-    (error.code === "bulk_rejected" && hasItemCode(error.details["items"], "task_not_found"));
-  return isMissing ? tasks.filter((task) => isTask(task)) : [];
 }

@@ -106,7 +106,7 @@ function failureMessage(job: Job): string {
 }
 
 /** Whether a bulk was refused for this reason, among others. @param items `details.items` of its error */
-export function hasItemCode(items: unknown, code: string): boolean {
+function hasItemCode(items: unknown, code: string): boolean {
   return (
     Array.isArray(items) &&
     items.some(
@@ -119,4 +119,12 @@ export function hasItemCode(items: unknown, code: string): boolean {
 /** @throws BatonError invalid_argument */
 export function refuse(message: string): never {
   throw new BatonError("invalid_argument", message);
+}
+
+/** Whether a call failed for want of a definition. A new namespace has none; the first one creates it. */
+export function lacksDefinition(error: unknown, kind: "task" | "workflow"): boolean {
+  if (!(error instanceof BatonError)) return false;
+  const code = `${kind}_not_found` as const;
+  if (error.code === "bulk_rejected") return hasItemCode(error.details["items"], code);
+  return error.code === code || error.code === "namespace_not_found";
 }

@@ -1,5 +1,5 @@
 /** The part of the client that is about workflows and their runs. */
-import { BatonError, hasItemCode } from "../base/errors.ts";
+import { BatonError, lacksDefinition } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { PAGE_RUNS } from "../base/limits.ts";
 import { checkOptionNames, withoutUnknown } from "../base/option-names.ts";
@@ -198,7 +198,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     try {
       return await send();
     } catch (error) {
-      if (!isWorkflow(workflow) || !isUnknown(error)) throw error;
+      if (!isWorkflow(workflow) || !lacksDefinition(error, "workflow")) throw error;
       const definition = jsonText("definition", workflow);
       await ask(workflows.put, { definition, isNewOnly: true });
       return send();
@@ -353,14 +353,4 @@ function targetOf(
   if (typeof workflow === "string") return { workflow };
   if (isWorkflow(workflow)) return { workflow: workflow.name };
   return { definition: jsonText("definition", workflow.definition) };
-}
-
-/** A new namespace has no workflows; the first one creates it. */
-function isUnknown(error: unknown): boolean {
-  return (
-    error instanceof BatonError &&
-    (error.code === "workflow_not_found" ||
-      error.code === "namespace_not_found" ||
-      (error.code === "bulk_rejected" && hasItemCode(error.details["items"], "workflow_not_found")))
-  );
 }
