@@ -1,10 +1,9 @@
 /** baton.v1.ChannelService. */
 import { ChannelServiceDefinition, type Channels } from "@baton/sdk/contract";
-import { AppError } from "../../base/errors.ts";
 import { checkJsonText } from "../../base/json/json-text.ts";
 import type { ChannelsView } from "../../notifications/operations/channels.ts";
 import type { Method, MethodContext } from "./methods.ts";
-import { presentText } from "./present.ts";
+import { presentText, requireJson } from "./present.ts";
 import { serve } from "./serve.ts";
 
 export function channelMethods(context: MethodContext): readonly Method[] {
@@ -31,7 +30,5 @@ function channelsMessage({ channels, rules }: ChannelsView): Channels {
 }
 
 function parse(text: string, field: string): unknown {
-  const read = checkJsonText(text);
-  if (read.kind === "ok") return read.value;
-  throw new AppError(read.code, `${field}: ${read.message}`, { field });
+  return requireJson(checkJsonText(text), field).value;
 }

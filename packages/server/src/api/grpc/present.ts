@@ -1,11 +1,22 @@
 /** Protobuf says "absent" with an empty text or list; the domain says it with `undefined`. */
 import type { TObject } from "typebox";
 import { AppError } from "../../base/errors.ts";
+import type { JsonTextResult } from "../../base/json/json-text.ts";
 import { memberOf } from "../../base/pages.ts";
 import type { SchemaNode, View } from "../../base/schema.ts";
 
 export function presentText(text: string): string | undefined {
   return text === "" ? undefined : text;
+}
+
+/** @param subject begins the error's message @throws AppError malformed_json, payload_too_large */
+export function requireJson(
+  json: JsonTextResult,
+  field: string,
+  subject: string = field,
+): { readonly text: string; readonly value: unknown } {
+  if (json.kind === "ok") return json;
+  throw new AppError(json.code, `${subject}: ${json.message}`, { field });
 }
 
 /**

@@ -13,7 +13,7 @@ import type { ScheduleView } from "../../schedules/domain/schedule-view.ts";
 import type { Tick } from "../../schedules/domain/tick.ts";
 import { jobTargetOf } from "../job-target.ts";
 import { jobSpecFromMessage } from "./jobs/job-spec-message.ts";
-import { presentText } from "./present.ts";
+import { presentText, requireJson } from "./present.ts";
 import type { Fields } from "./serve.ts";
 import { wantsMessage } from "./task-message.ts";
 
@@ -65,11 +65,7 @@ export function ruleFromMessage(rule: RuleMessage | undefined): unknown {
 
 function optionsOf(text: string): unknown {
   if (text === "") return undefined;
-  const json = parseJsonText(Buffer.from(text));
-  if (json.kind !== "invalid") return json.value;
-  throw new AppError(json.code, `rule.custom.options: ${json.message}`, {
-    field: "rule.custom.options",
-  });
+  return requireJson(parseJsonText(Buffer.from(text)), "rule.custom.options").value;
 }
 
 export function scheduleMessage(view: ScheduleView): Fields<ScheduleMessage> {

@@ -3,11 +3,10 @@ import type {
   Wants as WantsMessage,
   TaskDefinition as TaskDefinitionMessage,
 } from "@baton/sdk/contract";
-import { AppError } from "../../base/errors.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { TaskOptions, type TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { Labels, Wants } from "../../engine/domain/wants.ts";
-import { fromMessage } from "./present.ts";
+import { fromMessage, requireJson } from "./present.ts";
 import type { Fields } from "./serve.ts";
 
 /**
@@ -50,9 +49,5 @@ export function taskDefinitionMessage(task: TaskDefinition): Fields<TaskDefiniti
 
 function schemaText(bytes: Buffer): string | undefined {
   if (bytes.length === 0) return undefined;
-  const parsed = parseJsonText(bytes);
-  if (parsed.kind === "ok") return parsed.text;
-  throw new AppError(parsed.code, `inputSchema must be JSON: ${parsed.message}`, {
-    field: "inputSchema",
-  });
+  return requireJson(parseJsonText(bytes), "inputSchema", "inputSchema must be JSON").text;
 }

@@ -1,7 +1,6 @@
 /** baton.v1.WebhookService. */
 import { WebhookServiceDefinition } from "@baton/sdk/contract";
 
-import { AppError } from "../../base/errors.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { memberOf } from "../../base/pages.ts";
 import {
@@ -10,7 +9,7 @@ import {
   type WebhookView,
 } from "../../webhooks/domain/webhook.ts";
 import type { Method, MethodContext } from "./methods.ts";
-import { fromMessage } from "./present.ts";
+import { fromMessage, requireJson } from "./present.ts";
 import { serve } from "./serve.ts";
 
 export function webhookMethods(context: MethodContext): readonly Method[] {
@@ -39,7 +38,5 @@ function webhookMessage(view: WebhookView): Omit<WebhookView, "input"> & { input
 
 function inputText(bytes: Uint8Array): string | undefined {
   if (bytes.length === 0) return undefined;
-  const json = parseJsonText(bytes);
-  if (json.kind === "ok") return json.text;
-  throw new AppError(json.code, `input: ${json.message}`, { field: "input" });
+  return requireJson(parseJsonText(bytes), "input").text;
 }

@@ -24,7 +24,7 @@ import { decodeMessage } from "./decode.ts";
 import { requestIdOf } from "./entrance-request.ts";
 import { errorFields, errorStatus } from "./error-status.ts";
 import { type Method, type MethodContext, serverStream } from "./methods.ts";
-import { fromMessage, presentText } from "./present.ts";
+import { fromMessage, presentText, requireJson } from "./present.ts";
 import { serve } from "./serve.ts";
 import {
   runEntryMessage,
@@ -158,9 +158,7 @@ function checkedJson(
   text: string,
   bytesMax: number,
 ): { readonly text: string; readonly value: unknown } {
-  const checked = checkJsonText(text, { bytesMax });
-  if (checked.kind === "ok") return checked;
-  throw new AppError(checked.code, `${field} must be JSON: ${checked.message}`, { field });
+  return requireJson(checkJsonText(text, { bytesMax }), field, `${field} must be JSON`);
 }
 
 function runRequest(request: StartRunRequest, payloadBytesMax: number): RunRequest {
