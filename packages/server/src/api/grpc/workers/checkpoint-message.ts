@@ -1,5 +1,5 @@
 /** The checkpoints and histories of durable functions as messages. */
-import type * as wire from "@baton/sdk/contract";
+import * as wire from "@baton/sdk/contract";
 
 import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
@@ -12,6 +12,7 @@ import {
   type NewRecord,
   type StepRecord,
 } from "../../../workflows/domain/functions/history.ts";
+import { toMessage } from "../serve.ts";
 import { errorOf } from "./worker-message.ts";
 
 const NAME_CHARACTERS_MAX = 200;
@@ -99,35 +100,6 @@ function oneOf<Member extends string>(
 }
 
 export function recordMessage(record: StepRecord): wire.StepRecord {
-  const { number, atMs, name, kind, state, output, error, isInDoubt, isAdded, arrival, dueMs } =
-    record;
-  const {
-    after = 0,
-    target = "",
-    attempts = 0,
-    durationMs = 0,
-    isUndoable = false,
-    compensates = "",
-    round = 0,
-  } = record;
-  return {
-    number,
-    atMs,
-    name,
-    kind,
-    state,
-    after,
-    target,
-    attempts,
-    durationMs,
-    isUndoable,
-    compensates,
-    round,
-    isInDoubt,
-    isAdded,
-    arrival,
-    dueMs,
-    output: output === undefined ? undefined : Buffer.from(output),
-    error: error && { code: error.code, message: error.message, stack: error.stack ?? "" },
-  };
+  const output = record.output === undefined ? undefined : Buffer.from(record.output);
+  return toMessage(wire.StepRecord, { ...record, output, isCleanUp: undefined });
 }
