@@ -6,8 +6,10 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { FastifyReply } from "fastify";
+import type { FastifyReply, FastifyRequest } from "fastify";
 import { EVENT_STREAM_RETRY_MS } from "../../base/limits.ts";
+import { asAppError, problemJson } from "./problem.ts";
+import type { RouteOptions } from "./routes.ts";
 
 export interface ServerSentEvent {
   readonly event: string;
@@ -22,20 +24,16 @@ export interface ResumePoint {
   readonly id: string;
 }
 
-export interface EventStreamOptions {
-  /** Ends the stream. Aborts when the client is gone or the server stops. */
-  readonly signal: AbortSignal;
-  readonly heartbeatMs: number;
-  readonly stallMsMax: number;
-  /** The last event of a stream whose source failed. */
-  readonly onError: (error: unknown) => ServerSentEvent;
-}
-
-/** Answers a request with events until they end, the signal aborts or the reader stalls. Never rejects. */
+/**
+ * Answers a request with events until they end, the signal aborts or the reader stalls. Never rejects.
+ *
+ * @param signal aborts when the client is gone or the server stops
+ */
 export async function sendEvents(
   reply: FastifyReply,
   events: AsyncIterable<ServerSentEvent | ResumePoint>,
-  options: EventStreamOptions,
+  signal: AbortSignal,
+  { heartbeatMs, stallMsMax }: RouteOptions,
 ): Promise<void> {
   const { raw } = reply.hijack();
   // The client may go at any time, also between two writes.
@@ -50,17 +48,17 @@ export async function sendEvents(
   raw.write(`retry: ${EVENT_STREAM_RETRY_MS}\n\n`);
   const ended = new AbortController();
   const end = (): void => ended.abort();
-  options.signal.addEventListener("abort", end, { once: true });
-  const heartbeats = sendHeartbeats(raw, options.heartbeatMs, ended.signal);
+  signal.addEventListener("abort", end, { once: true });
+  const heartbeats = sendHeartbeats(raw, heartbeatMs, ended.signal);
   try {
     for await (const event of events) {
-      if (options.signal.aborted) break;
-      if (!raw.write(eventText(event))) await drained(raw, options);
+      if (signal.aborted) break;
+      if (!raw.write(eventText(event))) await drained(raw, signal, stallMsMax);
     }
   } catch (error) {
-    if (!options.signal.aborted && !raw.destroyed) raw.write(eventText(options.onError(error)));
+    if (!signal.aborted && !raw.destroyed) raw.write(eventText(problemEvent(error, reply.request)));
   }
-  options.signal.removeEventListener("abort", end);
+  signal.removeEventListener("abort", end);
   end();
   await heartbeats;
   raw.end();
@@ -83,6 +81,12 @@ export async function* viewEvents<View>(
   }
 }
 
+/** The last event of a stream that failed. */
+function problemEvent(error: unknown, request: FastifyRequest): ServerSentEvent {
+  const path = request.url.split("?", 1).join();
+  return { event: "problem", data: problemJson(asAppError(error, request), path) };
+}
+
 /** The lines of one event. */
 function eventText(event: ServerSentEvent | ResumePoint): string {
   const id = event.id === undefined ? "" : `id: ${event.id}\n`;
@@ -103,9 +107,9 @@ async function sendHeartbeats(
 }
 
 /** Waits until the reader took what was written; a reader that takes too long is cut off. */
-async function drained(raw: ServerResponse, options: EventStreamOptions): Promise<void> {
-  const patience = AbortSignal.timeout(options.stallMsMax);
-  await once(raw, "drain", { signal: AbortSignal.any([options.signal, patience]) }).catch(
+async function drained(raw: ServerResponse, signal: AbortSignal, msMax: number): Promise<void> {
+  const patience = AbortSignal.timeout(msMax);
+  await once(raw, "drain", { signal: AbortSignal.any([signal, patience]) }).catch(
     (error: unknown) => {
       if (patience.aborted) raw.destroy();
       throw error;

@@ -24,7 +24,7 @@ import { optionsOfBody } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
 import { listCompiler, readList } from "./jobs/bulk-items.ts";
 import { reason } from "./jobs/job-change.ts";
-import { eventStream, problemEvent } from "./jobs/job-events.ts";
+import { eventStream } from "./jobs/job-events.ts";
 import { traceOf } from "./jobs/job-submit.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
@@ -150,7 +150,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     query: stepRange,
     isQueryOpen: true,
     response: {
-      200: Type.Unsafe<string>(eventStream("run", "Run")),
+      200: eventStream("run", "Run"),
       ...refusals(400, 404, 429),
     },
     handler: async (request, reply) => {
@@ -165,11 +165,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       // The first view is awaited before anything is sent, so that an unknown run is a plain 404.
       const first = await views.next();
       if (first.done === true) return await reply.send("");
-      await sendEvents(reply, viewEvents(first.value, views, runEvent), {
-        ...options,
-        signal: watch.signal,
-        onError: (error) => problemEvent(error, request),
-      });
+      await sendEvents(reply, viewEvents(first.value, views, runEvent), watch.signal, options);
       return await reply;
     },
   });

@@ -1,11 +1,10 @@
 /** Watching a namespace as a whole, for dashboards. */
-import { Type } from "@fastify/type-provider-typebox";
 import { Summary, type SummaryView } from "../../engine/domain/views/queue-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import type { RouteOptions } from "../http/routes.ts";
 import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
 import { viewJson } from "../http/view-json.ts";
-import { eventStream, problemEvent } from "./jobs/job-events.ts";
+import { eventStream } from "./jobs/job-events.ts";
 import { refusals } from "./refusals.ts";
 import { routesOf } from "./route.ts";
 
@@ -17,17 +16,13 @@ export function summaryRoutes(app: HttpApp, options: RouteOptions): void {
       "Server-sent events named `summary`: the state as it is, then again after changes, at most once a second. " +
       "Intended for dashboards: the cost does not grow with the number of jobs or watchers.",
     response: {
-      200: Type.Unsafe<string>(eventStream("summary", "Summary")),
+      200: eventStream("summary", "Summary"),
       ...refusals(429),
     },
     handler: async (request, reply) => {
       using watch = options.longRequests.open(reply.raw);
       const summaries = request.operations.watchSummary(watch.signal);
-      await sendEvents(reply, summaryEvents(summaries), {
-        ...options,
-        signal: watch.signal,
-        onError: (error) => problemEvent(error, request),
-      });
+      await sendEvents(reply, summaryEvents(summaries), watch.signal, options);
       return await reply;
     },
   });

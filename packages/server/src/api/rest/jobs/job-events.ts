@@ -1,5 +1,5 @@
 /** Watching one job or the jobs of a filter, as server-sent events. */
-import { Type } from "@fastify/type-provider-typebox";
+import { Type, type TUnsafe } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 import { AppError } from "../../../base/errors.ts";
 import { isFinal } from "../../../engine/domain/job.ts";
@@ -11,7 +11,6 @@ import {
   type JobView,
 } from "../../../engine/domain/views/job-view.ts";
 import type { HttpApp } from "../../http/app.ts";
-import { asAppError, problemJson } from "../../http/problem.ts";
 import type { RouteOptions } from "../../http/routes.ts";
 import { sendEvents, viewEvents, type ResumePoint, type ServerSentEvent } from "../../http/sse.ts";
 import { viewJson } from "../../http/view-json.ts";
@@ -22,11 +21,11 @@ import { withJsonInput } from "./job-json.ts";
 import { JobParams } from "./jobs.ts";
 
 /** The answer of a route that sends events. @param data name of a schema of the document */
-export function eventStream(name: string, data: string): object {
-  return {
+export function eventStream(name: string, data: string): TUnsafe<string> {
+  return Type.Unsafe<string>({
     description: `Events named ${name}; the data of each is a ${data} of this document.`,
     content: { "text/event-stream": { schema: { type: "string" } } },
-  };
+  });
 }
 
 export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
@@ -40,7 +39,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
       "change, ending after its final state. A browser that reconnects after the end gets 204 and stops.",
     params: JobParams,
     response: {
-      200: Type.Unsafe<string>(eventStream("job", "Job")),
+      200: eventStream("job", "Job"),
       204: Type.Null({ description: "Last-Event-ID was the job's final event." }),
       ...refusals(400, 404, 429),
     },
@@ -55,11 +54,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
         await views.return?.();
         return await reply.code(204).send(null);
       }
-      await sendEvents(reply, viewEvents(first.value, views, jobEvent), {
-        ...options,
-        signal: watch.signal,
-        onError: (error) => problemEvent(error, request),
-      });
+      await sendEvents(reply, viewEvents(first.value, views, jobEvent), watch.signal, options);
       return await reply;
     },
   });
@@ -82,7 +77,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
       ),
     },
     response: {
-      200: Type.Unsafe<string>(eventStream("job", "JobEvent")),
+      200: eventStream("job", "JobEvent"),
       ...refusals(400, 429),
     },
     handler: async (request, reply) => {
@@ -90,11 +85,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
       const afterSequence = lastSequence(request) ?? request.query.afterSequence;
       using watch = longRequests.open(reply.raw);
       const events = request.operations.watchEvents(filter, afterSequence, watch.signal, true);
-      await sendEvents(reply, changeEvents(events), {
-        ...options,
-        signal: watch.signal,
-        onError: (error) => problemEvent(error, request),
-      });
+      await sendEvents(reply, changeEvents(events), watch.signal, options);
       return await reply;
     },
   });
@@ -118,12 +109,6 @@ async function* changeEvents(
 /** Equal only for equal ends: a dead job that was redriven and died again has another attempt. */
 function idOf(job: JobView): string {
   return `${job.attempt}.${job.state}`;
-}
-
-/** The last event of a stream that failed. */
-export function problemEvent(error: unknown, request: FastifyRequest): ServerSentEvent {
-  const path = request.url.split("?", 1).join();
-  return { event: "problem", data: problemJson(asAppError(error, request), path) };
 }
 
 function lastSequence(request: FastifyRequest): number | undefined {
