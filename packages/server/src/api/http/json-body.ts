@@ -1,6 +1,7 @@
 /** Request bodies: JSON only, checked once, the numbers of inputs kept as their author wrote them. */
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { AppError } from "../../base/errors.ts";
+import { exactJson } from "../../base/json/exact-json.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 
 declare module "fastify" {
@@ -72,4 +73,13 @@ function encodingFault({ headers }: FastifyRequest): AppError | undefined {
 export function memberOf(value: unknown, key: string | number): unknown {
   if (typeof value !== "object" || value === null) return undefined;
   return Object.getOwnPropertyDescriptor(value, key)?.value;
+}
+
+/** A member of a body as JSON text, with its numbers as they were written. */
+export function memberText(
+  { body, bodyText }: { readonly body: unknown; readonly bodyText: string },
+  name: string,
+): string | undefined {
+  const member = memberOf(exactJson(body, bodyText), name);
+  return member === undefined ? undefined : JSON.stringify(member);
 }

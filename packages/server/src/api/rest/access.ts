@@ -4,7 +4,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { Identity, Key, Role } from "../../access/domain/access-view.ts";
 import { optional } from "../../base/schema.ts";
 import type { HttpApp } from "../http/app.ts";
-import { listOf, viewOf } from "../http/view-json.ts";
+import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
 
@@ -48,14 +48,7 @@ function keyRoutes(app: HttpApp): void {
       ...refusals(400, 404, 429),
     },
     handler: async (request, reply) => {
-      const { name, roles, namespaces, tasks, expiresInMs } = request.body;
-      const created = await request.operations.keyCreate({
-        name,
-        roles,
-        namespaces: namespaces ?? undefined,
-        tasks: tasks ?? undefined,
-        expiresInMs: expiresInMs ?? undefined,
-      });
+      const created = await request.operations.keyCreate(withoutNulls(request.body));
       return reply.code(201).send({ id: created.id, key: created.key });
     },
   });
@@ -84,12 +77,8 @@ function roleRoutes(app: HttpApp): void {
     calls: ["rolePut"],
     body: closed({ permissions: names, description: optional(Type.String()) }),
     response: { 200: viewOf(Role), ...refusals(400, 429) },
-    handler: async (request) => {
-      const { name } = request.params;
-      const description = request.body.description ?? undefined;
-      const role = { name, permissions: request.body.permissions, description };
-      return request.operations.rolePut(role);
-    },
+    handler: ({ params, body, operations }) =>
+      operations.rolePut({ name: params.name, ...withoutNulls(body) }),
   });
 
   route("DELETE /roles/:name", {

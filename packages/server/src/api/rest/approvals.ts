@@ -8,6 +8,13 @@ import { viewOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 
+export const execution = optional(
+  Type.Integer({
+    description:
+      "Of the approval that you saw. Refused if the step has made another request since.",
+  }),
+);
+
 export function approvalRoutes(app: HttpApp): void {
   const route = routesOf(app, "runs");
   route("GET /approvals", {
@@ -25,15 +32,7 @@ export function approvalRoutes(app: HttpApp): void {
       operationId: `${verb}Step`,
       summary: `${isApproved ? "Approves" : "Rejects"} a step that waits for a decision`,
       calls: ["runSignal"],
-      body: closed({
-        comment: optional(Type.String()),
-        execution: optional(
-          Type.Integer({
-            description:
-              "Of the approval that you saw. Refused if the step has made another request since.",
-          }),
-        ),
-      }),
+      body: closed({ comment: optional(Type.String()), execution }),
       isBodyOptional: true,
       response: { 204: Type.Null(), ...refusals(400, 404, 409) },
       handler: ({ params, body, operations }) =>

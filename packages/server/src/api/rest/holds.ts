@@ -16,6 +16,10 @@ const TargetParams = Type.Object({
   name: Type.String(),
 });
 
+export const until = optional(
+  Type.String({ format: "date-time", description: "When to resume automatically. RFC 3339." }),
+);
+
 export function holdRoutes(app: HttpApp): void {
   const route = routesOf(app, "holds");
   route("GET /holds", {
@@ -34,12 +38,7 @@ export function holdRoutes(app: HttpApp): void {
     calls: ["holdSet"],
     body: closed({
       reason,
-      until: optional(
-        Type.String({
-          format: "date-time",
-          description: "When to resume automatically. RFC 3339.",
-        }),
-      ),
+      until,
       thenStops: optional(
         Type.Boolean({
           description: "Workers only: exit after the running jobs finish.",

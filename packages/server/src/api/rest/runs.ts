@@ -15,13 +15,14 @@ import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import { RetryPlan, Run, RunLogPage } from "../../workflows/domain/run-schemas.ts";
 import type { RunView } from "../../workflows/domain/run-view.ts";
 import type { HttpApp } from "../http/app.ts";
-import { acceptJson, memberOf } from "../http/json-body.ts";
+import { acceptJson, memberOf, memberText } from "../http/json-body.ts";
 import type { RouteOptions } from "../http/routes.ts";
 import { compileShape } from "../http/shape.ts";
 import { sendEvents, viewEvents, type ServerSentEvent } from "../http/sse.ts";
 import { textOf, viewOf } from "../http/view-json.ts";
 import { optionsOfBody } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
+import { execution } from "./approvals.ts";
 import { listCompiler, readList } from "./jobs/bulk-items.ts";
 import { reason } from "./jobs/job-change.ts";
 import { eventStream } from "./jobs/job-events.ts";
@@ -214,13 +215,8 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     }),
     isBodyOptional: true,
     response: done,
-    handler: async (request) => {
-      const input = memberOf(exactJson(request.body, request.bodyText), "input");
-      await request.operations.runRestart(
-        request.params.id,
-        input === undefined ? undefined : JSON.stringify(input),
-      );
-    },
+    handler: (request) =>
+      request.operations.runRestart(request.params.id, memberText(request, "input")),
   });
 
   route("POST /runs/:id/pause", {
@@ -315,19 +311,13 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           description: "Deduplication id: a second signal with the same id is ignored.",
         }),
       ),
-      execution: optional(
-        Type.Integer({
-          description:
-            "Of the approval that you saw. Refused if the step has made another request since.",
-        }),
-      ),
+      execution,
     }),
     response: done,
     handler: async (request) => {
-      const payload = memberOf(exactJson(request.body, request.bodyText), "payload") ?? null;
       await request.operations.runSignal(request.params.id, {
         name: request.params.name,
-        payload: JSON.stringify(payload),
+        payload: memberText(request, "payload") ?? "null",
         id: request.body.id ?? undefined,
         execution: request.body.execution ?? undefined,
       });
@@ -343,15 +333,8 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     }),
     isBodyOptional: true,
     response: done,
-    handler: async (request) => {
-      const input = memberOf(exactJson(request.body, request.bodyText), "input");
-      const { id, step } = request.params;
-      await request.operations.runRerun(
-        id,
-        step,
-        input === undefined ? undefined : JSON.stringify(input),
-      );
-    },
+    handler: ({ params, body, bodyText, operations }) =>
+      operations.runRerun(params.id, params.step, memberText({ body, bodyText }, "input")),
   });
 
   route("GET /runs/:id/steps/:step/approval-link", {

@@ -10,6 +10,7 @@ import type { HttpApp } from "../http/app.ts";
 import { memberOf } from "../http/json-body.ts";
 import { listOf, pageOf, viewOf } from "../http/view-json.ts";
 import { jobTargetOf } from "../job-target.ts";
+import { until } from "./holds.ts";
 import { parseInstant, parseOptionalInstant } from "./instant.ts";
 import { jobSpecOf } from "./jobs/job-body.ts";
 import { reason } from "./jobs/job-change.ts";
@@ -110,15 +111,7 @@ export function scheduleRoutes(app: HttpApp): void {
     summary: "Pauses a schedule",
     description: "Running jobs continue. If already paused, updates the reason and the end time.",
     calls: ["schedulePause"],
-    body: closed({
-      reason,
-      until: optional(
-        Type.String({
-          format: "date-time",
-          description: "When to resume automatically. RFC 3339.",
-        }),
-      ),
-    }),
+    body: closed({ reason, until }),
     isBodyOptional: true,
     response: { 200: viewOf(Schedule), ...refusals(400, 404) },
     handler: async (request) =>

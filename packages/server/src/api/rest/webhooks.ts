@@ -1,7 +1,6 @@
 /** Incoming webhooks, and what became of their deliveries. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { exactJson } from "../../base/json/exact-json.ts";
 import {
   DELIVERY_OUTCOMES,
   Webhook,
@@ -9,7 +8,7 @@ import {
   webhookOptions,
 } from "../../webhooks/domain/webhook.ts";
 import type { HttpApp } from "../http/app.ts";
-import { memberOf } from "../http/json-body.ts";
+import { memberText } from "../http/json-body.ts";
 import { listOf, pageOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
@@ -38,12 +37,8 @@ export function webhookRoutes(app: HttpApp): void {
     body: closed(webhookOptions),
     response: { 200: viewOf(Webhook), ...refusals(400, 404, 429) },
     handler: ({ params, body, bodyText, operations }) => {
-      const input = memberOf(exactJson(body, bodyText), "input");
-      return operations.webhookPut({
-        name: params.name,
-        ...withoutNulls(body),
-        input: input === undefined ? undefined : JSON.stringify(input),
-      });
+      const input = memberText({ body, bodyText }, "input");
+      return operations.webhookPut({ name: params.name, ...withoutNulls(body), input });
     },
   });
 

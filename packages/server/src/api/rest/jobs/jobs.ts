@@ -142,15 +142,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
       ...paging(LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX),
     },
     response: { 200: viewOf(LogPage), ...refusals(400, 404) },
-    handler: async (request) => {
-      const { attempt, limit, cursor } = request.query;
-      return request.operations.logList({
-        jobId: request.params.id,
-        attempt,
-        limit,
-        cursor,
-      });
-    },
+    handler: ({ params, query, operations }) => operations.logList({ jobId: params.id, ...query }),
   });
 }
 
