@@ -61,3 +61,16 @@ export interface Db {
    */
   query<Row extends object>(statement: Statement, name?: string): Promise<readonly Row[]>;
 }
+
+/** Runs a statement whose columns are the properties of a view. Null columns become undefined. */
+export async function queryViews<View extends object>(
+  db: Db,
+  statement: Statement,
+  name?: string,
+): Promise<readonly View[]> {
+  const rows = await db.query<View>(statement, name);
+  for (const row of rows)
+    for (const [column, value] of Object.entries(row))
+      if (value === null) Reflect.set(row, column, undefined);
+  return rows;
+}

@@ -1,6 +1,6 @@
 /** Statements about the audit log, which only grows; its old partitions are dropped. */
 import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { queryViews, sql } from "../../db/sql.ts";
 import type { AuditLink, AuditRecord } from "../domain/audit.ts";
 
 /** Does nothing for a link that is there already, because the answer of an earlier try was lost. */
@@ -80,29 +80,20 @@ export function auditList(
 }
 
 /** Links by chain and number, after one of them. */
-export async function auditLinks(
+export function auditLinks(
   db: Db,
   after: { readonly chain: string; readonly number: number },
   limit: number,
 ): Promise<readonly AuditLink[]> {
-  const rows = await db.query<LinkRow>(sql`
+  const statement = sql`
     select chain, number, at, server, encode(previous_hash, 'hex') as "previousHash", previous_at as "previousAt",
            encode(hash, 'hex') as hash, records::text as records
       from baton.audit
      where (chain, number) >= (${after.chain}::uuid, ${after.number}::integer)
      order by chain, number
-     limit ${limit}`);
-  return rows.map((row) => ({
-    ...row,
-    previousHash: row.previousHash ?? undefined,
-    previousAt: row.previousAt ?? undefined,
-  }));
+     limit ${limit}`;
+  return queryViews(db, statement);
 }
-
-type LinkRow = Omit<AuditLink, "previousHash" | "previousAt"> & {
-  readonly previousHash: string | null;
-  readonly previousAt: Date | null;
-};
 
 /** The first day whose links have not been dropped. */
 export async function auditKeptSince(db: Db): Promise<Date> {

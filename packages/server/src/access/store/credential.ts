@@ -1,6 +1,6 @@
 /** Statements about API keys and sessions. Their secret parts are kept as hashes only. */
 import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
+import { queryViews, sql, type Statement } from "../../db/sql.ts";
 import type { Grant, KeyView } from "../domain/access.ts";
 
 export interface NewCredential extends Grant {
@@ -15,26 +15,9 @@ export interface NewCredential extends Grant {
 }
 
 /** What is needed to check one. */
-export interface StoredCredential extends Grant {
-  readonly id: string;
-  readonly kind: "key" | "session";
-  readonly name: string;
-  readonly secretHash: Buffer;
+export interface StoredCredential
+  extends Grant, Pick<NewCredential, "id" | "kind" | "name" | "secretHash"> {
   readonly state: "valid" | "revoked" | "expired";
-}
-
-/** Absent in code is null here. */
-interface GrantRow {
-  readonly roles: readonly string[];
-  readonly namespaces: readonly string[] | null;
-  readonly tasks: readonly string[] | null;
-}
-
-/** With all its members, so that spreading it replaces every null. */
-function grantOf({ roles, namespaces, tasks }: GrantRow): {
-  [Name in keyof Required<Grant>]: Grant[Name];
-} {
-  return { roles, namespaces: namespaces ?? undefined, tasks: tasks ?? undefined };
 }
 
 /**
@@ -78,9 +61,8 @@ function withLineOf(ids: readonly string[]): Statement {
 }
 
 export async function credentialGet(db: Db, id: string): Promise<StoredCredential | undefined> {
-  const [row] = await db.query<
-    GrantRow & Pick<StoredCredential, "id" | "kind" | "name" | "secretHash" | "state">
-  >(
+  const [row] = await queryViews<StoredCredential>(
+    db,
     sql`
     ${withLineOf([id])}
     select id, kind, name, secret_hash as "secretHash", roles, namespaces, tasks,
@@ -91,7 +73,7 @@ export async function credentialGet(db: Db, id: string): Promise<StoredCredentia
      where id = ${id}`,
     "credential_get",
   );
-  return row === undefined ? undefined : { ...row, ...grantOf(row) };
+  return row;
 }
 
 /** How long the API key lasts that a credential is or stems from; undefined if it does not expire, or there is none. */
@@ -112,27 +94,16 @@ export async function credentialRemainingMs(db: Db, id: string): Promise<number 
 }
 
 /** API keys, newest first, ended ones included until they are pruned. */
-export async function keyList(db: Db, limit: number): Promise<readonly KeyView[]> {
-  const rows = await db.query<GrantRow & Omit<KeyRow, keyof Grant>>(sql`
+export function keyList(db: Db, limit: number): Promise<readonly KeyView[]> {
+  const statement = sql`
     select id, name, roles, namespaces, tasks, created_by as "createdBy", created_at as "createdAt",
            expires_at as "expiresAt", revoked_at as "revokedAt", last_used_at as "lastUsedAt"
       from baton.credential
      where kind = 'key'
      order by created_at desc, id
-     limit ${limit}`);
-  return rows.map((row) => ({
-    ...row,
-    ...grantOf(row),
-    expiresAt: row.expiresAt ?? undefined,
-    revokedAt: row.revokedAt ?? undefined,
-    lastUsedAt: row.lastUsedAt ?? undefined,
-  }));
+     limit ${limit}`;
+  return queryViews(db, statement);
 }
-
-type KeyRow = { [Name in keyof KeyView]: KeyView[Name] | null } & Pick<
-  KeyView,
-  "id" | "name" | "createdBy" | "createdAt"
->;
 
 export async function keyCount(db: Db): Promise<number> {
   const [row] = await db.query<{ count: number }>(
