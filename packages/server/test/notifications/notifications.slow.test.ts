@@ -10,7 +10,7 @@ import { Webhook } from "standardwebhooks";
 import type { Operations } from "../../src/app/operations.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import type { DeliveryView } from "../../src/notifications/operations/channels.ts";
+import type { DeliveryView } from "../../src/notifications/domain/notification.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { aSend } from "../plugins/a-plugin.ts";

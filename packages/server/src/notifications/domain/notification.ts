@@ -226,3 +226,19 @@ function linesOf(
     ? [...lines, `and ${count - items.length} more`]
     : lines;
 }
+
+/** What became of an attempt to send a message. */
+export interface DeliveryView {
+  readonly at: Date;
+  /** Of the message; the same for all attempts to send it. */
+  readonly notificationId: string;
+  readonly channel: string;
+  readonly rule?: string | undefined;
+  readonly title: string;
+  readonly attempt: number;
+  /** The phone number or e-mail address. */
+  readonly recipient?: string | undefined;
+  readonly outcome: "delivered" | "retry" | "failed";
+  readonly durationMs: number;
+  readonly error?: string | undefined;
+}

@@ -20,7 +20,7 @@ import type { EngineContext } from "../../engine/operations/context.ts";
 import { sendStored, type SendParts } from "../dispatch/send-stored.ts";
 import { channelView, type ChannelView } from "../domain/channel.ts";
 import type { NotificationRule } from "../domain/notification-rule.ts";
-import { testMessage } from "../domain/notification.ts";
+import { testMessage, type DeliveryView } from "../domain/notification.ts";
 import { openChannel } from "../domain/sealed-channel.ts";
 import { channelList, notificationRuleList } from "../store/channel.ts";
 import { deliveryList, deliveryNote, type DeliveryRow } from "../store/notification.ts";
@@ -31,22 +31,6 @@ export interface ChannelsView {
   /** Without their secrets. */
   readonly channels: readonly ChannelView[];
   readonly rules: readonly NotificationRule[];
-}
-
-/** What became of an attempt to send a message. */
-export interface DeliveryView {
-  readonly at: Date;
-  /** Of the message; the same for all attempts to send it. */
-  readonly notificationId: string;
-  readonly channel: string;
-  readonly rule?: string | undefined;
-  readonly title: string;
-  readonly attempt: number;
-  /** The phone number or e-mail address. */
-  readonly recipient?: string | undefined;
-  readonly outcome: "delivered" | "retry" | "failed";
-  readonly durationMs: number;
-  readonly error?: string | undefined;
 }
 
 type ChannelContext = EngineContext & SendParts;
@@ -164,19 +148,8 @@ async function readChannels(db: Db, context: ChannelContext): Promise<ChannelsVi
   return { channels: views, rules };
 }
 
-function deliveryView(row: DeliveryRow): DeliveryView {
-  return {
-    at: row.at,
-    notificationId: row.notification_id,
-    channel: row.channel,
-    rule: row.rule ?? undefined,
-    title: row.title,
-    attempt: row.attempt,
-    recipient: row.recipient ?? undefined,
-    outcome: row.outcome,
-    durationMs: row.duration_ms,
-    error: row.error ?? undefined,
-  };
+function deliveryView({ number: _number, ...view }: DeliveryRow): DeliveryView {
+  return view;
 }
 
 function channelNotFound(name: string): AppError {

@@ -1,8 +1,8 @@
 /** Statements about messages: what waits to be sent, and what became of it. */
 import { storableText } from "../../base/cut-text.ts";
 import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
-import type { NotificationMessage } from "../domain/notification.ts";
+import { queryViews, sql, type Statement } from "../../db/sql.ts";
+import type { DeliveryView, NotificationMessage } from "../domain/notification.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 import { sealingKeyId } from "./channel.ts";
 
@@ -83,9 +83,6 @@ export function notificationLease(
   );
 }
 
-export const DELIVERY_OUTCOMES = ["delivered", "retry", "failed"] as const;
-export type DeliveryOutcome = (typeof DELIVERY_OUTCOMES)[number];
-
 /** How an attempt to send a message ended. */
 export interface Delivery {
   readonly id: string;
@@ -99,11 +96,7 @@ export interface Delivery {
   readonly ends: readonly DeliveryEnd[];
 }
 
-export interface DeliveryEnd {
-  readonly recipient?: string | undefined;
-  readonly outcome: DeliveryOutcome;
-  readonly error?: string | undefined;
-}
+export type DeliveryEnd = Pick<DeliveryView, "recipient" | "outcome" | "error">;
 
 /**
  * Notes how an attempt ended. A message that another server has taken since stays with it.
@@ -140,11 +133,11 @@ export async function notificationDelete(db: Db, id: string): Promise<void> {
 
 /** Notes a message that was sent at once. */
 export function deliveryNote(db: Db, delivery: Delivery): Promise<readonly DeliveryRow[]> {
-  return db.query<DeliveryRow>(sql`${deliveryInsert(delivery)}
-      returning ${deliveryColumns}`);
+  return queryViews(db, sql`${deliveryInsert(delivery)} returning ${deliveryColumns}`);
 }
 
-const deliveryColumns = sql`number, at, notification_id, channel, rule, title, attempt, recipient, outcome, duration_ms, error`;
+const deliveryColumns = sql`number, at, notification_id as "notificationId", channel, rule, title, attempt, recipient, outcome,
+  duration_ms as "durationMs", error`;
 
 function deliveryInsert(delivery: Delivery): Statement {
   const ends = delivery.ends.map((end) => ({
@@ -161,18 +154,8 @@ function deliveryInsert(delivery: Delivery): Statement {
                as one(recipient text, outcome baton.delivery_outcome, error text)`;
 }
 
-export interface DeliveryRow {
+export interface DeliveryRow extends DeliveryView {
   readonly number: number;
-  readonly at: Date;
-  readonly notification_id: string;
-  readonly channel: string;
-  readonly rule: string | null;
-  readonly title: string;
-  readonly attempt: number;
-  readonly recipient: string | null;
-  readonly outcome: DeliveryOutcome;
-  readonly duration_ms: number;
-  readonly error: string | null;
 }
 
 /** Attempts to send messages, newest first. */
@@ -189,14 +172,15 @@ export function deliveryList(
     readonly limit: number;
   },
 ): Promise<readonly DeliveryRow[]> {
-  return db.query<DeliveryRow>(sql`
+  const statement = sql`
     select ${deliveryColumns}
       from baton.delivery
      where namespace_id = ${namespaceId}
        and number < ${beforeNumber}::bigint
        ${channel === undefined ? sql`` : sql`and channel = ${channel}`}
      order by number desc
-     limit ${limit}`);
+     limit ${limit}`;
+  return queryViews(db, statement);
 }
 
 /** What there is to do. */
