@@ -63,40 +63,24 @@ export async function channelLock(tx: Db, namespaceId: number): Promise<void> {
   await tx.query(sql`select from baton.namespace where id = ${namespaceId} for no key update`);
 }
 
-/** Makes these the channels of a namespace. */
-export async function channelReplace(
+/** Makes these the channels, or the rules, of a namespace. */
+export async function definitionReplace(
   tx: Db,
   namespaceId: number,
-  channels: readonly StoredChannel[],
+  kind: "channels" | "rules",
+  definitions: readonly (StoredChannel | NotificationRule)[],
 ): Promise<void> {
-  const names = channels.map(({ name }) => name);
+  const table = kind === "channels" ? sql`baton.channel` : sql`baton.notification_rule`;
+  const names = definitions.map(({ name }) => name);
   await tx.query(sql`
-    delete from baton.channel where namespace_id = ${namespaceId} and name <> all(${names}::text[])`);
+    delete from ${table} where namespace_id = ${namespaceId} and name <> all(${names}::text[])`);
   await tx.query(sql`
-    insert into baton.channel (namespace_id, name, definition)
+    insert into ${table} as known (namespace_id, name, definition)
     select ${namespaceId}::integer, name, definition
-      from unnest(${names}::text[], ${channels.map((one) => JSON.stringify(one))}::json[]) as one(name, definition)
+      from unnest(${names}::text[], ${definitions.map((one) => JSON.stringify(one))}::json[]) as one(name, definition)
     on conflict (namespace_id, name) do update
        set definition = excluded.definition, updated_at = baton.clock()
-     where channel.definition::text <> excluded.definition::text`);
-}
-
-/** Makes these the rules of a namespace. */
-export async function notificationRuleReplace(
-  tx: Db,
-  namespaceId: number,
-  rules: readonly NotificationRule[],
-): Promise<void> {
-  const names = rules.map(({ name }) => name);
-  await tx.query(sql`
-    delete from baton.notification_rule where namespace_id = ${namespaceId} and name <> all(${names}::text[])`);
-  await tx.query(sql`
-    insert into baton.notification_rule (namespace_id, name, definition)
-    select ${namespaceId}::integer, name, definition
-      from unnest(${names}::text[], ${rules.map((one) => JSON.stringify(one))}::json[]) as one(name, definition)
-    on conflict (namespace_id, name) do update
-       set definition = excluded.definition, updated_at = baton.clock()
-     where notification_rule.definition::text <> excluded.definition::text`);
+     where known.definition::text <> excluded.definition::text`);
 }
 
 export interface RuleRow {

@@ -6,12 +6,7 @@ import type { Db } from "../../db/sql.ts";
 import type { SecretKey } from "../../engine/domain/sealed-secret.ts";
 import { checkChannel, memberOf, type Channel, type ChannelKinds } from "../domain/channel.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
-import {
-  channelList,
-  channelLock,
-  channelReplace,
-  notificationRuleReplace,
-} from "../store/channel.ts";
+import { channelList, channelLock, definitionReplace } from "../store/channel.ts";
 import { requireChannel, storedForm } from "./seal-channels.ts";
 
 /** Makes these the channels and rules of a namespace. @throws AppError invalid_argument, secret_key_missing */
@@ -33,12 +28,9 @@ export function applyChannels(
       .map((stored) => requireChannel(keys, namespaceId, stored));
     const { channels, rules } = readWanted(wanted, known, kinds);
     const toStored = await storedForm(tx, keys);
-    await channelReplace(
-      tx,
-      namespaceId,
-      channels.map((channel) => toStored(namespaceId, channel)),
-    );
-    await notificationRuleReplace(tx, namespaceId, rules);
+    const sealed = channels.map((channel) => toStored(namespaceId, channel));
+    await definitionReplace(tx, namespaceId, "channels", sealed);
+    await definitionReplace(tx, namespaceId, "rules", rules);
   });
 }
 
