@@ -114,28 +114,10 @@ export function checkTemplate(
   // Below a name that is null everything is null, which no operator but the comparisons of order refuses.
   const context = Object.fromEntries(names.map((name) => [name, null]));
   const check = (expression: Expression): void => {
-    switch (expression.kind) {
-      case "literal":
-        return;
-      case "reference":
-        evaluateExpression(expression, context);
-        if (Object.hasOwn(properties, expression.name)) {
-          checkProperty(expression, properties[expression.name]);
-        }
-        return;
-      case "not":
-        check(expression.operand);
-        return;
-      case "and":
-      case "or":
-      case "==":
-      case "!=":
-      case "<":
-      case "<=":
-      case ">":
-      case ">=":
-        check(expression.left);
-        check(expression.right);
+    for (const reference of referencesIn(expression)) {
+      evaluateExpression(reference, context);
+      if (Object.hasOwn(properties, reference.name))
+        checkProperty(reference, properties[reference.name]);
     }
   };
   try {
