@@ -38,13 +38,7 @@ export type JsonTextResult =
 /** Checks bytes that claim to be JSON and decodes them. Never throws for any input. */
 export function parseJsonText(bytes: Uint8Array, limits: JsonTextLimits = {}): JsonTextResult {
   const bytesMax = limits.bytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT;
-  if (bytes.length > bytesMax) {
-    return {
-      kind: "invalid",
-      code: "payload_too_large",
-      message: `expected at most ${bytesMax} bytes, got ${bytes.length} bytes`,
-    };
-  }
+  if (bytes.length > bytesMax) return tooLarge(bytes.length, bytesMax);
   if (!isUtf8(bytes)) return malformed(`expected UTF-8, got ${describeBadUtf8(bytes)}`);
   const buffer = Buffer.isBuffer(bytes)
     ? bytes
@@ -61,13 +55,7 @@ export function checkJsonText(text: string, limits: JsonTextLimits = {}): JsonTe
   // A UTF-16 unit is one to three bytes of UTF-8, so most texts need no count.
   if (text.length * 3 > bytesMax) {
     const byteCount = Buffer.byteLength(text);
-    if (byteCount > bytesMax) {
-      return {
-        kind: "invalid",
-        code: "payload_too_large",
-        message: `expected at most ${bytesMax} bytes, got ${byteCount} bytes`,
-      };
-    }
+    if (byteCount > bytesMax) return tooLarge(byteCount, bytesMax);
   }
   return parseDecoded(text, limits);
 }
@@ -110,12 +98,17 @@ function describeAround(depthAround: number): string {
   return ` below the outermost${depthAround === 1 ? "" : ` ${depthAround}`}`;
 }
 
+function tooLarge(byteCount: number, bytesMax: number): JsonTextResult {
+  const message = `expected at most ${bytesMax} bytes, got ${byteCount} bytes`;
+  return { kind: "invalid", code: "payload_too_large", message };
+}
+
 function malformed(message: string): JsonTextResult {
   return { kind: "invalid", code: "malformed_json", message };
 }
 
 /** The index of the bracket that opens one level too many, strings left out. */
-function depthExceededAt(text: string, depthMax: number): number | undefined {
+export function depthExceededAt(text: string, depthMax: number): number | undefined {
   let depth = 0;
   for (let index = 0; index < text.length; index += 1) {
     switch (text.charCodeAt(index)) {

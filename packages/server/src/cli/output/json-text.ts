@@ -1,6 +1,7 @@
 /** JSON that a person typed or a program wrote: read exactly, and refused with the place of the mistake. */
 import { isJsonObject, readJson, rounded } from "../../base/json/exact-json.ts";
 import { findJsonFault } from "../../base/json/json-fault.ts";
+import { depthExceededAt } from "../../base/json/json-text.ts";
 import { CliError } from "../failure.ts";
 
 /** Servers take 200. */
@@ -13,7 +14,8 @@ const DEPTH_MAX = 1_000;
  * @throws CliError malformed_json with `details.position`, `line` and `column`
  */
 export function parseJsonText(text: string, what: string): unknown {
-  if (isDeep(text)) {
+  // Readers and writers of JSON are recursive, and fail somewhere above this depth.
+  if (text.length > DEPTH_MAX && depthExceededAt(text, DEPTH_MAX) !== undefined) {
     const message = `${what} is nested more than ${DEPTH_MAX} levels deep, far beyond what servers take`;
     throw new CliError("malformed_json", message);
   }
@@ -44,23 +46,4 @@ export function withPlainOptions(value: unknown): unknown {
       name === "input" ? member : withPlainOptions(member),
     ]),
   );
-}
-
-/** Counts brackets outside of strings. Readers and writers of JSON are recursive and fail somewhere above. */
-function isDeep(text: string): boolean {
-  if (text.length <= DEPTH_MAX) return false;
-  let depth = 0;
-  let isString = false;
-  for (let at = 0; at < text.length; at += 1) {
-    const character = text[at];
-    if (isString) {
-      if (character === "\\") at += 1;
-      else if (character === '"') isString = false;
-    } else if (character === '"') isString = true;
-    else if (character === "[" || character === "{") {
-      depth += 1;
-      if (depth > DEPTH_MAX) return true;
-    } else if (character === "]" || character === "}") depth -= 1;
-  }
-  return false;
 }
