@@ -20,8 +20,8 @@ describe("TokenBuckets", () => {
     const buckets = new TokenBuckets(2);
     for (const key of ["a", "a", "a", "b", "b", "b"]) buckets.take(key, RATE, 0);
 
-    assert.deepEqual([buckets.isEmpty("a", RATE, 0), buckets.isEmpty("b", RATE, 0)], [true, true]);
+    assert.deepEqual([buckets.take("a", RATE, 0), buckets.take("b", RATE, 0)], [false, false]);
     buckets.take("c", RATE, 0);
-    assert.deepEqual([buckets.isEmpty("a", RATE, 0), buckets.isEmpty("b", RATE, 0)], [false, true]);
+    assert.deepEqual([buckets.take("b", RATE, 0), buckets.take("a", RATE, 0)], [false, true]);
   });
 });

@@ -52,12 +52,6 @@ export class TokenBuckets {
     return true;
   }
 
-  /** Whether the next {@link take} would find nothing. */
-  isEmpty(key: string, { perSecond }: CallRate, nowMs: number): boolean {
-    const bucket = this.#buckets.get(key);
-    return bucket !== undefined && bucket.tokens + ((nowMs - bucket.atMs) * perSecond) / 1_000 < 1;
-  }
-
   #makeRoom(): void {
     if (this.#buckets.size < this.#keysMax) return;
     const [oldest] = this.#buckets.keys();
