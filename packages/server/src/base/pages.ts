@@ -38,11 +38,8 @@ export function positionOf(list: unknown, cursor: string | undefined): string | 
 /** @throws AppError invalid_argument */
 export function checkLimit(limit: number, most: number): void {
   if (Number.isInteger(limit) && limit >= 1 && limit <= most) return;
-  throw new AppError(
-    "invalid_argument",
-    `limit must be a whole number from 1 to ${most}, got ${limit}.`,
-    { field: "limit" },
-  );
+  const message = `limit must be a whole number from 1 to ${most}, got ${limit}.`;
+  refuse({ field: "limit", message });
 }
 
 /** @throws AppError invalid_argument */

@@ -174,19 +174,13 @@ async function refuseLongerLife(
 }
 
 function checkGrant({ roles, namespaces, tasks }: Grant): void {
-  if (roles.length === 0) {
-    throw new AppError("invalid_argument", "roles must name at least one role, got none", {
-      field: "roles",
-    });
-  }
+  if (roles.length === 0)
+    refuse({ field: "roles", message: "roles must name at least one role, got none" });
   for (const [field, names] of Object.entries({ roles, namespaces, tasks })) {
     if (names === undefined) continue;
     if (names.length > GRANTED_NAMES_MAX) {
-      throw new AppError(
-        "invalid_argument",
-        `${field} must be at most ${GRANTED_NAMES_MAX} names, got ${names.length}`,
-        { field },
-      );
+      const message = `${field} must be at most ${GRANTED_NAMES_MAX} names, got ${names.length}`;
+      refuse({ field, message });
     }
     const check = field === "tasks" ? checkWorkName : checkName;
     for (const name of names) refuse(check(field, name));
