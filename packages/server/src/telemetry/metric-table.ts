@@ -58,6 +58,10 @@ export interface Metric extends Omit<MetricFamily, "samples"> {
 
 type Read<From> = (from: From) => Iterable<Sample> | number;
 
+const counter = ofServer("counter");
+const gauge = ofServer("gauge");
+const histogram = ofServer("histogram");
+
 export const METRICS: readonly Metric[] = [
   // Jobs
   counter(
@@ -192,10 +196,9 @@ export const METRICS: readonly Metric[] = [
     ["worker_id", "status"],
     "Heartbeats by worker name: ok, or late if the lease had expired.",
     ({ workers }) =>
-      [...workers.tally.all()].flatMap(({ name, heartbeats, lateHeartbeats }) => [
-        { labels: [name, "ok"], value: heartbeats },
-        { labels: [name, "late"], value: lateHeartbeats },
-      ]),
+      [...workers.tally.all()].flatMap(({ name, heartbeats, lateHeartbeats }) =>
+        byLabel({ ok: heartbeats, late: lateHeartbeats }, name),
+      ),
   ),
   gauge(
     "worker_job_capacity",
@@ -205,11 +208,7 @@ export const METRICS: readonly Metric[] = [
       [...workers.tally.all()].flatMap(({ name, sessions }) => {
         const max = sum(sessions, (session) => session.capacity);
         const active = sum(sessions, (session) => session.held.size);
-        return [
-          { labels: [name, "max"], value: max },
-          { labels: [name, "active"], value: active },
-          { labels: [name, "available"], value: Math.max(0, max - active) },
-        ];
+        return byLabel({ max, active, available: Math.max(0, max - active) }, name);
       }),
   ),
 
@@ -323,15 +322,7 @@ export const METRICS: readonly Metric[] = [
   ),
 
   // Calls
-  counter(
-    "rpc_requests_total",
-    ["method", "status"],
-    "Calls by gRPC method or HTTP route.",
-    ({ calls }) =>
-      [...calls.byMethod].flatMap(([method, { byStatus }]) =>
-        Array.from(byStatus, ([status, value]) => ({ labels: [method, status], value })),
-      ),
-  ),
+  counter("rpc_requests_total", ["method", "status"], "Calls by gRPC method or HTTP route.", rpcs),
   histogram("rpc_latency_seconds", ["method"], "Request latency, excluding streams.", ({ calls }) =>
     [...calls.byMethod].flatMap(([method, { seconds }]) =>
       seconds.count === 0 ? [] : [{ labels: [method], value: seconds }],
@@ -341,12 +332,7 @@ export const METRICS: readonly Metric[] = [
     "rpc_errors_total",
     ["method", "error_type"],
     "Failed requests, by error code.",
-    ({ calls }) =>
-      [...calls.byMethod].flatMap(([method, { byStatus }]) =>
-        Array.from(byStatus, ([status, value]) => ({ labels: [method, status], value })).filter(
-          ({ labels: [, status] }) => status !== "OK",
-        ),
-      ),
+    (reading) => rpcs(reading).filter(({ labels }) => labels?.[1] !== "OK"),
   ),
 
   counter(
@@ -356,11 +342,7 @@ export const METRICS: readonly Metric[] = [
     ({ calls }) => {
       const failure = calls.countOf("UNAUTHENTICATED", "401");
       const denied = calls.countOf("PERMISSION_DENIED", "403");
-      return [
-        { labels: ["success"], value: calls.countOf() - failure - denied },
-        { labels: ["failure"], value: failure },
-        { labels: ["denied"], value: denied },
-      ];
+      return byLabel({ success: calls.countOf() - failure - denied, failure, denied });
     },
   ),
   counter(
@@ -401,11 +383,7 @@ export const METRICS: readonly Metric[] = [
     ({ databases }) =>
       Object.entries(databases).flatMap(([name, measure]) => {
         const { open, idle, waiting } = measure.pool();
-        return [
-          { labels: [name, "used"], value: open - idle },
-          { labels: [name, "idle"], value: idle },
-          { labels: [name, "waiting"], value: waiting },
-        ];
+        return byLabel({ used: open - idle, idle, waiting }, name);
       }),
   ),
   cluster(
@@ -430,10 +408,7 @@ export const METRICS: readonly Metric[] = [
     "database_backends",
     ["state"],
     "PostgreSQL connections of all clients: used, max.",
-    ({ database }) => [
-      { labels: ["used"], value: database.connection_count },
-      { labels: ["max"], value: database.connections_max },
-    ],
+    ({ database }) => byLabel({ used: database.connection_count, max: database.connections_max }),
   ),
   cluster(
     "database_transaction_age",
@@ -490,6 +465,17 @@ function jobs({ tally, stateName }: MetricReading): Sample[] {
   ]);
 }
 
+function rpcs({ calls }: MetricReading): Sample[] {
+  return [...calls.byMethod].flatMap(([method, { byStatus }]) =>
+    Array.from(byStatus, ([status, value]) => ({ labels: [method, status], value })),
+  );
+}
+
+/** One sample for each value, with its key as the last label. */
+function byLabel(values: Readonly<Record<string, number>>, ...labels: readonly string[]): Sample[] {
+  return Object.entries(values).map(([last, value]) => ({ labels: [...labels, last], value }));
+}
+
 function batches(
   { submissions, leaser, outcomes }: MetricReading,
   of: (measure: BatchMeasure) => Histogram,
@@ -518,13 +504,10 @@ function byQueue(
   return [...byName.values()];
 }
 
-function counter(
-  name: string,
-  labels: readonly string[],
-  help: string,
-  read: Read<MetricReading>,
-): Metric {
-  return { name, labels, help, type: "counter", scope: "server", read: samplesOf(read) };
+/** Declares metrics that each server has of its own. */
+function ofServer(type: Metric["type"]) {
+  return (name: string, labels: readonly string[], help: string, read: Read<MetricReading>) =>
+    ({ name, labels, help, type, scope: "server", read: samplesOf(read) }) satisfies Metric;
 }
 
 function loopCounter(
@@ -537,24 +520,6 @@ function loopCounter(
   );
 }
 
-function gauge(
-  name: string,
-  labels: readonly string[],
-  help: string,
-  read: Read<MetricReading>,
-): Metric {
-  return { name, labels, help, type: "gauge", scope: "server", read: samplesOf(read) };
-}
-
-function histogram(
-  name: string,
-  labels: readonly string[],
-  help: string,
-  read: (from: MetricReading) => Iterable<Sample>,
-): Metric {
-  return { name, labels, help, type: "histogram", scope: "server", read };
-}
-
 /** A gauge of the whole cluster. */
 function cluster(
   name: string,
@@ -562,15 +527,8 @@ function cluster(
   help: string,
   read: Read<ClusterReading>,
 ): Metric {
-  const samples = samplesOf(read);
-  return {
-    name,
-    labels,
-    help,
-    type: "gauge",
-    scope: "cluster",
-    read: ({ cluster: reading }) => (reading === undefined ? [] : samples(reading)),
-  };
+  const own = gauge(name, labels, help, ({ cluster: reading }) => (reading ? read(reading) : []));
+  return { ...own, scope: "cluster" };
 }
 
 function clusterAge(): Metric {
