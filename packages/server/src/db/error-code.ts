@@ -4,3 +4,10 @@ export function errorCode(error: unknown): string {
     ? error.code
     : "";
 }
+
+/** For `catch`: an error with one of these codes becomes undefined, and others are thrown again. */
+export function ignoringCodes(...codes: readonly string[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!codes.includes(errorCode(error))) throw error;
+  };
+}

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 
 import { AppError } from "../../base/errors.ts";
-import { errorCode } from "../error-code.ts";
+import { ignoringCodes } from "../error-code.ts";
 import { POSTGRES_USER, type DataDirectory } from "./data-directory.ts";
 import { isAlive } from "./postmaster.ts";
 
@@ -104,8 +104,6 @@ async function ensureDatabase(client: pg.Client): Promise<void> {
     POSTGRES_USER,
   ]);
   if (rowCount === 1) return;
-  await client.query(`create database ${POSTGRES_USER}`).catch((error: unknown) => {
-    // 42P04, 23505: another Baton that starts at the same time has just made it.
-    if (!["42P04", "23505"].includes(errorCode(error))) throw error;
-  });
+  // Another Baton that starts at the same time may just have made it.
+  await client.query(`create database ${POSTGRES_USER}`).catch(ignoringCodes("42P04", "23505"));
 }

@@ -117,13 +117,7 @@ async function adopt(
   if (pid === undefined) return undefined;
   const exited = Promise.withResolvers<void>();
   void waitUntilGone(pid, { isBackground: true }).then(() => exited.resolve());
-  const server: Server = {
-    directory,
-    pid,
-    isAdopted: true,
-    exited: exited.promise,
-    onStopped: exited.resolve,
-  };
+  const server = { directory, pid, isAdopted: true, exited };
   const { signal, silenceMsMax = SILENCE_MS_MAX_DEFAULT } = options;
   switch (await untilAnswering(server, { signal, silenceMsMax })) {
     case "ready":
@@ -150,13 +144,7 @@ async function startServer(
   if (pid === undefined) throw new Error("A process that was spawned has no pid.");
   const exited = Promise.withResolvers<void>();
   child.once("exit", () => exited.resolve());
-  const server: Server = {
-    directory,
-    pid,
-    isAdopted: false,
-    exited: exited.promise,
-    onStopped: exited.resolve,
-  };
+  const server = { directory, pid, isAdopted: false, exited };
   try {
     const { signal } = options;
     switch (await untilAnswering(server, { signal, silenceMsMax: SILENCE_MS_MAX_DEFAULT })) {
@@ -219,22 +207,20 @@ interface Server {
   readonly directory: DataDirectory;
   readonly pid: number;
   readonly isAdopted: boolean;
-  readonly exited: Promise<void>;
-  /** Resolves `exited` at once, before the system tells. */
-  readonly onStopped: () => void;
+  /** A stop resolves it at once, before the system tells. */
+  readonly exited: PromiseWithResolvers<void>;
 }
 
-function running(server: Server): EmbeddedPostgres {
-  const { directory, pid, isAdopted, exited, onStopped } = server;
+function running({ directory, pid, isAdopted, exited }: Server): EmbeddedPostgres {
   return {
     connection: connectionOf(directory, POSTGRES_USER),
     pid,
     logFile: directory.logFile,
     isAdopted,
-    exited,
+    exited: exited.promise,
     stop: async () => {
       await stopPostmaster(pid, directory.pgdata);
-      onStopped();
+      exited.resolve();
     },
   };
 }

@@ -14,7 +14,7 @@ import { promisify } from "node:util";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
-import { errorCode } from "../error-code.ts";
+import { ignoringCodes } from "../error-code.ts";
 import type { PostgresBinaries } from "./binaries.ts";
 import { POSTGRES_USER, type DataDirectory } from "./data-directory.ts";
 import { isAlive } from "./postmaster.ts";
@@ -138,10 +138,8 @@ function requireMajor(found: number, expected: number, directory: DataDirectory)
 
 /** The major version of the data in a directory; `undefined` when there are none. */
 async function versionOf(pgdata: string): Promise<number | undefined> {
-  const text = await readFile(path.join(pgdata, "PG_VERSION"), "utf8").catch((error: unknown) => {
-    if (errorCode(error) !== "ENOENT") throw error;
-    return undefined;
-  });
+  const file = path.join(pgdata, "PG_VERSION");
+  const text = await readFile(file, "utf8").catch(ignoringCodes("ENOENT"));
   return text === undefined ? undefined : Number.parseInt(text, 10);
 }
 

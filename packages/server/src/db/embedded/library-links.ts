@@ -1,7 +1,8 @@
-import { lstat, readFile, symlink } from "node:fs/promises";
+import { readFile, symlink } from "node:fs/promises";
 import path from "node:path";
 
-import { errorCode } from "../error-code.ts";
+import { ignoringCodes } from "../error-code.ts";
+import { exists } from "./socket-directory.ts";
 
 /** Makes the links between shared libraries that the package's install script would make. */
 export async function linkLibraries(native: string): Promise<void> {
@@ -9,15 +10,9 @@ export async function linkLibraries(native: string): Promise<void> {
   for (const { source, target } of parseLinks(text)) {
     // Both names begin with "native/".
     const link = path.resolve(native, "..", target);
-    const isThere = await lstat(link).then(
-      () => true,
-      () => false,
-    );
-    if (isThere) continue;
-    await symlink(path.relative(path.dirname(target), source), link).catch((error: unknown) => {
-      // Another process makes the same links at the same time.
-      if (errorCode(error) !== "EEXIST") throw error;
-    });
+    if (await exists(link)) continue;
+    // Another process may make the same links at the same time.
+    await symlink(path.relative(path.dirname(target), source), link).catch(ignoringCodes("EEXIST"));
   }
 }
 

@@ -3,7 +3,7 @@ import { link, readFile, rm, stat, writeFile } from "node:fs/promises";
 import path from "node:path";
 
 import { AppError } from "../../base/errors.ts";
-import { errorCode } from "../error-code.ts";
+import { ignoringCodes } from "../error-code.ts";
 
 const FILE = "baton.json";
 
@@ -15,10 +15,7 @@ const FILE = "baton.json";
  */
 export async function readPassword(directory: string, pgdata: string): Promise<string> {
   const file = path.join(directory, FILE);
-  const existing = await readFile(file, "utf8").catch((error: unknown) => {
-    if (errorCode(error) !== "ENOENT") throw error;
-    return undefined;
-  });
+  const existing = await readFile(file, "utf8").catch(ignoringCodes("ENOENT"));
   if (existing !== undefined) return parsePassword(existing, file);
 
   if (await isFile(path.join(pgdata, "PG_VERSION"))) {
@@ -50,9 +47,7 @@ async function writeOnce(file: string, content: object): Promise<void> {
   const text = `${JSON.stringify(content, undefined, 2)}\n`;
   await writeFile(draft, text, { mode: 0o600, flush: true });
   try {
-    await link(draft, file);
-  } catch (error) {
-    if (errorCode(error) !== "EEXIST") throw error;
+    await link(draft, file).catch(ignoringCodes("EEXIST"));
   } finally {
     await rm(draft, { force: true });
   }

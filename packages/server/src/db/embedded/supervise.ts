@@ -4,6 +4,7 @@
  * The address stays the same, so pools connect again by themselves. A server that was adopted is watched like one
  * that was started.
  */
+import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type pg from "pg";
@@ -111,7 +112,7 @@ async function keepRunning(
   stopping: AbortSignal,
   onOwned: (owned: Owned) => void,
 ): Promise<void> {
-  const stopRequested = aborted(stopping);
+  const stopRequested = once(stopping, "abort");
   let owned = first;
   let failures = 0;
   for (;;) {
@@ -158,13 +159,6 @@ async function keepLogSmall(file: string, stopping: AbortSignal): Promise<void> 
     await boundLogFile(file).catch(() => undefined);
     await sleep(LOG_CHECK_MS, undefined, { signal: stopping, ref: false }).catch(() => undefined);
   }
-}
-
-async function aborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
-  await new Promise((resolve) => {
-    signal.addEventListener("abort", resolve, { once: true });
-  });
 }
 
 function asAppError(error: unknown): AppError {
