@@ -58,11 +58,8 @@ export function describeFailure(error: unknown, command = ""): Failure {
       .replace(/\n\((Did you mean .*\?)\)$/, ". $1");
     return { ...failure("invalid_usage", message, {}, command), exitCode: EXIT.usage };
   }
-  const coded = codedError(error);
-  if (coded !== undefined) {
-    const { code, message, details, exitCode } = coded;
-    return { ...failure(code, message, details, command), exitCode };
-  }
+  const coded = codedFailure(error, command);
+  if (coded !== undefined) return coded;
   const message = reasonOf(error);
   const stack = error instanceof Error ? error.stack : undefined;
   return { ...failure("internal", message), stack };
@@ -92,7 +89,7 @@ function failure(
   command = "",
 ): Failure {
   return {
-    exitCode: exitCodeOf(code),
+    exitCode: endOf(code, details),
     code,
     message,
     details,
@@ -101,18 +98,11 @@ function failure(
   };
 }
 
-interface CodedError {
-  readonly code: string;
-  readonly message: string;
-  readonly details: Readonly<Record<string, unknown>>;
-  readonly exitCode: ExitCode;
-}
-
 /** Errors of the SDK, the server and this command; those of Node have codes of capitals. */
-function codedError(error: unknown): CodedError | undefined {
+function codedFailure(error: unknown, command: string): Failure | undefined {
   if (!(error instanceof Error)) return undefined;
   if (error.name === "TasksNotLoaded") {
-    return { code: "tasks_not_loaded", message: error.message, details: {}, exitCode: EXIT.usage };
+    return { ...failure("tasks_not_loaded", error.message), exitCode: EXIT.usage };
   }
   if (!("code" in error) || typeof error.code !== "string" || !/^[a-z_]+$/.test(error.code)) {
     return undefined;
@@ -121,12 +111,7 @@ function codedError(error: unknown): CodedError | undefined {
     "details" in error && typeof error.details === "object" && error.details !== null
       ? { ...error.details }
       : {};
-  return {
-    code: error.code,
-    message: error.message,
-    details,
-    exitCode: endOf(error.code, details),
-  };
+  return failure(error.code, error.message, details, command);
 }
 
 function endOf(code: string, details: Readonly<Record<string, unknown>>): ExitCode {
