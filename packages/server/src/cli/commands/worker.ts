@@ -105,19 +105,16 @@ export function createCommand(): Command {
         "\nYou can also set slots, drain timeout and log level in a configuration file; SIGHUP reloads it.",
     );
   return withConnectionOptions(command).action(async (flags: Flags) => {
+    const { address, namespace, queues, prefetch, name, leaseMs, source } = flags;
     const exitCode = await runWorker({
-      address: flags.address,
-      tls: tlsOf(flags),
-      namespace: flags.namespace,
+      worker: {
+        ...{ address, namespace, queues, prefetch, name, leaseMs, source },
+        tls: tlsOf(flags),
+        labels: workerLabels(flags.label),
+        version: flags.sourceVersion,
+      },
       taskFiles: flags.tasks ?? [],
       withBuiltIn: flags.builtIn,
-      queues: flags.queues,
-      prefetch: flags.prefetch,
-      name: flags.name,
-      labels: workerLabels(flags.label),
-      leaseMs: flags.leaseMs,
-      source: flags.source,
-      version: flags.sourceVersion,
       metrics: {
         port: flags.metricsPort,
         host: flags.metricsHost,

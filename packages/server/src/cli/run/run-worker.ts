@@ -3,9 +3,9 @@ import {
   createWorker,
   type Task,
   type Worker,
-  type Workflow,
-  type TlsOptions,
   type WorkerLogger,
+  type WorkerOptions,
+  type Workflow,
 } from "@baton/sdk";
 import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
 import type { Logger } from "pino";
@@ -24,20 +24,11 @@ import { watchStrayErrors } from "./stray-errors.ts";
 import type { WorkerSettings } from "./worker-settings.ts";
 
 export interface RunWorkerOptions {
-  readonly address: string;
-  readonly tls?: TlsOptions | undefined;
-  readonly namespace: string;
+  /** Passed on to the SDK. */
+  readonly worker: Omit<WorkerOptions, "tasks"> & { readonly address: string };
   /** Modules that export tasks. */
   readonly taskFiles: readonly string[];
   readonly withBuiltIn: boolean;
-  readonly queues: readonly string[] | undefined;
-  readonly prefetch: number | undefined;
-  readonly name: string | undefined;
-  readonly labels: Readonly<Record<string, string>> | undefined;
-  readonly leaseMs: number | undefined;
-  /** The program that owns the schedules of the tasks. */
-  readonly source?: string | undefined;
-  readonly version?: string | undefined;
   readonly metrics: {
     /** Absent: the usual one, or a free one. */
     readonly port: number | "off" | undefined;
@@ -85,20 +76,11 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     logger,
   );
   const worker = createWorker({
-    address: options.address,
-    tls: options.tls,
-    namespace: options.namespace,
-    apiKey: await apiKeyFor(options.address),
+    ...options.worker,
+    apiKey: await apiKeyFor(options.worker.address),
     tasks,
     workflows: await workflowsOf(options.taskFiles),
-    queues: options.queues,
     slots: settings.slots,
-    prefetch: options.prefetch,
-    name: options.name,
-    labels: options.labels,
-    leaseMs: options.leaseMs,
-    source: options.source,
-    version: options.version,
     // Servers apply the enqueue middleware of plugins, also to the jobs of handlers.
     middleware: extensions.flatMap((one) => one.middleware ?? []).map(({ run }) => ({ run })),
     loader: import.meta.resolve("@baton/tasks"),
