@@ -132,13 +132,17 @@ export async function stopDatabaseCluster(
   for (const name of [...ordered, ...nodes.map(({ etcdName }) => etcdName)]) {
     if (await stopInBackground(directory, name, STOP_MS_MAX)) count += 1;
     // A PostgreSQL outlives a Patroni that was killed.
-    const pgdata = path.join(directory, "nodes", name, "data");
-    const postmaster = await runningPostmaster(pgdata);
-    if (postmaster === undefined) continue;
-    await stopPostmaster(postmaster, pgdata);
-    count += 1;
+    count += await stopPostgres(path.join(directory, "nodes", name, "data"));
   }
   return count;
+}
+
+/** @returns how many processes ran */
+export async function stopPostgres(pgdata: string): Promise<number> {
+  const postmaster = await runningPostmaster(pgdata);
+  if (postmaster === undefined) return 0;
+  await stopPostmaster(postmaster, pgdata);
+  return 1;
 }
 
 function etcdProgram(

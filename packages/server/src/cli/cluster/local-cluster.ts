@@ -11,7 +11,6 @@ import { createClient } from "@baton/sdk";
 import { requireFreePorts } from "../../api/ports.ts";
 import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
 import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
-import { runningPostmaster, stopPostmaster } from "../../db/embedded/postmaster.ts";
 import { CliError } from "../failure.ts";
 import { countText } from "../output/count-text.ts";
 import {
@@ -20,12 +19,14 @@ import {
   startInBackground,
   stopInBackground,
   type BackgroundProcess,
+  type BackgroundProgram,
 } from "./background-process.ts";
 import { addressOf, ClusterPlan, type ClusterServer, type ClusterWorker } from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
 import {
   startDatabaseCluster,
   stopDatabaseCluster,
+  stopPostgres,
   type DatabaseCluster,
 } from "./database-cluster.ts";
 
@@ -91,11 +92,8 @@ export async function startCluster(
     )),
   ];
   onStep(`starting ${countText(plan.workers.length, "worker")}`);
-  const { address = addressOf(plan) } = options;
   const workers = await Promise.all(
-    plan.workers.map((worker) =>
-      startWorker(directory, worker, { ...options, environment: environmentOf(worker), address }),
-    ),
+    plan.workers.map((worker) => startWorker(worker, options, environmentOf(worker))),
   );
   return [...database.processes, ...servers, ...workers];
 }
@@ -119,16 +117,8 @@ export async function stopCluster(
   const databaseCount =
     plan.databases.length > 0
       ? await stopDatabaseCluster(directory, plan.databases)
-      : await stopPostgres(directory);
+      : await stopPostgres(path.join(directory, "data", "postgres"));
   return workerCount + serverCount + databaseCount;
-}
-
-async function stopPostgres(directory: string): Promise<number> {
-  const pgdata = path.join(directory, "data", "postgres");
-  const postmaster = await runningPostmaster(pgdata);
-  if (postmaster === undefined) return 0;
-  await stopPostmaster(postmaster, pgdata);
-  return 1;
 }
 
 async function startDatabase({
@@ -198,20 +188,11 @@ async function startServer(
 }
 
 async function startWorker(
-  directory: string,
   { name, metricsPort }: ClusterWorker,
-  {
-    taskFiles,
-    slots,
-    environment,
-    address,
-  }: {
-    readonly taskFiles: readonly string[];
-    readonly slots?: number | undefined;
-    readonly environment: NodeJS.ProcessEnv;
-    readonly address: string;
-  },
+  options: StartClusterOptions,
+  environment: NodeJS.ProcessEnv,
 ): Promise<ClusterProcess> {
+  const { directory, taskFiles, slots, address = addressOf(options.plan) } = options;
   const places = [`metrics :${metricsPort}`];
   const logFile = logFileOf(directory, name);
   const before = await pidInBackground(directory, name);
@@ -242,10 +223,7 @@ async function startWorker(
 }
 
 /** This command with other arguments. */
-function batonProgram(words: readonly string[]): {
-  readonly program: string;
-  readonly arguments: readonly string[];
-} {
+function batonProgram(words: readonly string[]): Pick<BackgroundProgram, "program" | "arguments"> {
   const file = process.argv[1];
   if (file === undefined) throw new Error("This process was not started from a file.");
   // Of this process's own options only those that say where modules are: a debugger's port is taken, for example.
