@@ -40,11 +40,7 @@ export function createCommand(): Command {
     .addCommand(countCommand())
     .addCommand(historyCommand())
     .addCommand(pauseCommand())
-    .addCommand(
-      plain("resume", "Resumes a paused run.", "is resumed", (client, run) =>
-        client.runs.resume(run),
-      ),
-    )
+    .addCommand(resumeCommand())
     .addCommand(cancelCommand())
     .addCommand(retryCommand())
     .addCommand(restartCommand())
@@ -54,8 +50,10 @@ export function createCommand(): Command {
     .addCommand(approvalLinkCommand())
     .addCommand(rerunCommand())
     .addCommand(skipCommand())
-    .addCommand(undoCommand())
-    .addCommand(dismissCommand())
+    .addCommand(resolveCommand("undo", "Compensates an unresolved step."))
+    .addCommand(
+      resolveCommand("dismiss", "Dismisses an unresolved step, and leaves its effect as it is."),
+    )
     .addCommand(changeCommand());
 }
 
@@ -256,23 +254,13 @@ function retryCommand(): Command {
     });
 }
 
-function undoCommand(): Command {
-  return withRun("undo", "Compensates an unresolved step.")
+/** A command that resolves an unresolved step. */
+function resolveCommand(verb: "undo" | "dismiss", description: string): Command {
+  const done = verb === "undo" ? "is undoing" : "has dismissed";
+  return withRun(verb, description)
     .argument("<step>", "name of the step")
     .action((run: string, step: string, flags: ClientFlags) =>
-      change(run, flags, `is undoing step ${printable(step)}`, (client) =>
-        client.runs.undo(run, step),
-      ),
-    );
-}
-
-function dismissCommand(): Command {
-  return withRun("dismiss", "Dismisses an unresolved step, and leaves its effect as it is.")
-    .argument("<step>", "name of the step")
-    .action((run: string, step: string, flags: ClientFlags) =>
-      change(run, flags, `has dismissed step ${printable(step)}`, (client) =>
-        client.runs.dismiss(run, step),
-      ),
+      change(run, flags, `${done} step ${printable(step)}`, ({ runs }) => runs[verb](run, step)),
     );
 }
 
@@ -332,15 +320,10 @@ async function repair(
   }
 }
 
-function plain(
-  command: string,
-  description: string,
-  done: string,
-  work: (client: Client, run: string) => Promise<void>,
-): Command {
-  return withRun(command, description).action(async (run: string, flags: ClientFlags) => {
-    await change(run, flags, done, (client) => work(client, run));
-  });
+function resumeCommand(): Command {
+  return withRun("resume", "Resumes a paused run.").action((run: string, flags: ClientFlags) =>
+    change(run, flags, "is resumed", (client) => client.runs.resume(run)),
+  );
 }
 
 interface ReasonFlags extends ClientFlags {
