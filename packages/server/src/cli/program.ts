@@ -12,8 +12,10 @@ interface CommandModule {
   readonly createCommand: () => Command;
 }
 
-/** In the order of the help. Each is loaded only when it is needed: a client command needs no server. */
-const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
+type Commands = Readonly<Record<string, () => Promise<CommandModule>>>;
+
+/** The group "Run" of the help. */
+const RUN_COMMANDS: Commands = {
   dev: () => import("./commands/dev.ts"),
   server: () => import("./commands/server.ts"),
   worker: () => import("./commands/worker.ts"),
@@ -24,6 +26,11 @@ const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
   config: () => import("./commands/config.ts"),
   plugins: () => import("./commands/plugins.ts"),
   certs: () => import("./commands/access/certs.ts"),
+};
+
+/** In the order of the help. Each is loaded only when it is needed: a client command needs no server. */
+const COMMANDS: Commands = {
+  ...RUN_COMMANDS,
   submit: () => import("./commands/jobs/submit.ts"),
   status: () => import("./commands/jobs/status.ts"),
   list: () => import("./commands/jobs/list.ts"),
@@ -63,20 +70,6 @@ const COMMANDS: Readonly<Record<string, () => Promise<CommandModule>>> = {
 
 export const COMMAND_NAMES: readonly string[] = Object.keys(COMMANDS);
 
-const GROUPS: Readonly<Record<string, string>> = {
-  dev: "Run:",
-  server: "Run:",
-  worker: "Run:",
-  cluster: "Run:",
-  doctor: "Run:",
-  torture: "Run:",
-  migrate: "Run:",
-  config: "Run:",
-  plugins: "Run:",
-  certs: "Run:",
-  completion: "Other:",
-};
-
 /**
  * Makes the program.
  *
@@ -103,7 +96,7 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
     if (isAlone && argv[0] !== name) continue;
     const { createCommand } = await load();
     const command = createCommand();
-    command.helpGroup(GROUPS[name] ?? "Use:");
+    command.helpGroup(name in RUN_COMMANDS ? "Run:" : name === "completion" ? "Other:" : "Use:");
     inherit(command, program);
     program.addCommand(command);
   }
