@@ -1,4 +1,5 @@
 import { fieldsOf } from "../json/schema.ts";
+import table from "../parts/table.module.css";
 import styles from "./schema-fields.module.css";
 
 /** What an input may hold, as a list of its properties. */
@@ -11,7 +12,7 @@ export function SchemaFields({ schemaText }: { readonly schemaText: string | und
         <div key={field.name}>
           <dt>
             <code>{field.name}</code>
-            <span className={styles.type}>{field.type}</span>
+            <span className={table.faint}>{field.type}</span>
             {field.isRequired && <span className={styles.required}>required</span>}
           </dt>
           {field.description !== undefined && <dd>{field.description}</dd>}

@@ -77,13 +77,13 @@ function AuditRow({ entry, filter }: AuditRowProps) {
       </td>
       <td>
         {only("caller", caller) || "unknown"}
-        {address !== null && <div className={styles.small}>{visibleText(address)}</div>}
+        {address !== null && <div className={table.faint}>{visibleText(address)}</div>}
       </td>
       <td>{only("operation", operation)}</td>
       <td className={table.text}>
         {only("object", object)}
         {namespace !== null && namespace !== "default" && (
-          <div className={styles.small}>in {visibleText(namespace)}</div>
+          <div className={table.faint}>in {visibleText(namespace)}</div>
         )}
       </td>
       <td className={result === "ok" ? table.soft : styles.refused}>

@@ -82,7 +82,7 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
             <Link to="/workers/$id" params={{ id: worker.id }} data-row>
               <strong>{visibleText(worker.name)}</strong>
             </Link>
-            <div className={styles.small}>
+            <div className={table.faint}>
               {worker.host} · process {worker.pid} · {worker.sdk}
             </div>
           </td>
@@ -104,7 +104,7 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
           <td className={`${table.soft} ${styles.tasks}`}>
             {worker.tasks.join(", ")}
             {worker.queues.length > 0 && (
-              <div className={styles.small}>only from {worker.queues.join(", ")}</div>
+              <div className={table.faint}>only from {worker.queues.join(", ")}</div>
             )}
           </td>
           <td className={`${table.soft} ${table.noWrap}`} data-label="seen">

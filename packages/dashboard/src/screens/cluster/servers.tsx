@@ -30,7 +30,7 @@ export function Servers({ servers: all }: { readonly servers: readonly Server[] 
           <td className={table.wide}>
             <strong>{visibleText(server.name)}</strong>
             {server.httpAddress !== null && (
-              <div className={styles.small}>{visibleText(server.httpAddress)}</div>
+              <div className={table.faint}>{visibleText(server.httpAddress)}</div>
             )}
           </td>
           <td>

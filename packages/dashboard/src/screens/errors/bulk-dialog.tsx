@@ -13,6 +13,7 @@ import { numberText } from "../../parts/count-text.ts";
 import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
+import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import styles from "./bulk-dialog.module.css";
 import { FilterWords } from "../jobs/filter-words.tsx";
@@ -141,7 +142,7 @@ function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
         {sample.map((job) => (
           <li key={job.id}>
             <StateMark state={job.state} />
-            <span className={styles.what}>{job.task}</span>
+            <span className={table.noWrap}>{job.task}</span>
             <Time at={job.createdAt} />
             {job.error !== null && (
               <span className={styles.message}>{visibleText(job.error.message.slice(0, 200))}</span>

@@ -104,7 +104,7 @@ function FilterBar({ filter }: { readonly filter: JobFilter }) {
           >
             <StateMark state={state} />
             {found !== undefined && found.counts[state] > 0 && (
-              <span className={styles.count}>{chipText(found, state, isExact)}</span>
+              <span className={table.faint}>{chipText(found, state, isExact)}</span>
             )}
           </button>
         ))}

@@ -4,6 +4,7 @@ import { stepStates } from "../../api/runs.ts";
 import type { RunEntry, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { StateIcon } from "../../parts/state-mark.tsx";
+import table from "../../parts/table.module.css";
 import { durationText } from "../../parts/time-text.ts";
 import { stepTree } from "../../run/step-tree.ts";
 import styles from "./run-grid.module.css";
@@ -32,7 +33,7 @@ export function RunGrid({ runs, steps }: RunGridProps) {
         <thead>
           <tr>
             <th scope="col">
-              <span className={styles.hint}>Longest: {durationText(longestMs)}</span>
+              <span className={table.faint}>Longest: {durationText(longestMs)}</span>
             </th>
             {columns.map((run, index) => (
               <th key={run.id} scope="col">

@@ -44,7 +44,7 @@ function RunRow({ run }: { readonly run: RunEntry }) {
           {nameOf(run)}
         </Link>
         {run.workflowVersion !== null && (
-          <span className={styles.version}> v{run.workflowVersion}</span>
+          <span className={table.faint}> v{run.workflowVersion}</span>
         )}
       </td>
       <td className={table.details}>

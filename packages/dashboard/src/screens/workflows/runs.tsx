@@ -70,7 +70,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
   const choose = (name: "state" | "activity", value: string) =>
     change(filter[name] === value ? unchosen : { ...unchosen, [name]: value });
   const count = (number = 0) =>
-    number > 0 && <span className={styles.count}>{numberText(number)}</span>;
+    number > 0 && <span className={table.faint}>{numberText(number)}</span>;
   const { createdAfter, parentId, hasUnresolved } = filter;
   return (
     <div className={styles.filters}>
@@ -147,7 +147,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
       </div>
       <div className={styles.foot}>
         {found?.isPartial === true && (
-          <span className={styles.count}>Counts are of the newest 100,000 runs.</span>
+          <span className={table.faint}>Counts are of the newest 100,000 runs.</span>
         )}
         {found !== undefined && <BulkButtons filter={filter} found={found} />}
         <CopyAs

@@ -14,6 +14,7 @@ import { DeleteButton } from "../../parts/form-dialog.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
+import table from "../../parts/table.module.css";
 import { ExactTime } from "../../parts/time.tsx";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
 import { descriptionOf, isOfConductor } from "../../run/definition.ts";
@@ -119,7 +120,7 @@ function Versions({
   readonly latest: number;
 }) {
   const navigate = useNavigate({ from: "/workflows/$name" });
-  if (latest === 1) return <span className={styles.version}>version 1</span>;
+  if (latest === 1) return <span className={table.soft}>version 1</span>;
   const versions = Array.from({ length: latest }, (_, index) => latest - index);
   return (
     <select
@@ -181,7 +182,7 @@ function Definition({
         isOfConductor(definition) ? "Definition, managed through Conductor's API" : "Definition"
       }
       beside={
-        <span className={styles.version}>
+        <span className={table.soft}>
           since <ExactTime at={createdAt} />
           {version > 1 && (
             <Button look="quiet" onClick={() => setCompared(!isCompared)}>
