@@ -12,6 +12,7 @@ import type { ErrorGroups, Pause, Queue, Schedule, Worker } from "../gen/api.ts"
 import { visibleText } from "../json/format-json.ts";
 import { COUNT_MAX, countText } from "../parts/count-text.ts";
 import { Unread, Page, Section } from "../parts/page.tsx";
+import { Select } from "../parts/select.tsx";
 import { Time } from "../parts/time.tsx";
 import { usePlaces } from "../shell/places.ts";
 import { ErrorTable } from "./errors/error-table.tsx";
@@ -123,19 +124,15 @@ function TaskFlow() {
   const navigate = useNavigate({ from: "/" });
   const { data: known = [] } = useQuery({ ...tasks, refetchInterval: false });
   const choice = known.length > 1 && (
-    <select
+    <Select
       className={styles.tasks}
       aria-label="Task"
       value={task ?? ""}
-      onChange={({ target }) =>
-        void navigate({ search: (old) => ({ ...old, task: target.value }), replace: true })
+      options={[["", "All tasks"], ...known.map(({ name }) => name)]}
+      onChange={(next) =>
+        void navigate({ search: (old) => ({ ...old, task: next }), replace: true })
       }
-    >
-      <option value="">All tasks</option>
-      {known.map(({ name }) => (
-        <option key={name}>{name}</option>
-      ))}
-    </select>
+    />
   );
   return <JobFlow of={task === undefined ? {} : { task }} beside={choice || undefined} />;
 }

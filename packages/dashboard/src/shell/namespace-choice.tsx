@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { NAMESPACE, PAGES } from "../api/client.ts";
 import { useIdentity, useLacks } from "../api/identity.ts";
 import { namespaces } from "../api/queries.ts";
+import { Select } from "../parts/select.tsx";
 import styles from "./shell.module.css";
 
 const DEFAULT = "default";
@@ -21,15 +22,12 @@ export function NamespaceChoice() {
     window.location.assign(url);
   };
   return (
-    <select
+    <Select
       className={styles.namespace}
       aria-label="Namespace"
       value={current}
-      onChange={(event) => choose(event.target.value)}
-    >
-      {names.map((name) => (
-        <option key={name}>{name}</option>
-      ))}
-    </select>
+      options={names}
+      onChange={choose}
+    />
   );
 }

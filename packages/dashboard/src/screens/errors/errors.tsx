@@ -5,6 +5,7 @@ import { errors, isOpen, type ErrorGroup } from "../../api/errors.ts";
 import { useIdentity } from "../../api/identity.ts";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
+import { Select } from "../../parts/select.tsx";
 import { OwnTasks } from "../jobs/own-tasks.tsx";
 import { ErrorTable } from "./error-table.tsx";
 import styles from "../jobs/jobs.module.css";
@@ -39,23 +40,15 @@ export function Errors() {
               void navigate({ to: "/errors", search: { finishedAfter, task: next } })
             }
           />
-          <select
+          <Select
             className={styles.select}
             aria-label="Died in"
             value={finishedAfter}
-            onChange={(event) =>
-              void navigate({
-                to: "/errors",
-                search: (old) => ({ ...old, finishedAfter: event.target.value }),
-              })
+            options={AGES.map(([value, name]) => [value, `In ${name}`] as const)}
+            onChange={(next) =>
+              void navigate({ to: "/errors", search: (old) => ({ ...old, finishedAfter: next }) })
             }
-          >
-            {AGES.map(([value, name]) => (
-              <option key={value} value={value}>
-                In {name}
-              </option>
-            ))}
-          </select>
+          />
         </>
       }
     >

@@ -1,6 +1,8 @@
+import { Select } from "../../parts/select.tsx";
 import styles from "./jobs.module.css";
 
 const AGES = [
+  ["", "Any time"],
   ["15m", "Last 15 minutes"],
   ["1h", "Last hour"],
   ["24h", "Last 24 hours"],
@@ -15,22 +17,14 @@ interface AgeChoiceProps {
 }
 
 export function AgeChoice({ label, age = "", onChange }: AgeChoiceProps) {
+  const isListed = AGES.some(([value]) => value === age);
   return (
-    <select
+    <Select
       className={styles.select}
       aria-label={label}
       value={age}
-      onChange={(event) => onChange(event.target.value)}
-    >
-      <option value="">Any time</option>
-      {AGES.map(([value, name]) => (
-        <option key={value} value={value}>
-          {name}
-        </option>
-      ))}
-      {age !== "" && AGES.every(([value]) => value !== age) && (
-        <option value={age}>Since {age}</option>
-      )}
-    </select>
+      options={isListed ? AGES : [...AGES, [age, `Since ${age}`]]}
+      onChange={onChange}
+    />
   );
 }

@@ -7,6 +7,7 @@ import { colouredParts, withoutColours } from "../../log-colours.ts";
 import { Button } from "../../parts/button.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { Section } from "../../parts/page.tsx";
+import { Select } from "../../parts/select.tsx";
 import { clockText } from "../../parts/time-text.ts";
 import { usePreference } from "../../preferences.ts";
 import styles from "./job-log.module.css";
@@ -56,17 +57,12 @@ export function JobLog({ id, isOver }: { readonly id: string; readonly isOver: b
         value={find}
         onChange={(event) => setFind(event.target.value)}
       />
-      <select
+      <Select
         aria-label="Lowest level"
         value={level}
-        onChange={(event) => setLevel(Number(event.target.value))}
-      >
-        {LEVEL_NAMES.map((name, index) => (
-          <option key={name} value={index}>
-            {index === 0 ? "all levels" : name}
-          </option>
-        ))}
-      </select>
+        options={LEVEL_NAMES.map((name, index) => [index, index === 0 ? "all levels" : name])}
+        onChange={(index) => setLevel(Number(index))}
+      />
     </div>
   );
   return (

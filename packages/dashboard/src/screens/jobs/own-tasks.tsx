@@ -1,4 +1,5 @@
 import { useIdentity } from "../../api/identity.ts";
+import { Select } from "../../parts/select.tsx";
 import styles from "./jobs.module.css";
 
 interface OwnTasksProps {
@@ -11,15 +12,12 @@ export function OwnTasks({ task, onChange }: OwnTasksProps) {
   const own = useIdentity()?.tasks ?? [];
   if (own.length < 2) return null;
   return (
-    <select
+    <Select
       className={styles.select}
       aria-label="Task"
       value={task}
-      onChange={(event) => onChange(event.target.value)}
-    >
-      {own.map((name) => (
-        <option key={name}>{name}</option>
-      ))}
-    </select>
+      options={own}
+      onChange={onChange}
+    />
   );
 }

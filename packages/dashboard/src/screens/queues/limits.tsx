@@ -15,6 +15,7 @@ import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
+import { Select } from "../../parts/select.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
 import styles from "./limits.module.css";
@@ -216,20 +217,14 @@ function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose:
       />
       <label>
         Others
-        <select
+        <Select
           className={dialog.select}
           value={wish.whenFull ?? "wait"}
-          onChange={({ target: { value } }) => {
-            const whenFull = WHEN_FULL.find((choice) => choice === value) ?? null;
-            setWish({ ...wish, whenFull });
-          }}
-        >
-          {WHEN_FULL.map((choice) => (
-            <option key={choice} value={choice}>
-              {CHOICES[choice]}
-            </option>
-          ))}
-        </select>
+          options={Object.entries(CHOICES)}
+          onChange={(value) =>
+            setWish({ ...wish, whenFull: WHEN_FULL.find((choice) => choice === value) ?? null })
+          }
+        />
       </label>
       <RateFields rate={wish.rate} onChange={(rate) => setWish({ ...wish, rate })} />
       <div className={styles.pair}>

@@ -8,6 +8,7 @@ import { Button } from "../../parts/button.tsx";
 import dialog from "../../parts/dialog.module.css";
 import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
+import { Select } from "../../parts/select.tsx";
 import styles from "./pause-button.module.css";
 
 /** What a pause does, for the user who is about to begin it. */
@@ -136,17 +137,12 @@ function PauseDialog({ target: { kind, name }, action, onClose, onConfirm }: Pau
         {!thenStops && (
           <label>
             How long
-            <select
+            <Select
               className={dialog.select}
               value={length}
-              onChange={(event) => setLength(Number(event.target.value))}
-            >
-              {LENGTHS.map(([text], index) => (
-                <option key={text} value={index}>
-                  {text}
-                </option>
-              ))}
-            </select>
+              options={LENGTHS.map(([text], index) => [index, text])}
+              onChange={(index) => setLength(Number(index))}
+            />
           </label>
         )}
         <Confirm action={action} onBack={onClose} />

@@ -14,6 +14,7 @@ import { Choices } from "../../parts/dialog.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
 import { Unread, Page } from "../../parts/page.tsx";
+import { Select } from "../../parts/select.tsx";
 import { SchedulePlan } from "./schedule-plan.tsx";
 import styles from "../jobs/new-job.module.css";
 
@@ -136,42 +137,28 @@ function Form({ name, onName, input: begun, ...props }: FormProps) {
         <div className={styles.options}>
           <label>
             When the job before still runs
-            <select
+            <Select
               value={policy.overlap ?? "skip"}
-              onChange={({ target }) =>
-                setPolicy({ ...policy, overlap: keyOf(OVERLAPS, target.value) })
-              }
-            >
-              {Object.entries(OVERLAPS).map(([value, words]) => (
-                <option key={value} value={value}>
-                  {words}
-                </option>
-              ))}
-            </select>
+              options={Object.entries(OVERLAPS)}
+              onChange={(value) => setPolicy({ ...policy, overlap: keyOf(OVERLAPS, value) })}
+            />
           </label>
           <label>
             Ticks missed in an outage
-            <select
+            <Select
               value={policy.catchUp ?? "last"}
-              onChange={({ target }) =>
-                setPolicy({ ...policy, catchUp: keyOf(CATCH_UPS, target.value) })
-              }
-            >
-              {Object.entries(CATCH_UPS).map(([value, words]) => (
-                <option key={value} value={value}>
-                  {words}
-                </option>
-              ))}
-            </select>
+              options={Object.entries(CATCH_UPS)}
+              onChange={(value) => setPolicy({ ...policy, catchUp: keyOf(CATCH_UPS, value) })}
+            />
           </label>
         </div>
         <label>
           Task or workflow
-          <select value={chosen} onChange={(event) => setTask(event.target.value)}>
-            {[...new Set([chosen, ...known.map((one) => one.name), ...flows])].map((one) => (
-              <option key={one}>{one}</option>
-            ))}
-          </select>
+          <Select
+            value={chosen}
+            options={[...new Set([chosen, ...known.map((one) => one.name), ...flows])]}
+            onChange={setTask}
+          />
         </label>
         <div className={styles.field}>
           Input
@@ -310,16 +297,11 @@ function RuleFields({ rule, onChange }: RuleFieldsProps) {
           </label>
           <label>
             Unit
-            <select
+            <Select
               value={unit}
-              onChange={(event) => setIntervalMs(intervalMs / unit, Number(event.target.value))}
-            >
-              {UNITS.map(([words, ms]) => (
-                <option key={ms} value={ms}>
-                  {words}
-                </option>
-              ))}
-            </select>
+              options={UNITS.map(([words, ms]) => [ms, words])}
+              onChange={(ms) => setIntervalMs(intervalMs / unit, Number(ms))}
+            />
           </label>
         </div>
       )}

@@ -8,6 +8,7 @@ import { Copy } from "../../parts/copy.tsx";
 import { ListTable, ShowMore } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
+import { Select } from "../../parts/select.tsx";
 import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
@@ -72,19 +73,15 @@ function Deliveries({ name }: { readonly name: string }) {
     <Section
       title="Deliveries"
       beside={
-        <select
+        <Select
           className={jobs.select}
           aria-label="Outcome"
           value={outcome ?? ""}
-          onChange={({ target: { value } }) =>
+          options={[["", "Any outcome"], ...OUTCOMES]}
+          onChange={(value) =>
             void navigate({ search: value === "" ? {} : { outcome: value }, replace: true })
           }
-        >
-          <option value="">Any outcome</option>
-          {OUTCOMES.map((one) => (
-            <option key={one}>{one}</option>
-          ))}
-        </select>
+        />
       }
     >
       {deliveries === undefined ? (

@@ -12,6 +12,7 @@ import { CopyAs } from "../../parts/copy-as.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
+import { Select } from "../../parts/select.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { RUN_ACTIVITIES, type RunFilter, runFilterOf } from "../../run/run-address.ts";
@@ -76,15 +77,13 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
     <div className={styles.filters}>
       <div className={styles.line}>
         <SearchField kind="run" />
-        <select
+        <Select
           className={styles.select}
           aria-label="Workflow"
           value={filter.workflow ?? ""}
-          onChange={(event) => change({ ...filter, workflow: event.target.value })}
-        >
-          <option value="">All workflows</option>
-          {[...names].map((name) => name !== "" && <option key={name}>{name}</option>)}
-        </select>
+          options={[["", "All workflows"], ...[...names].filter((name) => name !== "")]}
+          onChange={(workflow) => change({ ...filter, workflow })}
+        />
         <AgeChoice
           label="Started"
           age={createdAfter}

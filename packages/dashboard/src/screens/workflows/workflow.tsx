@@ -15,6 +15,7 @@ import { JsonEditor } from "../../parts/json-editor.tsx";
 import { Empty } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
+import { Select } from "../../parts/select.tsx";
 import { ExactTime } from "../../parts/time.tsx";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
 import { descriptionOf, isOfConductor } from "../../run/definition.ts";
@@ -123,21 +124,15 @@ function Versions({
   if (latest === 1) return <span className={table.soft}>version 1</span>;
   const versions = Array.from({ length: latest }, (_, index) => latest - index);
   return (
-    <select
+    <Select
       className={styles.versions}
       aria-label={`Version of ${visibleText(name)}`}
       value={version}
-      onChange={({ target: { value } }) =>
+      options={versions.map((n) => [n, `version ${n}${n === latest ? ", the latest" : ""}`])}
+      onChange={(value) =>
         void navigate({ search: Number(value) === latest ? {} : { version: value } })
       }
-    >
-      {versions.map((number) => (
-        <option key={number} value={number}>
-          version {number}
-          {number === latest && ", the latest"}
-        </option>
-      ))}
-    </select>
+    />
   );
 }
 
