@@ -45,9 +45,7 @@ function tellExactly({ currentTarget }: SyntheticEvent<HTMLTimeElement>): void {
   currentTarget.title = [...new Set(lines)].join("\n");
 }
 
-/** An instant: how long ago, and exactly under the pointer. */
-export function Time({ at }: { readonly at: string }) {
-  const text = useClockText((nowMs) => relativeText(at, nowMs));
+function timeElement(at: string, text: string) {
   return (
     <time dateTime={at} onPointerEnter={tellExactly}>
       {text}
@@ -55,24 +53,22 @@ export function Time({ at }: { readonly at: string }) {
   );
 }
 
+/** An instant: how long ago, and exactly under the pointer. */
+export function Time({ at }: { readonly at: string }) {
+  const text = useClockText((nowMs) => relativeText(at, nowMs));
+  return timeElement(at, text);
+}
+
 /** An instant, exactly, in the zone that the person has chosen. */
 export function ExactTime({ at }: { readonly at: string }) {
   const zone = usePreference("zone");
-  return (
-    <time dateTime={at} onPointerEnter={tellExactly}>
-      {instantText(at, zone)}
-    </time>
-  );
+  return timeElement(at, instantText(at, zone));
 }
 
 /** The time of the day, to the millisecond, where the day is told elsewhere. */
 export function ClockTime({ at }: { readonly at: string }) {
   const zone = usePreference("zone");
-  return (
-    <time dateTime={at} onPointerEnter={tellExactly}>
-      {clockText(at, zone)}
-    </time>
-  );
+  return timeElement(at, clockText(at, zone));
 }
 
 /** How long something took, or takes so far. */
@@ -91,9 +87,5 @@ export function ZonedTime({
   readonly at: string;
   readonly zone: string | null | undefined;
 }) {
-  return (
-    <time dateTime={at} onPointerEnter={tellExactly}>
-      {zonedText(at, zone ?? "UTC")}
-    </time>
-  );
+  return timeElement(at, zonedText(at, zone ?? "UTC"));
 }
