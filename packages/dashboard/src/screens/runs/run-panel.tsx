@@ -46,19 +46,9 @@ function WholeRun({
 }) {
   return (
     <aside className={styles.panel} aria-label="The run">
-      <Part title="Input">
-        <JsonView text={input} what="input" />
-      </Part>
-      {run.state === "succeeded" && (
-        <Part title="Output">
-          <JsonView text={output} what="output" />
-        </Part>
-      )}
-      {Object.keys(run.variables).length > 0 && (
-        <Part title="Variables">
-          <JsonView text={variables} what="variables" />
-        </Part>
-      )}
+      <Payload title="Input" text={input} />
+      {run.state === "succeeded" && <Payload title="Output" text={output} />}
+      {Object.keys(run.variables).length > 0 && <Payload title="Variables" text={variables} />}
     </aside>
   );
 }
@@ -69,6 +59,14 @@ function Part({ title, children }: { readonly title: string; readonly children: 
       <h2>{title}</h2>
       {children}
     </section>
+  );
+}
+
+function Payload({ title, text }: { readonly title: string; readonly text: string }) {
+  return (
+    <Part title={title}>
+      <JsonView text={text} what={title.toLowerCase()} />
+    </Part>
   );
 }
 
@@ -220,16 +218,8 @@ function StepJob({ id }: { readonly id: string }) {
   return (
     <>
       <JobHolds job={job} />
-      {input !== undefined && (
-        <Part title="Input">
-          <JsonView text={input} what="input" />
-        </Part>
-      )}
-      {result !== undefined && (
-        <Part title="Output">
-          <JsonView text={result} what="output" />
-        </Part>
-      )}
+      {input !== undefined && <Payload title="Input" text={input} />}
+      {result !== undefined && <Payload title="Output" text={result} />}
       <JobLog id={id} isOver={FINAL_STATES.includes(job.state)} />
     </>
   );
