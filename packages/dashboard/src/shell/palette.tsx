@@ -64,26 +64,18 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
     const matches = (text: string) => text.toLowerCase().includes(typed.toLowerCase());
     const found = always.filter(({ text }) => matches(text));
     if (typed === "") return found;
+    const named = (kind: "task" | "workflow" | "schedule", all: readonly { name: string }[]) =>
+      all
+        .filter(({ name }) => matches(name))
+        .slice(0, FOUND_MAX)
+        .map(({ name }) =>
+          offer(kind, name, () => navigate({ to: `/${kind}s/$name` as const, params: { name } })),
+        );
     return [
       ...found.slice(0, FOUND_MAX),
-      ...knownTasks
-        .filter(({ name }) => matches(name))
-        .slice(0, FOUND_MAX)
-        .map(({ name }) =>
-          offer("task", name, () => navigate({ to: "/tasks/$name", params: { name } })),
-        ),
-      ...knownWorkflows
-        .filter(({ name }) => matches(name))
-        .slice(0, FOUND_MAX)
-        .map(({ name }) =>
-          offer("workflow", name, () => navigate({ to: "/workflows/$name", params: { name } })),
-        ),
-      ...knownSchedules
-        .filter(({ name }) => matches(name))
-        .slice(0, FOUND_MAX)
-        .map(({ name }) =>
-          offer("schedule", name, () => navigate({ to: "/schedules/$name", params: { name } })),
-        ),
+      ...named("task", knownTasks),
+      ...named("workflow", knownWorkflows),
+      ...named("schedule", knownSchedules),
       ...meaningsOf(typed, knownTasks, knownQueues).map(({ kind, text, filter }) => {
         if (kind === "search")
           return offer("search for", text, () => navigate({ to: "/search", search: { q: text } }));
