@@ -13,13 +13,10 @@ export interface StepTree {
 export function stepTree(given: readonly RunStep[]): StepTree {
   const steps = given.toSorted((one, other) => phaseOf(one) - phaseOf(other));
   const byName = new Map(steps.map((step) => [step.name, step]));
-  const inside = new Map<string | undefined, RunStep[]>();
+  const inside = Map.groupBy(steps, ({ block }) => block ?? undefined);
   const depths = new Map<string, number>();
   for (const step of steps) {
     const block = step.block ?? undefined;
-    const beside = inside.get(block);
-    if (beside === undefined) inside.set(block, [step]);
-    else beside.push(step);
     // A block comes before the steps in it.
     depths.set(step.name, block === undefined ? 0 : (depths.get(block) ?? 0) + 1);
   }

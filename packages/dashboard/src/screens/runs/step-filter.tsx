@@ -2,7 +2,7 @@ import { useMemo } from "react";
 import type { RunStep } from "../../gen/api.ts";
 import { numberText } from "../../parts/count-text.ts";
 import { StateMark } from "../../parts/state-mark.tsx";
-import type { RunView } from "../../run/run-address.ts";
+import { textsOf, type RunView } from "../../run/run-address.ts";
 import { shownState } from "../../run/step-tree.ts";
 import styles from "./step-filter.module.css";
 
@@ -33,31 +33,14 @@ interface StepFilterProps {
 
 /** How many steps are in which state; each number is a filter. */
 export function StepFilter({ steps, view, onChange }: StepFilterProps) {
-  const counts = useMemo(() => {
-    const byState = new Map<string, number>();
-    for (const step of steps) {
-      const state = shownState(step);
-      byState.set(state, (byState.get(state) ?? 0) + 1);
-    }
-    return [...byState];
-  }, [steps]);
+  const byState = useMemo(() => [...Map.groupBy(steps, shownState)], [steps]);
   const { only, find, ...others } = view;
   if (steps.length < FILTERED_STEPS_MIN && only === undefined && find === undefined) return null;
-  const change = (next: Pick<RunView, "only" | "find">) => {
-    const kept = {
-      ...(only !== undefined && { only }),
-      ...(find !== undefined && { find }),
-      ...next,
-    };
-    onChange({
-      ...others,
-      ...(kept.only !== undefined && kept.only !== "" && { only: kept.only }),
-      ...(kept.find !== undefined && kept.find !== "" && { find: kept.find }),
-    });
-  };
+  const change = (next: Pick<RunView, "only" | "find">) =>
+    onChange({ ...others, ...textsOf({ only, find, ...next }, ["only", "find"]) });
   return (
     <div className={styles.filter}>
-      {counts.map(([state, count]) => (
+      {byState.map(([state, { length }]) => (
         <button
           key={state}
           type="button"
@@ -66,7 +49,7 @@ export function StepFilter({ steps, view, onChange }: StepFilterProps) {
           onClick={() => change({ only: only === state ? "" : state })}
         >
           <StateMark state={state} />
-          <span className={styles.count}>{numberText(count)}</span>
+          <span className={styles.count}>{numberText(length)}</span>
         </button>
       ))}
       <input
