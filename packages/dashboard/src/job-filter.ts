@@ -11,19 +11,10 @@ export const STATES = [
   "cancelled",
 ] as const;
 
-export interface JobFilter {
+export interface JobFilter extends Readonly<Partial<Record<(typeof TEXTS)[number], string>>> {
   readonly state?: readonly string[];
-  readonly queue?: string;
-  readonly task?: string;
-  readonly tag?: string;
   /** Any of these. Not in addresses, which would be too long. */
   readonly jobId?: readonly string[];
-  readonly idPrefix?: string;
-  readonly createdAfter?: string;
-  readonly createdBefore?: string;
-  readonly errorCode?: string;
-  readonly finishedAfter?: string;
-  readonly finishedBefore?: string;
 }
 
 const TEXTS = [

@@ -1,7 +1,7 @@
 /** The audit log: who did what. */
 import type { AuditEntry } from "../gen/api.ts";
 import { textsOf } from "../run/run-address.ts";
-import { pagesOf } from "./pages.ts";
+import { pagesOf, type ItemPage } from "./pages.ts";
 
 const PAGE_ROWS = 100;
 const ASK_MS = 10_000;
@@ -15,10 +15,10 @@ export function auditFilterOf(search: Readonly<Record<string, unknown>>): AuditF
   return textsOf(search, FILTER_NAMES);
 }
 
-interface AuditPage {
-  readonly items: readonly AuditEntry[];
-  readonly nextCursor: string | null;
-}
-
 export const audit = (filter: AuditFilter) =>
-  pagesOf<AuditPage>(["audit", filter], "audit", { ...filter, limit: PAGE_ROWS }, ASK_MS);
+  pagesOf<ItemPage<AuditEntry>>(
+    ["audit", filter],
+    "audit",
+    { ...filter, limit: PAGE_ROWS },
+    ASK_MS,
+  );

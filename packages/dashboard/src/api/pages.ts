@@ -7,8 +7,13 @@ import { get, type Query } from "./client.ts";
 /** The polling interval of lists that change rarely. */
 export const SLOW_POLL_MS = 5_000;
 
+export interface ItemPage<Item> {
+  readonly items: readonly Item[];
+  readonly nextCursor: string | null;
+}
+
 /** It polls only while one page is loaded, so that a list does not move under its reader. */
-export const pagesOf = <Page extends { readonly nextCursor: string | null }>(
+export const pagesOf = <Page extends ItemPage<unknown>>(
   queryKey: readonly unknown[],
   path: string,
   query: Query,

@@ -40,13 +40,9 @@ const PAGE_ROWS = 50;
 /** As many as the server gives at a time, and keeps of one attempt. */
 const LOG_LINES_MAX = 10_000;
 
-interface Items<Item> {
-  readonly items: readonly Item[];
-}
-
 /** Reads a list that has no pages. */
 export async function items<Item>(path: string, signal: AbortSignal): Promise<readonly Item[]> {
-  return parse<Items<Item>>(await call("GET", path, { signal })).items;
+  return (await get<{ readonly items: readonly Item[] }>(path, { signal })).items;
 }
 
 export const list = <Item>(path: string) =>

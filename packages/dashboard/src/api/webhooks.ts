@@ -1,6 +1,6 @@
 /** Incoming webhooks and their deliveries. */
 import type { Webhook, WebhookDelivery } from "../gen/api.ts";
-import { pagesOf, SLOW_POLL_MS } from "./pages.ts";
+import { pagesOf, SLOW_POLL_MS, type ItemPage } from "./pages.ts";
 import { list, OFTEN } from "./queries.ts";
 
 export const webhooks = { ...list<Webhook>("webhooks"), ...OFTEN };
@@ -11,7 +11,7 @@ export const webhookDeliveries = (
   query: { readonly outcome?: string | undefined; readonly limit?: number },
   pollMs = SLOW_POLL_MS,
 ) =>
-  pagesOf<{ readonly items: readonly WebhookDelivery[]; readonly nextCursor: string | null }>(
+  pagesOf<ItemPage<WebhookDelivery>>(
     ["webhook deliveries", name, query],
     `webhooks/${encodeURIComponent(name)}/deliveries`,
     query,

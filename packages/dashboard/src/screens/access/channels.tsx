@@ -3,7 +3,7 @@ import { Pencil } from "lucide-react";
 
 import { call, get, parse } from "../../api/client.ts";
 import { putTagged, readTagged } from "../../api/definitions.ts";
-import { pagesOf, SLOW_POLL_MS } from "../../api/pages.ts";
+import { pagesOf, SLOW_POLL_MS, type ItemPage } from "../../api/pages.ts";
 import type { Channels, Delivery } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
@@ -99,12 +99,7 @@ function rulesText(rules: Channels["rules"]): string {
 
 function Deliveries() {
   const query = useInfiniteQuery(
-    pagesOf<{ readonly items: readonly Delivery[]; readonly nextCursor: string | null }>(
-      ["deliveries"],
-      "deliveries",
-      {},
-      SLOW_POLL_MS,
-    ),
+    pagesOf<ItemPage<Delivery>>(["deliveries"], "deliveries", {}, SLOW_POLL_MS),
   );
   const deliveries = query.data?.pages.flatMap(({ items }) => items) ?? [];
   if (deliveries.length === 0) return null;
