@@ -1,4 +1,5 @@
 import type { JobWithAttempts } from "../../gen/api.ts";
+import fill from "../../parts/fill.module.css";
 import { durationText } from "../../parts/time-text.ts";
 import { ExactTime, useClockText } from "../../parts/time.tsx";
 import styles from "./job-life.module.css";
@@ -11,9 +12,9 @@ interface Work {
 }
 
 const LOOKS: Readonly<Record<string, string | undefined>> = {
-  succeeded: styles.good,
-  snoozed: styles.quiet,
-  cancelled: styles.quiet,
+  succeeded: fill.good,
+  snoozed: fill.quiet,
+  cancelled: fill.quiet,
 };
 
 /** A job's time from its creation to its end, waiting apart from work. */
@@ -47,7 +48,7 @@ export function JobLife({ job }: { readonly job: JobWithAttempts }) {
           <div
             key={work.attempt}
             title={`Attempt ${work.attempt}: ${durationText(work.endMs - work.startMs)}`}
-            className={`${styles.work} ${work.outcome === null ? styles.running : (LOOKS[work.outcome] ?? styles.bad)}`}
+            className={`${styles.work} ${work.outcome === null ? fill.running : (LOOKS[work.outcome] ?? fill.bad)}`}
             style={{
               left: `min(${share(work.startMs - startMs)}, 100% - 4px)`,
               width: share(work.endMs - work.startMs),

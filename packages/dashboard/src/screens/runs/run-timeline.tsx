@@ -1,5 +1,6 @@
 import { memo, useMemo, useRef } from "react";
 import type { Run, RunStep } from "../../gen/api.ts";
+import fill from "../../parts/fill.module.css";
 import { ROW_REM, useScrolledRows } from "../../parts/scrolled-rows.ts";
 import { StateIcon } from "../../parts/state-mark.tsx";
 import { clockText, durationText, offsetText, roughDuration } from "../../parts/time-text.ts";
@@ -175,10 +176,10 @@ const Row = memo(function Row(props: RowProps) {
 });
 
 const LOOKS: Readonly<Record<string, string | undefined>> = {
-  running: styles.running,
-  succeeded: styles.good,
-  failed: styles.bad,
-  ignored: styles.warning,
+  running: fill.running,
+  succeeded: fill.good,
+  failed: fill.bad,
+  ignored: fill.warning,
 };
 
 function Bars({
@@ -208,7 +209,7 @@ function Bars({
     >
       {isSolid && (
         <span
-          className={`${styles.work} ${isUndone ? styles.warning : (LOOKS[step.state] ?? styles.quiet)}`}
+          className={`${styles.work} ${isUndone ? fill.warning : (LOOKS[step.state] ?? fill.quiet)}`}
           style={{ width: percent(worked) }}
         />
       )}

@@ -3,6 +3,7 @@ import { Link } from "@tanstack/react-router";
 import { stepStates } from "../../api/runs.ts";
 import type { RunEntry, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import fill from "../../parts/fill.module.css";
 import { StateIcon } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { durationText } from "../../parts/time-text.ts";
@@ -45,7 +46,7 @@ export function RunGrid({ runs, steps }: RunGridProps) {
                   title={`${run.state}, ${durationText(took[index] ?? 0)}`}
                 >
                   <span
-                    className={`${styles.bar} ${LOOKS[run.state] ?? styles.quiet}`}
+                    className={`${styles.bar} ${LOOKS[run.state] ?? fill.quiet}`}
                     style={{ height: `${(100 * (took[index] ?? 0)) / longestMs}%` }}
                   />
                 </Link>
@@ -80,7 +81,7 @@ export function RunGrid({ runs, steps }: RunGridProps) {
 }
 
 const LOOKS: Readonly<Record<string, string | undefined>> = {
-  running: styles.running,
-  succeeded: styles.good,
-  failed: styles.bad,
+  running: fill.running,
+  succeeded: fill.good,
+  failed: fill.bad,
 };
