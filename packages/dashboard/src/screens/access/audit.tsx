@@ -86,7 +86,7 @@ function AuditRow({ entry, filter }: AuditRowProps) {
           <div className={table.faint}>in {visibleText(namespace)}</div>
         )}
       </td>
-      <td className={result === "ok" ? table.soft : styles.refused}>
+      <td className={result === "ok" ? table.soft : table.bad}>
         {result}
         {count > 1 && ` × ${count}`}
       </td>

@@ -5,6 +5,7 @@ import { schedulePlan } from "../../api/queries.ts";
 import type { PlannedTick, ScheduleBody } from "../../gen/api.ts";
 import { Fault } from "../../parts/note.tsx";
 import { useDebouncedText } from "../../parts/debounced.ts";
+import table from "../../parts/table.module.css";
 import { ExactTime, ZonedTime } from "../../parts/time.tsx";
 import styles from "./schedule-plan.module.css";
 
@@ -89,7 +90,7 @@ function TickItem({ change, tick, zone }: TickItemProps) {
       <span aria-label={CHANGES[change].word}>{CHANGES[change].sign}</span>
       <ZonedTime at={tick.dueAt} zone={zone} />
       {tick.clockChange !== null && (
-        <span className={styles.clock}>
+        <span className={table.warning}>
           clock change: {tick.clockChange.localTime.slice(11, 16)}{" "}
           {tick.clockChange.kind === "moved" ? "does not exist" : "comes twice"}
         </span>

@@ -96,7 +96,7 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
             {next.map(({ dueAt, clockChange }) => (
               <li key={dueAt}>
                 <ZonedTime at={dueAt} zone={schedule.rule.timeZone} />
-                {clockChange !== null && <span className={styles.change}> clock change</span>}
+                {clockChange !== null && <span className={table.warning}> clock change</span>}
               </li>
             ))}
           </ol>

@@ -64,7 +64,7 @@ export function Schedules() {
               </td>
               <td className={table.noWrap}>
                 {schedule.pause !== null ? (
-                  <span className={styles.paused}>paused</span>
+                  <span className={table.warning}>paused</span>
                 ) : (
                   schedule.nextAt !== null && <Time at={schedule.nextAt} />
                 )}

@@ -18,7 +18,6 @@ import { failureText } from "../../run/failure-text.ts";
 import { nameOf } from "../workflows/run-list.tsx";
 import { SearchField } from "./search-field.tsx";
 import filters from "../jobs/jobs.module.css";
-import styles from "./search.module.css";
 
 const ENOUGH_HITS = 20;
 const KINDS = [
@@ -122,7 +121,7 @@ const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
         <code>{visibleText(excerpt)}</code>
       </div>
       {error !== null && field !== "error" && (
-        <div className={styles.error}>{failureText(error)}</div>
+        <div className={table.bad}>{failureText(error)}</div>
       )}
     </>
   ),

@@ -71,7 +71,7 @@ function Details({ run }: { readonly run: RunEntry }) {
     <>
       <ShortId id={run.id} />
       {run.unresolvedCount > 0 && (
-        <strong className={styles.paused}>{run.unresolvedCount} unresolved</strong>
+        <strong className={table.warning}>{run.unresolvedCount} unresolved</strong>
       )}
       {run.correlationId !== null && <strong>{visibleText(run.correlationId)}</strong>}
       {tags.map((tag) => (
@@ -85,7 +85,7 @@ function Details({ run }: { readonly run: RunEntry }) {
         </span>
       )}
       {pause !== null && (
-        <span className={styles.paused}>
+        <span className={table.warning}>
           {pause.reason === null ? `by ${visibleText(pause.by)}` : visibleText(pause.reason)}
         </span>
       )}
