@@ -3,54 +3,30 @@ import { Ban, Pause, Pencil, Play, RotateCcw, RotateCw } from "lucide-react";
 import { useState } from "react";
 import type { RunChange, RunDetails } from "../../api/runs.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Choices, ReasonDialog } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
+import { changeButtons } from "./change-button.tsx";
 import { RetryDialog } from "./retry-dialog.tsx";
 
 /** What can be done to a run as a whole. */
 export function RunActions({ details: { run, input } }: { readonly details: RunDetails }) {
   const [asked, setAsked] = useState<"pause" | "cancel" | "restart" | "retry">();
   const { mutate, isPending, error } = useChangeRun(run.id);
+  const button = changeButtons(isPending);
   const close = () => setAsked(undefined);
   const name = visibleText(run.workflow);
   const isOver = run.state !== "running";
   return (
     <>
-      {isOver && run.state !== "succeeded" && (
-        <Button
-          needs="runs:change"
-          look="main"
-          onClick={() => setAsked("retry")}
-          disabled={isPending}
-        >
-          <RotateCw size={16} aria-hidden="true" />
-          Retry failed steps
-        </Button>
-      )}
-      {run.pause !== null && (
-        <Button
-          needs="runs:change"
-          look="main"
-          onClick={() => mutate({ kind: "resume" })}
-          disabled={isPending}
-        >
-          <Play size={16} aria-hidden="true" />
-          Resume
-        </Button>
-      )}
-      {!isOver && run.pause === null && (
-        <Button needs="runs:change" onClick={() => setAsked("pause")} disabled={isPending}>
-          <Pause size={16} aria-hidden="true" />
-          Pause
-        </Button>
-      )}
-      <Button needs="runs:change" onClick={() => setAsked("restart")} disabled={isPending}>
-        <RotateCcw size={16} aria-hidden="true" />
-        Restart
-      </Button>
+      {isOver &&
+        run.state !== "succeeded" &&
+        button(RotateCw, "Retry failed steps", () => setAsked("retry"), "main")}
+      {run.pause !== null && button(Play, "Resume", () => mutate({ kind: "resume" }), "main")}
+      {!isOver && run.pause === null && button(Pause, "Pause", () => setAsked("pause"))}
+      {button(RotateCcw, "Restart", () => setAsked("restart"))}
       {run.workflowVersion !== null && (
         <Guarded needs="runs:start">
           <Link
@@ -64,17 +40,7 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
           </Link>
         </Guarded>
       )}
-      {!isOver && (
-        <Button
-          needs="runs:change"
-          look="danger"
-          onClick={() => setAsked("cancel")}
-          disabled={isPending}
-        >
-          <Ban size={16} aria-hidden="true" />
-          Cancel
-        </Button>
-      )}
+      {!isOver && button(Ban, "Cancel", () => setAsked("cancel"), "danger")}
       {asked === "pause" && (
         <ReasonDialog
           title={`Pause this run of ${name}?`}

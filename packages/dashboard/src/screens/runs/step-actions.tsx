@@ -5,10 +5,10 @@ import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import { job as jobQuery } from "../../api/queries.ts";
 import type { RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button } from "../../parts/button.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
+import { changeButtons } from "./change-button.tsx";
 
 /** What can be done to one step of a run. */
 export function StepActions({ runId, step }: { readonly runId: string; readonly step: RunStep }) {
@@ -24,34 +24,21 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
   const canSkip = isCompensation
     ? state === "failed" || state === "cancelled"
     : state !== "succeeded" && state !== "skipped";
+  const button = changeButtons(isPending);
   const close = () => setAsked(undefined);
   // This row is the job of a durable function. Only the commands of its run apply to it.
   if (step.name === FUNCTION_STEP) return null;
   return (
     <>
-      {step.kind === "wait" && isRunning && signal !== null && (
-        <Button
-          needs="runs:change"
-          look="main"
-          onClick={() => setAsked("signal")}
-          disabled={isPending}
-        >
-          <Radio size={16} aria-hidden="true" />
-          Send the signal
-        </Button>
-      )}
-      {step.startedAt !== null && !isRunning && !isCompensation && (
-        <Button needs="runs:change" onClick={() => setAsked("rerun")} disabled={isPending}>
-          <StepForward size={16} aria-hidden="true" />
-          Run again from here
-        </Button>
-      )}
-      {canSkip && (
-        <Button needs="runs:change" onClick={() => setAsked("skip")} disabled={isPending}>
-          <SkipForward size={16} aria-hidden="true" />
-          Skip
-        </Button>
-      )}
+      {step.kind === "wait" &&
+        isRunning &&
+        signal !== null &&
+        button(Radio, "Send the signal", () => setAsked("signal"), "main")}
+      {step.startedAt !== null &&
+        !isRunning &&
+        !isCompensation &&
+        button(StepForward, "Run again from here", () => setAsked("rerun"))}
+      {canSkip && button(SkipForward, "Skip", () => setAsked("skip"))}
       {asked === "rerun" && (
         <ChangeDialog
           title={`Run again from ${name}?`}
