@@ -11,7 +11,7 @@ import { numberText } from "../../parts/count-text.ts";
 import { Section } from "../../parts/page.tsx";
 import { durationText, instantText } from "../../parts/time-text.ts";
 import { usePreference } from "../../preferences.ts";
-import filters from "./jobs.module.css";
+import { Chip } from "./chip.tsx";
 import styles from "./job-flow.module.css";
 
 const HOUR_MS = 3_600_000;
@@ -44,11 +44,9 @@ export function JobFlow({ of = {}, beside }: JobFlowProps) {
     <div className={styles.choices}>
       {beside}
       {PERIODS.map((one) => (
-        <button
+        <Chip
           key={one.period}
-          type="button"
-          className={filters.chip}
-          aria-pressed={one.period === period}
+          isOn={one.period === period}
           onClick={() =>
             void navigate({
               to: ".",
@@ -59,7 +57,7 @@ export function JobFlow({ of = {}, beside }: JobFlowProps) {
           }
         >
           {one.name}
-        </button>
+        </Chip>
       ))}
     </div>
   );

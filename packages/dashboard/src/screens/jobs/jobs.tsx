@@ -28,6 +28,7 @@ import table from "../../parts/table.module.css";
 import { usePreference } from "../../preferences.ts";
 import { ChosenBar, useChoice } from "../errors/chosen-jobs.tsx";
 import { AgeChoice } from "./age-choice.tsx";
+import { Chip } from "./chip.tsx";
 import { FirstJob } from "./first-job.tsx";
 import { JobSearch } from "./job-search.tsx";
 import { JobTable } from "./job-table.tsx";
@@ -95,18 +96,12 @@ function FilterBar({ filter }: { readonly filter: JobFilter }) {
       </div>
       <div className={styles.chips} role="group" aria-label="States">
         {STATES.map((state) => (
-          <button
-            key={state}
-            type="button"
-            className={styles.chip}
-            aria-pressed={states.includes(state)}
-            onClick={() => toggle(state)}
-          >
+          <Chip key={state} isOn={states.includes(state)} onClick={() => toggle(state)}>
             <StateMark state={state} />
             {found !== undefined && found.counts[state] > 0 && (
               <span className={table.faint}>{chipText(found, state, isExact)}</span>
             )}
-          </button>
+          </Chip>
         ))}
         {found?.isPartial === true && !isExact && (
           <Button look="quiet" onClick={() => setExact(true)}>

@@ -18,6 +18,7 @@ import table from "../../parts/table.module.css";
 import { RUN_ACTIVITIES, type RunFilter, runFilterOf } from "../../run/run-address.ts";
 import { shownCounts } from "../../run/run-counts.ts";
 import { AgeChoice } from "../jobs/age-choice.tsx";
+import { Chip } from "../jobs/chip.tsx";
 import { SearchField } from "../search/search-field.tsx";
 import { FirstWorkflow } from "./first-workflow.tsx";
 import { RunList } from "./run-list.tsx";
@@ -91,31 +92,18 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
         />
       </div>
       <div className={styles.chips} role="group" aria-label="States">
-        <button
-          type="button"
-          className={styles.chip}
-          aria-pressed={filter.state === "running"}
-          onClick={() => choose("state", "running")}
-        >
+        <Chip isOn={filter.state === "running"} onClick={() => choose("state", "running")}>
           unfinished
           {count(found?.counts.running)}
-        </button>
+        </Chip>
         {shownCounts(found).map(({ name, value, state, number }) => (
-          <button
-            key={value}
-            type="button"
-            className={styles.chip}
-            aria-pressed={filter[name] === value}
-            onClick={() => choose(name, value)}
-          >
+          <Chip key={value} isOn={filter[name] === value} onClick={() => choose(name, value)}>
             <StateMark state={state} />
             {count(number)}
-          </button>
+          </Chip>
         ))}
-        <button
-          type="button"
-          className={styles.chip}
-          aria-pressed={hasUnresolved === "true"}
+        <Chip
+          isOn={hasUnresolved === "true"}
           onClick={() =>
             change(
               hasUnresolved === "true"
@@ -126,7 +114,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
         >
           <TriangleAlert size={14} aria-hidden="true" />
           unresolved
-        </button>
+        </Chip>
         {PARTS.map(([name, words]) => {
           const value = filter[name];
           if (value === undefined) return null;
