@@ -65,13 +65,11 @@ export class SearchScan {
     const rows = await inTime(
       this.#tx.savepoint((tx) => searchScan(tx, this.#scope, this.#keyedTerms(), range, limit)),
     );
-    return rows.map(({ kind, id, name, state, error, ...row }) => ({
-      ...{ kind, id, name, state, createdAt: row.created_at, runId: row.run_id ?? undefined },
-      error: error === null ? undefined : cutText(error.message, ERROR_CHARACTERS_MAX),
-      activity: row.activity ?? undefined,
-      step: row.step ?? undefined,
+    return rows.map((row) => ({
+      ...row,
+      error: row.error && cutText(row.error.message, ERROR_CHARACTERS_MAX),
       field: row.field ?? "idempotencyKey",
-      excerpt: row.excerpt ?? this.#keys[0]?.get(id) ?? "",
+      excerpt: row.excerpt ?? this.#keys[0]?.get(row.id) ?? "",
     }));
   }
 

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 
 import { HIGHEST_ID, LOWEST_ID } from "../../base/job-id.ts";
-import { joined, readableJson, sql, type Statement, type Db } from "../../db/sql.ts";
+import { joined, queryViews, readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX, type JobError } from "../../engine/domain/job.ts";
 import { errorText, FUNCTION_LANES } from "../../engine/store/jobs/error-fingerprint.ts";
 import { isIndexedFor } from "../../engine/store/namespace.ts";
 import { activityOfRun } from "../../workflows/store/run-read.ts";
 import type { SearchPath, SearchTerm } from "../domain/search-query.ts";
-import type { MatchedField, SearchKind } from "../domain/search-view.ts";
+import type { MatchedField, SearchHitView, SearchKind } from "../domain/search-view.ts";
 import type { Span } from "./search-index.ts";
 import { STEP_NAME, STEP_RESULT_BYTES, stepResults } from "./step-results.ts";
 
@@ -28,19 +28,11 @@ export interface KeyedTerm extends SearchTerm {
   readonly keyedIds: readonly string[];
 }
 
-export interface SearchRow {
-  readonly kind: SearchKind;
-  readonly id: string;
-  readonly name: string;
-  readonly state: string;
-  readonly created_at: Date;
-  readonly run_id: string | null;
-  readonly error: JobError | null;
-  /** Null: only the idempotency key matches. */
-  readonly field: MatchedField | null;
-  readonly excerpt: string | null;
-  readonly step: string | null;
-  readonly activity: string | null;
+export interface SearchRow extends Omit<SearchHitView, "error" | "field" | "excerpt"> {
+  readonly error: JobError | undefined;
+  /** Absent: only the idempotency key matches. */
+  readonly field: MatchedField | undefined;
+  readonly excerpt: string | undefined;
 }
 
 /** Ids from `downTo` to below `before`. */
@@ -91,14 +83,16 @@ export function searchScan(
       ? first.pattern
       : (first.path.numberPattern ?? first.pattern).slice(1, -1);
   // Without `offset 0`, PostgreSQL merges all partitions in the order of their ids, which takes longer than the search.
-  return db.query<SearchRow>(sql`
-    select item.kind, item.id, ${NAME} as name, item.state, item.created_at, item.run_id, item.error, place.field, place.step,
+  const statement = sql`
+    select item.kind, item.id, ${NAME} as name, item.state, item.created_at as "createdAt", item.run_id as "runId",
+           item.error, place.field, place.step,
            (select ${activityOfRun} from baton.run where run.id = item.id) as activity,
            substr(place.text, greatest(1, regexp_instr(place.text, ${inText}) - ${EXCERPT_BEFORE}::integer),
                   ${EXCERPT_CHARACTERS}::integer) as excerpt
       from (select * from (${joined(parts, sql` union all `)} offset 0) as item order by id desc limit ${limit}) as item
       left join lateral (${joined(places, sql` union all `)} order by rank limit 1) as place on true
-     order by item.id desc`);
+     order by item.id desc`;
+  return queryViews(db, statement);
 }
 
 /** Makes all statements of a transaction see one snapshot. It must be the first. */
