@@ -36,19 +36,30 @@ export function scheduleFromMessage(
   };
 }
 
-/** A rule as its JSON form has it. What protobuf cannot tell from absent, is absent. */
+/** A rule as its JSON form has it. What protobuf cannot tell from absent, is absent. Stored hashes rely on this order. */
 export function ruleFromMessage(rule: RuleMessage | undefined): unknown {
   if (rule === undefined) return {};
-  const { every, custom, calendars, skippedTimes, doubledTimes, ...others } = rule;
-  const clockChange = present({ skipped: skippedTimes, doubled: doubledTimes });
+  const { every, custom, calendars } = rule;
+  const clockChange = present({ skipped: rule.skippedTimes, doubled: rule.doubledTimes });
   return present({
-    ...others,
-    every: every && present({ ...every }),
+    cron: rule.cron,
+    dialect: rule.dialect,
+    every: every && present({ intervalMs: every.intervalMs, anchorAt: every.anchorAt }),
+    at: rule.at,
     custom: custom && { kind: custom.kind, options: optionsOf(custom.options) },
+    timeZone: rule.timeZone,
     clockChange: Object.keys(clockChange).length === 0 ? undefined : clockChange,
     calendars:
       calendars &&
-      present({ ...calendars, isMovedToNextDay: calendars.isMovedToNextDay || undefined }),
+      present({
+        leaveOut: calendars.leaveOut,
+        keep: calendars.keep,
+        isMovedToNextDay: calendars.isMovedToNextDay || undefined,
+      }),
+    startAt: rule.startAt,
+    endAt: rule.endAt,
+    tickCount: rule.tickCount,
+    spreadMs: rule.spreadMs,
   });
 }
 
