@@ -120,9 +120,7 @@ const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
         {step === null ? field : `result of ${visibleText(step)}`}:{" "}
         <code>{visibleText(excerpt)}</code>
       </div>
-      {error !== null && field !== "error" && (
-        <div className={table.bad}>{failureText(error)}</div>
-      )}
+      {error !== null && field !== "error" && <div className={table.bad}>{failureText(error)}</div>}
     </>
   ),
   Created: ({ createdAt }) => <Time at={createdAt} />,
