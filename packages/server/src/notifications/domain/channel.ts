@@ -154,8 +154,9 @@ function readChannel(
 ): Shaped<Channel> {
   const { name, kind: named, quietHours, ...own } = given;
   const all = [...new Set([...CHANNEL_KINDS, ...kinds.keys()])];
-  const kind =
-    memberNamed(all, Array.isArray(named) && named.length === 1 ? named[0] : named) ?? "";
+  // Releases have taken `kind: [slack]`.
+  const words = [named].flat(Infinity);
+  const kind = memberNamed(all, words.length === 1 ? words[0] : named) ?? "";
   const builtIn = CHANNEL_KINDS.find((one) => one === kind);
   if (builtIn !== undefined)
     return readShape<Channel>(BUILT_IN_CHANNELS[builtIn], completed(builtIn, given, before), {
