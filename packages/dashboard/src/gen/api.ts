@@ -155,7 +155,7 @@ export type Calendar = {
   /** MM-DD. */
   readonly yearlyDates?: readonly (string)[] | null;
   readonly weekdays?: readonly ("sunday" | "monday" | "tuesday" | "wednesday" | "thursday" | "friday" | "saturday")[] | null;
-  /** From 0 to 23. Default: all. */
+  /** 9 is 09:00 to 09:59. Default: all. */
   readonly hours?: readonly (number)[] | null;
 };
 
@@ -166,7 +166,7 @@ export type CalendarBody = {
   /** MM-DD. */
   readonly yearlyDates?: readonly (string)[] | null;
   readonly weekdays?: readonly ("sunday" | "monday" | "tuesday" | "wednesday" | "thursday" | "friday" | "saturday")[] | null;
-  /** From 0 to 23. Default: all. */
+  /** 9 is 09:00 to 09:59. Default: all. */
   readonly hours?: readonly (number)[] | null;
 };
 
@@ -1037,22 +1037,22 @@ export type Schedule = {
   readonly warnings: readonly (string)[];
   /** When a schedule ticks. One of cron, every, at and custom is given. */
   readonly rule: {
-    /** One or more cron expressions, such as 0 9 * * 1-5. */
+    /** Cron expressions, such as 0 9 * * 1-5. One can name its own zone: TZ=Asia/Tokyo 0 9 * * *. */
     readonly cron?: readonly (string)[] | string | null;
     /** Default: standard, five fields. */
     readonly dialect?: "standard" | "quartz" | "spring" | null;
+    /** A fixed interval in elapsed time, whatever clocks do. */
     readonly every?: {
-      /** Milliseconds of elapsed time. */
+      /** Takes 1000 to 315360000000. */
       readonly intervalMs: number;
-      /** A tick falls at this instant. Default: 1970-01-01T00:00:00Z. */
+      /** The instant of one tick. Default: 1970-01-01T00:00:00Z. */
       readonly anchorAt?: string | null;
     } | null;
     /** Timestamps: RFC 3339 with an offset. */
     readonly at?: readonly (string)[] | string | null;
+    /** A rule of a kind that a plugin adds. */
     readonly custom?: {
-      /** A kind of rule that a plugin adds. */
       readonly kind: string;
-      /** JSON, as the kind defines it. */
       readonly options?: unknown;
     } | null;
     /** IANA name, such as Europe/Lisbon. Default: UTC. */
@@ -1063,21 +1063,22 @@ export type Schedule = {
       /** A local time that occurs twice. Default: first. */
       readonly doubled?: "first" | "last" | "both" | null;
     } | null;
+    /** By name, read in the rule's time zone. */
     readonly calendars?: {
-      /** Excludes ticks inside any of these calendars. */
+      /** Ticks inside of any of these are left out. */
       readonly leaveOut?: readonly (string)[] | null;
-      /** Excludes ticks outside all of these calendars. */
+      /** Ticks outside of all of these are left out. */
       readonly keep?: readonly (string)[] | null;
-      /** Moves excluded ticks to the next allowed day. */
+      /** Moves excluded ticks of cron rules to the same local time on the next allowed day. */
       readonly isMovedToNextDay?: boolean | null;
     } | null;
     /** No tick before this instant. */
     readonly startAt?: string | null;
     /** No tick at this instant or later. */
     readonly endAt?: string | null;
-    /** Maximum number of ticks. */
+    /** Maximum number of ticks from startAt, whether they were run or skipped. Takes 1 to 1000. */
     readonly tickCount?: number | null;
-    /** Delays each schedule by a fixed offset between 0 and this value; at most 86400000. */
+    /** Delays each schedule by a fixed offset between 0 and this value. Takes 0 to 86400000. */
     readonly spreadMs?: number | null;
   };
   readonly policy: {
@@ -1085,9 +1086,9 @@ export type Schedule = {
     readonly overlap?: "allow" | "skip" | "buffer_one" | "buffer_all" | "cancel_running" | null;
     /** Which ticks run after an outage. Default: last. */
     readonly catchUp?: "none" | "last" | "all" | null;
-    /** Maximum age of the ticks that catchUp: all runs. Default: one day. */
+    /** Maximum age of the ticks that catchUp: all runs. Default: one day. Takes 0 to 2678400000. */
     readonly catchUpWindowMs?: number | null;
-    /** Pause the schedule after this number of failed ticks in a row, 1 to 1000. */
+    /** Pause the schedule after this number of failed ticks in a row. Takes 1 to 1000. */
     readonly pauseAfterFailures?: number | null;
     /** Channels to notify of dead jobs and failed runs, or notification rules to apply. */
     readonly notify?: readonly (string)[] | null;
@@ -1139,22 +1140,22 @@ export type ScheduleBody = {
   readonly description?: string | null;
   /** When a schedule ticks. One of cron, every, at and custom is given. */
   readonly rule: {
-    /** One or more cron expressions, such as 0 9 * * 1-5. */
+    /** Cron expressions, such as 0 9 * * 1-5. One can name its own zone: TZ=Asia/Tokyo 0 9 * * *. */
     readonly cron?: readonly (string)[] | string | null;
     /** Default: standard, five fields. */
     readonly dialect?: "standard" | "quartz" | "spring" | null;
+    /** A fixed interval in elapsed time, whatever clocks do. */
     readonly every?: {
-      /** Milliseconds of elapsed time. */
+      /** Takes 1000 to 315360000000. */
       readonly intervalMs: number;
-      /** A tick falls at this instant. Default: 1970-01-01T00:00:00Z. */
+      /** The instant of one tick. Default: 1970-01-01T00:00:00Z. */
       readonly anchorAt?: string | null;
     } | null;
     /** Timestamps: RFC 3339 with an offset. */
     readonly at?: readonly (string)[] | string | null;
+    /** A rule of a kind that a plugin adds. */
     readonly custom?: {
-      /** A kind of rule that a plugin adds. */
       readonly kind: string;
-      /** JSON, as the kind defines it. */
       readonly options?: unknown;
     } | null;
     /** IANA name, such as Europe/Lisbon. Default: UTC. */
@@ -1165,21 +1166,22 @@ export type ScheduleBody = {
       /** A local time that occurs twice. Default: first. */
       readonly doubled?: "first" | "last" | "both" | null;
     } | null;
+    /** By name, read in the rule's time zone. */
     readonly calendars?: {
-      /** Excludes ticks inside any of these calendars. */
+      /** Ticks inside of any of these are left out. */
       readonly leaveOut?: readonly (string)[] | null;
-      /** Excludes ticks outside all of these calendars. */
+      /** Ticks outside of all of these are left out. */
       readonly keep?: readonly (string)[] | null;
-      /** Moves excluded ticks to the next allowed day. */
+      /** Moves excluded ticks of cron rules to the same local time on the next allowed day. */
       readonly isMovedToNextDay?: boolean | null;
     } | null;
     /** No tick before this instant. */
     readonly startAt?: string | null;
     /** No tick at this instant or later. */
     readonly endAt?: string | null;
-    /** Maximum number of ticks. */
+    /** Maximum number of ticks from startAt, whether they were run or skipped. Takes 1 to 1000. */
     readonly tickCount?: number | null;
-    /** Delays each schedule by a fixed offset between 0 and this value; at most 86400000. */
+    /** Delays each schedule by a fixed offset between 0 and this value. Takes 0 to 86400000. */
     readonly spreadMs?: number | null;
   };
   readonly policy?: {
@@ -1187,9 +1189,9 @@ export type ScheduleBody = {
     readonly overlap?: "allow" | "skip" | "buffer_one" | "buffer_all" | "cancel_running" | null;
     /** Which ticks run after an outage. Default: last. */
     readonly catchUp?: "none" | "last" | "all" | null;
-    /** Maximum age of the ticks that catchUp: all runs. Default: one day. */
+    /** Maximum age of the ticks that catchUp: all runs. Default: one day. Takes 0 to 2678400000. */
     readonly catchUpWindowMs?: number | null;
-    /** Pause the schedule after this number of failed ticks in a row, 1 to 1000. */
+    /** Pause the schedule after this number of failed ticks in a row. Takes 1 to 1000. */
     readonly pauseAfterFailures?: number | null;
     /** Channels to notify of dead jobs and failed runs, or notification rules to apply. */
     readonly notify?: readonly (string)[] | null;
