@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { join } from "node:path";
 import { writeFile } from "node:fs/promises";
 
-import { freePort } from "../../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePort } from "../free-port.ts";
 import { recordSpeed } from "../meter.ts";
 import { openStage } from "../parties.ts";
 import type { Scenario, Turn } from "../scenario.ts";

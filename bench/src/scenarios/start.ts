@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { freePort } from "../../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePort } from "../free-port.ts";
 import type { Scenario } from "../scenario.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 import { startServer } from "../systems/baton-server.ts";

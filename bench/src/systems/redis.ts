@@ -6,7 +6,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
 import { Redis } from "ioredis";
-import { freePort } from "../../../packages/server/src/cli/cluster/free-ports.ts";
+
+import { freePort } from "../free-port.ts";
 
 /** When Redis waits for the disk: once a second, or for each command. */
 export type AppendFsync = "everysec" | "always";

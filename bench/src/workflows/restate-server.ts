@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePort } from "../../../packages/server/src/cli/cluster/free-ports.ts";
+
+import { freePort } from "../free-port.ts";
 
 /** How the workflow process reaches Restate. */
 export type RestateTarget = readonly [directory: string, ingressUrl: string, adminUrl: string];

@@ -5,7 +5,7 @@ import { createServer, type Http2ServerRequest, type Http2ServerResponse } from 
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 
-import { freePort } from "../../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePort } from "../free-port.ts";
 import { postAdmin, unfinishedCount, type RestateTarget } from "./restate-server.ts";
 import {
   runShape,
