@@ -1,5 +1,5 @@
 /** The compiled schemas of one thread, and checks with a time limit. */
-import { withinTime } from "../../../base/within-time.ts";
+import { withinTime } from "../../../base/time/within-time.ts";
 import { compileSchema, type InputSchema, type SchemaInput, type Verdict } from "./input-schema.ts";
 
 /** Characters of the schemas that are kept; a compiled one takes about ten times its text. */
