@@ -17,12 +17,12 @@ import {
   type ReadEnqueueOptions,
 } from "./enqueue-options.ts";
 import { isJson } from "./from-wire.ts";
-import { JOB_OPTIONS, optionsAt } from "./option-table.ts";
+import { optionsAt } from "./option-table.ts";
 import { pickOptions } from "./option.ts";
 import { toWireLimit } from "./task-limit.ts";
 import { isTask, stepsOf, type Task } from "./task.ts";
 import type { TaskDefinition } from "./views.ts";
-import { toWireWants, withoutWants } from "./wants.ts";
+import { toWireWants } from "./wants.ts";
 
 /** One job of a bulk or a stream. */
 export interface JobRequest {
@@ -54,18 +54,15 @@ export function toJobSpec(
   const task = taskName(request.task);
   checkText("task", task, details);
   checkMessage(options, "", details);
-  const spec: JobSpec = {
-    ...EMPTY_SPEC,
-    ...(request.options && pickOptions(SPEC_OPTIONS, options)),
-    task,
-    input: encodeInput(task, request.input, options.inputContentType, details),
-    queue: options.queue ?? (isTask(request.task) ? request.task.queue : undefined) ?? "",
-    retry: toWireRetryPolicy(options.retry),
-    tags: options.tags === undefined ? EMPTY_SPEC.tags : [...options.tags],
-    debounce: toWireDebounce(options.debounce),
-    traceParent: activeTraceParent() ?? "",
-    wants: toWireWants(options),
-  };
+  // Generated code copies the plain options faster than a loop over the table.
+  const spec = JobSpec.fromPartial<object>(options);
+  spec.task = task;
+  spec.input = encodeInput(task, request.input, options.inputContentType, details);
+  spec.queue = options.queue ?? (isTask(request.task) ? request.task.queue : undefined) ?? "";
+  spec.retry = toWireRetryPolicy(options.retry);
+  spec.debounce = toWireDebounce(options.debounce);
+  spec.traceParent = activeTraceParent() ?? "";
+  spec.wants = toWireWants(options);
   if (!isTask(request.task) || !stepsOf(request.task).hasSchema) {
     checkJobBytes(spec, details);
     return spec;
@@ -81,10 +78,6 @@ export function toJobSpec(
 }
 
 const NO_OPTIONS: ReadEnqueueOptions = {};
-/** Of messages that are only written. */
-const EMPTY_SPEC = JobSpec.create();
-const SPEC_OPTIONS = withoutWants(JOB_OPTIONS);
-const TASK_OPTIONS = withoutWants(optionsAt("task"));
 
 function validated(
   spec: JobSpec,
@@ -100,11 +93,9 @@ function validated(
 export function toWireTaskDefinition(definition: Task | TaskDefinition): WireTaskDefinition {
   const { inputSchema } = definition;
   return {
-    ...WireTaskDefinition.create(),
-    ...pickOptions(TASK_OPTIONS, definition),
+    ...WireTaskDefinition.fromPartial<object>(pickOptions(optionsAt("task"), definition)),
     name: definition.name,
     description: definition.description ?? "",
-    queue: definition.queue ?? "",
     retry: toWireRetryPolicy(definition.retry),
     inputSchema: Buffer.from(JSON.stringify(inputSchema) ?? ""),
     wants: toWireWants(definition),

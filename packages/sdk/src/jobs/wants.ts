@@ -5,14 +5,6 @@ import type { WantedLabels } from "./option.ts";
 
 export interface WorkerWants extends Pick<JobOptions, keyof Wants> {}
 
-/** The options that are fields of a message, and not of its `wants`. */
-export function withoutWants<Table extends Record<keyof Wants, object>>(
-  table: Table,
-): Omit<Table, keyof Wants> {
-  const { requires: _requires, prefers: _prefers, slots: _slots, ...fields } = table;
-  return fields;
-}
-
 export function toWireWants({ requires, prefers, slots }: WorkerWants): Wants | undefined {
   if (requires === undefined && prefers === undefined && slots === undefined) return undefined;
   return { requires: { ...requires }, prefers: { ...prefers }, slots: slots ?? 0 };

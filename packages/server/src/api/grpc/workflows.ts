@@ -18,7 +18,7 @@ import { memberOf } from "../../base/pages.ts";
 import { RUN_CHANGE_KINDS, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import { readEach } from "../read-each.ts";
-import { optionsOfMessage } from "../read-options.ts";
+import { readOptions } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";
 import { requestIdOf } from "./entrance-request.ts";
@@ -170,7 +170,7 @@ function runRequest(request: StartRunRequest, payloadBytesMax: number): RunReque
       definition: definition === "" ? undefined : definitionOf(definition),
     }),
     input: checkedJson("input", input || "null", payloadBytesMax).text,
-    ...optionsOfMessage(RUN_OPTIONS, request),
+    ...readOptions(RUN_OPTIONS, request, "message"),
     traceParent: presentText(traceParent),
     waitedMs,
   };

@@ -20,7 +20,7 @@ import type { RouteOptions } from "../http/routes.ts";
 import { compileShape } from "../http/shape.ts";
 import { sendEvents, viewEvents, type ServerSentEvent } from "../http/sse.ts";
 import { textOf, viewOf } from "../http/view-json.ts";
-import { optionsOfBody } from "../read-options.ts";
+import { readOptions } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
 import { execution } from "./approvals.ts";
 import { listCompiler, readList } from "./jobs/bulk-items.ts";
@@ -66,7 +66,7 @@ function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest 
       definition: memberOf(exact, "definition") ?? undefined,
     }),
     input: JSON.stringify(memberOf(exact, "input") ?? null),
-    ...optionsOfBody(RUN_OPTIONS, body),
+    ...readOptions(RUN_OPTIONS, body, "body"),
   };
 }
 

@@ -1,6 +1,7 @@
 /** Checks options against the bounds of their table. */
 import { RUN_OPTIONS, type Option, type OptionTable } from "@baton/sdk/internal";
 
+import { isJsonObject } from "../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX, TAG_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkName, checkText, isPlain, show, type SpecProblem } from "../../base/names.ts";
 
@@ -10,14 +11,15 @@ const INSTANT_MS_MAX = Date.UTC(2200, 0, 1);
 /** The first problem of the values that a table names, or undefined. The API that read them has checked their types. */
 export function checkOptions(
   table: OptionTable,
-  values: object,
+  values: unknown,
   path = "",
 ): SpecProblem | undefined {
+  if (!isJsonObject(values)) return undefined;
   // Not over the table: most jobs set no option.
   for (const name in values) {
-    const option = table[name];
-    const value: unknown = option && Reflect.get(values, name);
-    if (option === undefined || value === undefined) continue;
+    const value = values[name];
+    const option = value === undefined ? undefined : table[name];
+    if (option === undefined) continue;
     const problem = checkAmong(values, option, path + name, value);
     if (problem !== undefined) return problem;
   }
@@ -76,7 +78,7 @@ export function checkOption(
         ? undefined
         : fault(field, `must be one of ${option.choices.join(", ")}, got ${show(String(value))}`);
     case "group":
-      return checkOptions(option.fields, value ?? {}, `${field}.`);
+      return checkOptions(option.fields, value, `${field}.`);
   }
 }
 

@@ -142,10 +142,11 @@ function checkIdPrefix(prefix: string | undefined): SpecProblem | undefined {
 /** What of a spec goes beyond its task's definition, or undefined when nothing does. */
 export function jobOptions(spec: JobSpec): JobOptions | undefined {
   const traceParent = validTraceParent(spec.traceParent);
-  let options: JobOptions | undefined = traceParent === undefined ? undefined : { traceParent };
+  let options: Record<string, unknown> | undefined =
+    traceParent === undefined ? undefined : { traceParent };
   for (const name in spec) {
     const value: unknown = STORED_NAMES.has(name) ? Reflect.get(spec, name) : undefined;
-    if (value !== undefined) Reflect.set((options ??= {}), name, value);
+    if (value !== undefined) (options ??= {})[name] = value;
   }
   return options;
 }

@@ -6,8 +6,7 @@ import { parseJsonText } from "../../../base/json/json-text.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { JobSpec } from "../../../engine/domain/job-spec.ts";
 import { readEach, type ReadSpecs } from "../../read-each.ts";
-import { optionsOfMessage } from "../../read-options.ts";
-import { presentText } from "../present.ts";
+import { readOptions } from "../../read-options.ts";
 import { wantsFromMessage } from "../task-message.ts";
 
 const JSON_TYPE = /^application\/json\s*(;|$)/i;
@@ -19,17 +18,18 @@ const JSON_TYPE = /^application\/json\s*(;|$)/i;
  * @throws AppError invalid_argument, malformed_json, payload_too_large
  */
 export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: number): JobSpec {
-  const { input, inputContentType } = message;
+  const { input, inputContentType, waitedMs, traceParent, wants } = message;
   const isJson = inputContentType === "" || JSON_TYPE.test(inputContentType);
-  return {
+  const spec: { -readonly [Name in keyof JobSpec]: JobSpec[Name] } = {
     task: message.task,
     input: inputFromBytes(input, isJson, payloadBytesMax),
-    ...optionsOfMessage(JOB_OPTIONS, message),
-    inputContentType: isJson ? undefined : inputContentType,
-    waitedMs: message.waitedMs,
-    traceParent: presentText(message.traceParent),
-    ...wantsFromMessage(message.wants),
+    ...readOptions(JOB_OPTIONS, message, "message"),
   };
+  // Only what is set: the checks visit every field.
+  if (isJson && inputContentType !== "") spec.inputContentType = undefined;
+  if (waitedMs !== undefined) spec.waitedMs = waitedMs;
+  if (traceParent !== "") spec.traceParent = traceParent;
+  return wants === undefined ? spec : { ...spec, ...wantsFromMessage(wants) };
 }
 
 /**

@@ -5,7 +5,7 @@ import { AppError } from "../../../base/errors.ts";
 import { JSON_DEPTH_MAX } from "../../../base/limits.ts";
 import { optionSchemas } from "../../../engine/domain/option-schemas.ts";
 import type { JobSpec } from "../../../engine/domain/job-spec.ts";
-import { optionsOfBody } from "../../read-options.ts";
+import { readOptions } from "../../read-options.ts";
 import { withJsonMembers } from "./job-json.ts";
 
 export const JobBody = Type.Object(
@@ -31,7 +31,11 @@ export type JobBody = Static<typeof JobBody>;
  * @throws AppError invalid_argument: runAt is not an instant, input is not base64
  */
 export function jobSpecOf(body: JobBody, exactInput: unknown): JobSpec {
-  return { task: body.task, ...optionsOfBody(JOB_OPTIONS, body), ...inputOf(body, exactInput) };
+  return {
+    task: body.task,
+    ...readOptions(JOB_OPTIONS, body, "body"),
+    ...inputOf(body, exactInput),
+  };
 }
 
 /** The body that submits a job once more. A job with a unique key is refused while another one holds it. */
