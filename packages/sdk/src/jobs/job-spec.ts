@@ -92,13 +92,17 @@ function validated(
 /** The definition of a task as the server keeps it. */
 export function toWireTaskDefinition(definition: Task | TaskDefinition): WireTaskDefinition {
   const { inputSchema } = definition;
+  const { requires, prefers, slots, ...options } = pickOptions(optionsAt("task"), definition);
   return {
-    ...WireTaskDefinition.fromPartial<object>(pickOptions(optionsAt("task"), definition)),
+    ...WireTaskDefinition.create(),
+    // As they are, so that the check of the message refuses null.
+    ...options,
+    queue: definition.queue ?? "",
     name: definition.name,
     description: definition.description ?? "",
     retry: toWireRetryPolicy(definition.retry),
     inputSchema: Buffer.from(JSON.stringify(inputSchema) ?? ""),
-    wants: toWireWants(definition),
+    wants: toWireWants({ requires, prefers, slots }),
     limits: definition.limits?.map(toWireLimit) ?? [],
     notify: [...(definition.notify ?? [])],
   };

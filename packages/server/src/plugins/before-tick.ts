@@ -55,14 +55,16 @@ function applied(job: JobTarget, due: DueTick, returned: unknown): JobTarget | s
   const news = Object.entries(returned ?? {}).filter(
     ([name, value]) => value !== undefined && value !== Reflect.get(due, name),
   );
+  const inPlace = { queue: due.queue, priority: due.priority, tags: due.tags };
   const verdict = Object.fromEntries(news);
-  const { data, error } = ("skip" in verdict ? Skip : Change).safeParse(verdict);
+  const { data, error } =
+    "skip" in verdict ? Skip.safeParse(verdict) : Change.safeParse({ ...inPlace, ...verdict });
   if (data === undefined) {
     const texts = error.issues.map(({ path, message }) => [...path, message].join(": "));
     throw new Error(`${rule}. ${texts.join("; ")}`);
   }
   if ("skip" in data) return data.skip;
-  const { input = due.input, queue = due.queue, priority = due.priority, tags = due.tags } = data;
+  const { input = due.input, queue, priority, tags } = data;
   const text = JSON.stringify(input);
   const isSame = text === JSON.stringify(readJson(job.input));
   const changed = { ...job, input: isSame ? job.input : text, queue, priority, tags };

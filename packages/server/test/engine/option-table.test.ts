@@ -156,6 +156,13 @@ describe("the option tables", () => {
     });
   }
 
+  it("refuse null as a duration in the SDK, where it may mean no limit", async () => {
+    for (const name of Object.keys(optionsAt("task")).filter((one) => one.endsWith("Ms"))) {
+      await assert.rejects(client.tasks.put({ name: "n", [name]: null }), new RegExp(name));
+      await assert.rejects(enqueue({ [name]: null }), new RegExp(name));
+    }
+  });
+
   it("have a field in the messages for each row", () => {
     const wants = { wants: {} };
     const [job, task] = [JobSpec.create(wants), TaskDefinition.create(wants)];

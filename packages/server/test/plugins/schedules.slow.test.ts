@@ -56,6 +56,7 @@ describe("beforeTick", () => {
       hangs: never,
       false: () => false,
       misspelt: () => ({ skipped: "no" }),
+      mutated: (tick: DueTick) => void Object.assign(tick, { queue: null }),
       invalid: () => ({ priority: 1e9 }),
     };
     const beforeTick = (tick: DueTick) => Object(verdicts)[tick.schedule](tick);
@@ -81,9 +82,10 @@ describe("beforeTick", () => {
         "no answer within 500 ms",
         shape,
         `${shape}. Unrecognized key: "skipped"`,
+        `${shape}. queue: Invalid input: expected string, received null`,
       ],
     );
-    await until(async () => (await setAsideList(db)).length === 5);
+    await until(async () => (await setAsideList(db)).length === 6);
     assert.match(entries.at(-1) ?? "", /priority/);
     assert.deepEqual(
       new Set(
