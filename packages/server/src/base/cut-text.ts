@@ -7,11 +7,6 @@ export function cutText(text: string, charactersMax: number): string {
   return `${text.slice(0, isFirstHalf(text.charCodeAt(end - 1)) ? end - 1 : end)}…`;
 }
 
-/** A text for a message: quoted, and not too long. */
-export function shown(text: string): string {
-  return JSON.stringify(cutText(text, 80));
-}
-
 /** Of a surrogate pair. */
 function isFirstHalf(unit: number): boolean {
   return unit >= 0xd800 && unit <= 0xdbff;

@@ -56,7 +56,10 @@ describe("parseInstant", () => {
   }
 
   it("shows only the beginning of a long text", () => {
-    assert.throws(() => parseInstant("runAt", "x".repeat(1_000_000)), /got "x{79}…"$/);
+    assert.throws(
+      () => parseInstant("runAt", "x".repeat(1_000_000)),
+      /got "x{76}… \(1000000 characters\)$/,
+    );
   });
 
   it("takes or refuses every text without another error", () => {

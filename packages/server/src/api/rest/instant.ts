@@ -1,6 +1,6 @@
 import { INSTANT_EXAMPLES, readBound, readInstant, type ReadInstant } from "@baton/sdk/time";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 import { AppError } from "../../base/errors.ts";
 
 /**
@@ -36,7 +36,7 @@ function dateOf(field: string, text: string, read: ReadInstant): Date {
   if (read.kind === "instant") return new Date(read.ms);
   throw new AppError(
     "invalid_argument",
-    `${field} must be an RFC 3339 date and time with an offset such as ${INSTANT_EXAMPLES}, got ${shown(text)}${read.hint}`,
+    `${field} must be an RFC 3339 date and time with an offset such as ${INSTANT_EXAMPLES}, got ${show(text)}${read.hint}`,
     { field },
   );
 }

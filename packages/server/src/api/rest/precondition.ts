@@ -1,7 +1,7 @@
 /** The headers of conditional requests. */
 import type { FastifyRequest } from "fastify";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Precondition } from "../../base/precondition.ts";
 
@@ -28,7 +28,7 @@ function tagsOf(field: string, header: string | undefined): Precondition["ifMatc
   return header.split(",").map((item) => {
     const [, tag] = /^(?:W\/)?"([^"]*)"$/.exec(item.trim()) ?? [];
     if (tag !== undefined) return tag;
-    const message = `${field} must be * or ETags in double quotes, got ${shown(header)}`;
+    const message = `${field} must be * or ETags in double quotes, got ${show(header)}`;
     throw new AppError("invalid_argument", message, { field });
   });
 }

@@ -6,7 +6,7 @@ import type { Calendar } from "@baton/sdk";
 import { markedEncoding } from "@baton/sdk/internal";
 import ICAL from "ical.js";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 import { isDate, YEAR_END } from "../../base/time/days.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import { CALENDAR_DATES_MAX } from "../../base/limits.ts";
@@ -84,7 +84,7 @@ export function readIcs(text: string): IcsDays {
   const yearlyDates = new Set<string>();
   const warnings: string[] = [];
   for (const event of events) {
-    const title = shown(event.summary ?? "");
+    const title = show(event.summary ?? "");
     if (String(event.component.getFirstPropertyValue("status")).toUpperCase() === "CANCELLED")
       continue;
     const dayCount = dayCountOf(event);

@@ -3,7 +3,7 @@ import { JOB_OPTIONS, type Option, type OptionTable, type OptionValues } from "@
 import { INSTANT_EXAMPLES, readInstant } from "@baton/sdk/time";
 import { z } from "zod";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 
 // UTF-8 has no lone surrogates; in JSON text they hide behind escapes.
 const wellFormed = z.string().refine((value) => value.isWellFormed(), "has a lone surrogate");
@@ -11,7 +11,7 @@ const instant = z.string().transform((text, context) => {
   const read = readInstant(text);
   if (read.kind === "instant") return new Date(read.ms);
   context.addIssue(
-    `expected a date and time with an offset such as ${INSTANT_EXAMPLES}, got ${shown(text)}${read.hint}`,
+    `expected a date and time with an offset such as ${INSTANT_EXAMPLES}, got ${show(text)}${read.hint}`,
   );
   return z.NEVER;
 });

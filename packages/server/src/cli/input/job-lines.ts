@@ -5,9 +5,8 @@
 import type { EnqueueOptions, JobRequest } from "@baton/sdk";
 import { z } from "zod";
 
-import { shown } from "../../base/cut-text.ts";
 import { readTyped } from "../../base/json/typed-values.ts";
-import type { SpecProblem } from "../../base/names.ts";
+import { show, type SpecProblem } from "../../base/names.ts";
 import { CliError } from "../failure.ts";
 import { parseJsonText, withPlainOptions } from "../output/json-text.ts";
 import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
@@ -159,7 +158,7 @@ function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
 }
 
 function shownValue(value: unknown): string {
-  return typeof value === "string" ? shown(value) : JSON.stringify(value);
+  return typeof value === "string" ? show(value) : JSON.stringify(value);
 }
 
 /** Bytes travel as base64, as in the REST API. */
@@ -167,10 +166,7 @@ function inputOf(line: number, input: unknown, contentType: string | undefined):
   if (contentType === undefined || contentType === "application/json") return input;
   const isBase64 = z.base64().safeParse(input);
   if (isBase64.success) return Buffer.from(isBase64.data, "base64");
-  throw wrongLine(
-    line,
-    `input: expected base64, because inputContentType is ${shown(contentType)}`,
-  );
+  throw wrongLine(line, `input: expected base64, because inputContentType is ${show(contentType)}`);
 }
 
 function wrongLine(line: number, problem: string): CliError {

@@ -1,7 +1,7 @@
 /** A job for each row of a table. Nothing is submitted while a row is wrong or a value is ambiguous. */
 import { readTable, TableError, type ReadTable, type TableOptions } from "@baton/tasks/table";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 import { readNumber } from "../../base/json/exact-json.ts";
 import { CliError, usageError } from "../failure.ts";
 import { parseJsonText } from "../output/json-text.ts";
@@ -128,8 +128,8 @@ function objectMaker(
   const names = columns.map(({ name }) => name);
   const isOfJobs = hasJobColumns(names, defaults);
   const keyAt = keyColumn === undefined ? undefined : names.indexOf(keyColumn);
-  const known = `The columns are ${names.slice(0, 50).map(shown).join(", ")}.`;
-  if (keyAt === -1) throw usageError(`--key-column names ${shown(keyColumn ?? "")}. ${known}`);
+  const known = `The columns are ${names.slice(0, 50).map(show).join(", ")}.`;
+  if (keyAt === -1) throw usageError(`--key-column names ${show(keyColumn ?? "")}. ${known}`);
   if (defaults.task === undefined && !names.includes("task"))
     throw usageError(`Expected the name of a task before --file, or a column "task". ${known}`);
   if (names.includes("input") && names.some((name) => name.startsWith(INPUT_PREFIX)))

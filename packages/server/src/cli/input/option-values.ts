@@ -12,7 +12,7 @@ import {
 } from "@baton/sdk/time";
 import { InvalidArgumentError } from "commander";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 import { memberNamed } from "../../base/json/typed-values.ts";
 
 /** A duration: a whole number of milliseconds, or numbers with units. */
@@ -23,7 +23,7 @@ export function parseDuration(text: string): number {
     ? ", which looks like a cron expression; a job runs once"
     : durationHint(text);
   throw new InvalidArgumentError(
-    `Expected milliseconds such as 1500, or a duration such as ${DURATION_EXAMPLES}, got ${shown(text)}${hint}.`,
+    `Expected milliseconds such as 1500, or a duration such as ${DURATION_EXAMPLES}, got ${show(text)}${hint}.`,
   );
 }
 
@@ -52,7 +52,7 @@ export function parseInstantOrDuration(text: string): Date {
 function dateOf(text: string, read: ReadInstant): Date {
   if (read.kind === "instant") return new Date(read.ms);
   throw new InvalidArgumentError(
-    `Expected a date and time with an offset such as ${INSTANT_EXAMPLES}, got ${shown(text)}${read.hint}.`,
+    `Expected a date and time with an offset such as ${INSTANT_EXAMPLES}, got ${show(text)}${read.hint}.`,
   );
 }
 
@@ -62,7 +62,7 @@ export function parseInteger(least: number, most: number): (text: string) => num
     const value = /^[+-]?\d+$/.test(text.trim()) ? Number(text) : Number.NaN;
     if (value >= least && value <= most) return value;
     throw new InvalidArgumentError(
-      `Expected a whole number from ${least} to ${most}, got ${shown(text)}.`,
+      `Expected a whole number from ${least} to ${most}, got ${show(text)}.`,
     );
   };
 }
@@ -85,7 +85,7 @@ export function parseRate(
         ),
       };
     throw new InvalidArgumentError(
-      `Expected a count and a time such as 100/1m, got ${shown(text)}.`,
+      `Expected a count and a time such as 100/1m, got ${show(text)}.`,
     );
   };
 }
@@ -102,7 +102,7 @@ export function parseOneMore(
 export function parseList(text: string, before: readonly string[] | undefined): readonly string[] {
   const values = text.split(",").map((value) => value.trim());
   if (values.includes("")) {
-    throw new InvalidArgumentError(`Expected values separated by commas, got ${shown(text)}.`);
+    throw new InvalidArgumentError(`Expected values separated by commas, got ${show(text)}.`);
   }
   return [...(before ?? []), ...values];
 }
@@ -117,7 +117,7 @@ export function parseChoices<Choice extends string>(
       const choice = memberNamed(choices, value);
       if (choice !== undefined) return choice;
       throw new InvalidArgumentError(
-        `Expected one or more of ${choices.join(", ")}, got ${shown(value)}.`,
+        `Expected one or more of ${choices.join(", ")}, got ${show(value)}.`,
       );
     }),
   ];
@@ -130,7 +130,7 @@ export function parsePair(
 ): Readonly<Record<string, string>> {
   const at = text.indexOf("=");
   if (at > 0) return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
-  throw new InvalidArgumentError(`Expected key=value, got ${shown(text)}.`);
+  throw new InvalidArgumentError(`Expected key=value, got ${show(text)}.`);
 }
 
 /** `label=value`, or `label>=version`, together with those read before. */
@@ -140,7 +140,7 @@ export function parseWantedLabel(
 ): Readonly<Record<string, string>> {
   const match = /^([^=>]+)(?:=|(>=))(.+)$/.exec(text);
   if (match === null) {
-    throw new InvalidArgumentError(`Expected label=value or label>=version, got ${shown(text)}.`);
+    throw new InvalidArgumentError(`Expected label=value or label>=version, got ${show(text)}.`);
   }
   const [, name = "", least = "", value = ""] = match;
   return { ...before, [name]: least + value };

@@ -2,7 +2,7 @@
 import { DURATION_EXAMPLES, durationHint, readDuration } from "@baton/sdk/time";
 import { InvalidArgumentError, Option, type Command } from "commander";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 import { memberNamed } from "../../base/json/typed-values.ts";
 
 export function acceptTypedOptions(command: Command): void {
@@ -27,6 +27,6 @@ export function acceptTypedOptions(command: Command): void {
 function requireUnit(text: string): string {
   if (readDuration(text) !== undefined) return text;
   throw new InvalidArgumentError(
-    `Expected a duration such as ${DURATION_EXAMPLES}, got ${shown(text)}${durationHint(text)}.`,
+    `Expected a duration such as ${DURATION_EXAMPLES}, got ${show(text)}${durationHint(text)}.`,
   );
 }

@@ -1,5 +1,4 @@
 /** How a worker introduces itself, and what of that is refused. */
-import { shown } from "../../base/cut-text.ts";
 import { isUuid } from "../../base/job-id.ts";
 import {
   NAME_CHARACTERS_MAX,
@@ -12,7 +11,7 @@ import {
   WORKER_SLOTS_MAX,
   WORKER_TASKS_MAX,
 } from "../../base/limits.ts";
-import { checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
+import { show, checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
 import { checkDefinition } from "./check-spec.ts";
 import type { AttemptRef } from "./job.ts";
 import type { TaskDefinition } from "./views/task-view.ts";
@@ -108,7 +107,7 @@ function checkHeld({ jobId, attempt, runningMs = 0 }: PresentedAttempt): SpecPro
 function checkDistinct(field: string, names: readonly string[]): SpecProblem | undefined {
   if (new Set(names).size === names.length) return undefined;
   const twin = names.find((name, index) => names.indexOf(name) < index) ?? "";
-  return { field, message: `${field} must differ, got ${shown(twin)} twice` };
+  return { field, message: `${field} must differ, got ${show(twin)} twice` };
 }
 
 /** What the wire and PostgreSQL can count: at one connection a second, 68 years. */
@@ -127,7 +126,7 @@ function checkRange(
 }
 
 function fault(field: string, rule: string, received: string): SpecProblem {
-  return { field, message: `${field} ${rule}, got ${shown(received)}` };
+  return { field, message: `${field} ${rule}, got ${show(received)}` };
 }
 
 /** The lease that a worker asked for, or the default, in milliseconds. */

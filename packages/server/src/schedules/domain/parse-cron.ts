@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 
-import { shown } from "../../base/cut-text.ts";
+import { show } from "../../base/names.ts";
 import { YEAR_END } from "../../base/time/days.ts";
 import { CRON_CHARACTERS_MAX } from "../../base/limits.ts";
 import { sixtyOf, type Sixty } from "./bits.ts";
@@ -151,7 +151,7 @@ export function parseCron(text: string, dialect: CronDialect): ParsedCron {
         ? "; lines with seconds need the dialect quartz or spring"
         : "";
     return refuse(
-      `must have ${FIELD_COUNTS[dialect]}, got ${parts.length} in ${shown(text)}${hint}`,
+      `must have ${FIELD_COUNTS[dialect]}, got ${parts.length} in ${show(text)}${hint}`,
     );
   }
 
@@ -159,14 +159,14 @@ export function parseCron(text: string, dialect: CronDialect): ParsedCron {
   const values = parts.map((part, index) => readField(part, fields[index], problems));
   if (dialect === "quartz" && (parts[3] === "?") === (parts[5] === "?")) {
     problems.push(
-      `must have ? either as day of month or as day of week, got ${shown(`${parts[3]} ${parts[4]} ${parts[5]}`)}`,
+      `must have ? either as day of month or as day of week, got ${show(`${parts[3]} ${parts[4]} ${parts[5]}`)}`,
     );
   }
   if (dialect === "standard" && problems.length > 0) {
     const wider = `0 ${parts.join(" ")}`;
     if (parseCron(wider, "spring").kind === "line" && /[LW?#]/i.test(wider))
       problems.push(
-        `has L, W, ? or #, which need the dialect spring or quartz; in spring, write ${shown(wider)}`,
+        `has L, W, ? or #, which need the dialect spring or quartz; in spring, write ${show(wider)}`,
       );
   }
   if (problems.length > 0) return { kind: "problems", problems };
@@ -243,7 +243,7 @@ const RANGE = /^(?:(\*)|([A-Z0-9]+)(?:-([A-Z0-9]+))?)?(?:\/(\d+))?$/;
 function readRange(part: string, field: Field): Range | string {
   const { min, max } = field;
   const match = part === "" ? null : RANGE.exec(part);
-  if (match === null) return `must be *, a number, a range or a list, got ${shown(part)}`;
+  if (match === null) return `must be *, a number, a range or a list, got ${show(part)}`;
   const [, star, from, to, every] = match;
   const step = every === undefined ? 1 : Number(every);
   // Cron takes any step, so `*/60` is minute 0. Quartz does not.
@@ -264,7 +264,7 @@ function readRange(part: string, field: Field): Range | string {
   // Sunday begins a week as well as it ends one.
   if (max === 7 && first === 7) return { first: 0, last, step };
   if (max === 7 && last === 0) return { first, last: 7, step };
-  return `range must not end before it begins, got ${shown(part)}`;
+  return `range must not end before it begins, got ${show(part)}`;
 }
 
 function readValue(text: string, { min, max, names }: Field): number | string {
@@ -274,7 +274,7 @@ function readValue(text: string, { min, max, names }: Field): number | string {
   if (value >= min && value <= max) return value;
   const [first, last] = [names?.list[0]?.slice(0, 3), names?.list.at(-1)?.slice(0, 3)];
   const named = first === undefined ? "" : `, or ${first} to ${last}`;
-  return `must be from ${min} to ${max}${named}, got ${Number.isNaN(value) ? shown(text) : text}`;
+  return `must be from ${min} to ${max}${named}, got ${Number.isNaN(value) ? show(text) : text}`;
 }
 
 /** `L`, `L-3`, `LW`, `L-3W` and `15W` as day of month. */

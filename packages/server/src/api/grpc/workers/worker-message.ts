@@ -5,7 +5,8 @@ import type {
   Outcome as OutcomeMessage,
   ProgressReport as ProgressMessage,
 } from "@baton/sdk/contract";
-import { cutText, shown, storableText } from "../../../base/cut-text.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import { show } from "../../../base/names.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
@@ -72,7 +73,7 @@ export function outcomeFromMessage(
   if (kind === undefined) {
     throw new AppError(
       "invalid_argument",
-      `outcome.kind must be one of ${OUTCOMES.join(", ")}, got ${shown(message.kind)}`,
+      `outcome.kind must be one of ${OUTCOMES.join(", ")}, got ${show(message.kind)}`,
       { ...refOf(message) },
     );
   }
@@ -151,7 +152,7 @@ function refOf(message: AttemptRef): AttemptRef {
   if (isRef(message)) return { jobId, attempt };
   throw new AppError(
     "invalid_argument",
-    `A fence is a job's UUID and an attempt, got ${shown(jobId)}, ${attempt}`,
+    `A fence is a job's UUID and an attempt, got ${show(jobId)}, ${attempt}`,
   );
 }
 
