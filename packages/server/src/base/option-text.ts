@@ -48,6 +48,18 @@ export function defaultText({ kind, default: value }: Option): string | undefine
   return kind === "duration" && value ? roundDuration(Number(value)) : value?.toString();
 }
 
+export interface IntegerRange {
+  readonly kind?: "integer" | "duration";
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Continues "must be". */
+export function rangeText({ kind, min, max }: IntegerRange): string {
+  const range = `a whole number from ${min} to ${max}`;
+  return kind === "duration" ? `${range} (${roundDuration(max)})` : range;
+}
+
 function alternatives(words: readonly string[]): string {
   return words.join(", ").replace(/, (?!.*,)/, " or ");
 }

@@ -143,3 +143,9 @@ describe("the JSON Schemas for editors", () => {
     });
   }
 });
+
+it("finds the line of a duration that is written without Ms", () => {
+  const { definitions } = readDefinitions("a.yaml", Buffer.from("a:\n  b: 1\n  timeout: 5m\n"));
+
+  assert.equal(definitions[0]?.placeOf("a.timeoutMs").line, 3);
+});

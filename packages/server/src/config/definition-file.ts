@@ -192,7 +192,9 @@ function offsetOf(document: Document, field: string): number {
   return offset;
 }
 
+/** `timeoutMs` may be written as `timeout`. */
 function isPathStart(path: string, name: string): boolean {
+  if (path === `${name}Ms`) return true;
   return path.startsWith(name) && ["", ".", "["].includes(path.charAt(name.length));
 }
 

@@ -12,6 +12,7 @@ import { isJsonObject, rounded } from "../json/exact-json.ts";
 import { memberNamed } from "../json/typed-values.ts";
 import { DESCRIPTION_CHARACTERS_MAX } from "../limits.ts";
 import { checkName, type SpecProblem } from "../names.ts";
+import { rangeText } from "../option-text.ts";
 import { ALWAYS, isEmptyList, mustBe } from "./read-shape.ts";
 
 /** Of one object or list. zod passes issues on as arguments, which must fit on the stack. */
@@ -72,8 +73,11 @@ export function textThat(
 }
 
 /** A whole number in any spelling, such as `1e3`. Both bounds are allowed. */
-export function integer(minimum: number, maximum: number): z.ZodType<number> {
-  const expected = `a whole number from ${minimum} to ${maximum}`;
+export function integer(
+  minimum: number,
+  maximum: number,
+  expected = rangeText({ min: minimum, max: maximum }),
+): z.ZodType<number> {
   const inRange = refusing((value: number) =>
     Number.isInteger(value) && value >= minimum && value <= maximum
       ? undefined

@@ -49,11 +49,13 @@ function valuesOf(table: OptionTable, flags: object, prefix: string): object | u
 }
 
 function flagsOf(table: OptionTable, prefix: string): readonly Flag[] {
-  return Object.entries(table).flatMap(([name, option]) => flagOf(longName(prefix, name), option));
+  return Object.entries(table).flatMap(([name, option]) => flagOf(prefix, name, option));
 }
 
-function flagOf(long: string, option: Option): Flag | readonly Flag[] {
-  const flag = (value: string, help = optionText(option)): Flag =>
+function flagOf(prefix: string, name: string, option: Option): Flag | readonly Flag[] {
+  const long = longName(prefix, name);
+  const text = optionText(option).replaceAll(/\b[a-z]+Ms\b/g, (other) => longName(prefix, other));
+  const flag = (value: string, help = text): Flag =>
     new Flag(option.flag ?? `${long} <${value}>`, help).conflicts([...(option.excludes ?? [])]);
   switch (option.kind) {
     case "integer":
@@ -69,7 +71,7 @@ function flagOf(long: string, option: Option): Flag | readonly Flag[] {
     case "tags":
       return option.flag === undefined ? flag("tag,tag").argParser(parseList) : flag("tag");
     case "labels":
-      return flag("label=value", `${optionText(option)} Repeatable.`).argParser(parseWantedLabel);
+      return flag("label=value", `${text} Repeatable.`).argParser(parseWantedLabel);
     case "choice":
       return flag("name", `${option.about} Default: ${option.default}.`).choices(option.choices);
     case "group":

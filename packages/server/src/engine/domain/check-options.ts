@@ -4,6 +4,7 @@ import { RUN_OPTIONS, type Option, type OptionTable } from "@baton/sdk/internal"
 import { isJsonObject } from "../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX, TAG_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkName, checkText, isPlain, show, type SpecProblem } from "../../base/names.ts";
+import { rangeText, type IntegerRange } from "../../base/option-text.ts";
 
 /** A fixed range: how far ahead an instant lies is for the database's clock to say, not for this process's. */
 const INSTANT_MS_MAX = Date.UTC(2200, 0, 1);
@@ -58,7 +59,7 @@ export function checkOption(
   switch (option.kind) {
     case "integer":
     case "duration":
-      return checkInteger(field, Number(value), option.min, option.max);
+      return checkInteger(field, Number(value), option);
     case "key":
       return checkPlain(field, String(value), option.max);
     case "text":
@@ -72,7 +73,7 @@ export function checkOption(
     case "tags":
       return checkTagList(field, Object.values(value ?? []), option.max);
     case "labels":
-      return checkLabels(field, Object.entries<string>({ ...(value ?? {}) }), option.max);
+      return checkLabels(field, Object.entries(value ?? {}), option.max);
     case "choice":
       return option.choices.includes(String(value))
         ? undefined
@@ -85,11 +86,10 @@ export function checkOption(
 export function checkInteger(
   field: string,
   value: number,
-  min: number,
-  max: number,
+  range: IntegerRange,
 ): SpecProblem | undefined {
-  if (Number.isInteger(value) && value >= min && value <= max) return undefined;
-  return fault(field, `must be a whole number from ${min} to ${max}, got ${show(value)}`);
+  if (Number.isInteger(value) && value >= range.min && value <= range.max) return undefined;
+  return fault(field, `must be ${rangeText(range)}, got ${show(value)}`);
 }
 
 export function checkTag(field: string, tag: string): SpecProblem | undefined {
@@ -122,12 +122,15 @@ function checkInstant(field: string, instant: Date): SpecProblem | undefined {
 
 function checkLabels(
   field: string,
-  labels: [string, string][],
+  labels: [string, unknown][],
   max: number,
 ): SpecProblem | undefined {
   if (labels.length > max)
     return fault(field, `must have at most ${max} labels, got ${labels.length}`);
-  const bad = labels.flat().find((text) => checkPlain(field, text, NAME_CHARACTERS_MAX));
+  const bad = labels
+    .flat()
+    .map(String)
+    .find((text) => checkPlain(field, text, NAME_CHARACTERS_MAX));
   const rule = `must have names and values of 1 to ${NAME_CHARACTERS_MAX} plain characters`;
   return bad === undefined ? undefined : fault(field, `${rule}, got ${show(bad)}`);
 }

@@ -76,7 +76,7 @@ export function checkRunOptions(
 }
 
 function checkWaited({ waitedMs = 0 }: Pick<JobSpec, "waitedMs">): SpecProblem | undefined {
-  return checkInteger("waitedMs", waitedMs, 0, Number.MAX_SAFE_INTEGER);
+  return checkInteger("waitedMs", waitedMs, { min: 0, max: Number.MAX_SAFE_INTEGER });
 }
 
 /** The first problem of a task's definition, or undefined. */

@@ -2,7 +2,7 @@
 import type { Option, OptionTable, OptionValues } from "@baton/sdk/internal";
 import type { z } from "zod";
 
-import { optionText } from "../../base/option-text.ts";
+import { optionText, rangeText } from "../../base/option-text.ts";
 import * as shape from "../../base/shape/shapes.ts";
 import { checkWanted } from "./check-spec.ts";
 
@@ -25,7 +25,7 @@ function shapeOf(option: Option): z.ZodType {
   switch (option.kind) {
     case "integer":
     case "duration":
-      return shape.integer(option.min, option.max);
+      return shape.integer(option.min, option.max, rangeText(option));
     case "name":
       return shape.plainName;
     case "key":

@@ -107,11 +107,10 @@ export function hasReference(value: unknown): boolean {
 
 /** Text that may be a secret: messages tell only its size. */
 function secret(expected: string, isValid: (text: string) => boolean): z.ZodString {
-  return shape.textThat(expected, isValid, (_, value) =>
-    isJsonNumber(value)
-      ? `must be ${expected}, got a number`
-      : mustBe(expected, typeof value === "string" ? `${value.length} characters` : value),
-  );
+  return shape.textThat(expected, isValid, (_, value) => {
+    if (typeof value === "string") return `must be ${expected}, got ${value.length} characters`;
+    return isJsonNumber(value) ? `must be ${expected}, got a number` : mustBe(expected, value);
+  });
 }
 
 function isShortText(text: string): boolean {

@@ -34,7 +34,7 @@ describe("checkChannel", () => {
     ],
     [{ ...HOOK, name: "" }, /^channels\[0\].name must be 1 to 128 letters/],
     [{ ...HOOK, url: "ftp://x" }, /^channels\[0\].url must be an http or https URL/],
-    [{ ...HOOK, secret: "short" }, /^channels\[0\].secret must be whsec_ .*, got "5 characters"$/],
+    [{ ...HOOK, secret: "short" }, /^channels\[0\].secret must be whsec_ .*, got 5 characters$/],
     [{ ...HOOK, host: "x" }, /^channels\[0\]\.host is not a known field/],
     [{ ...HOOK, quietHours: { from: "22:00" } }, /quietHours.to must be a local time like 22:00/],
     [{ ...MAIL, to: [] }, /^channels\[0\].to must have 1 to 50 entries/],

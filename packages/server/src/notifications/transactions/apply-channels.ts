@@ -1,4 +1,5 @@
 import { AppError } from "../../base/errors.ts";
+import { isJsonObject } from "../../base/json/exact-json.ts";
 import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Database } from "../../db/db.ts";
@@ -46,7 +47,9 @@ function readWanted(
     checkChannel(channel, `channels[${index}]`, byName, { kinds }),
   );
   const channels = checkedChannels.flatMap((one) => (one.kind === "channel" ? one.channel : []));
-  const names = new Set(channels.map(({ name }) => name));
+  // Also of channels with problems: a rule that names one is right.
+  const declared = wanted.channels.filter(isJsonObject).map(({ name }) => name);
+  const names = new Set(declared.filter((name) => typeof name === "string"));
   const checkedRules = wanted.rules.map((rule, index) =>
     checkNotificationRule(rule, `rules[${index}]`, names),
   );
