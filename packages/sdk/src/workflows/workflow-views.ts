@@ -24,32 +24,49 @@ export type RunState = "running" | "succeeded" | "failed" | "cancelled";
  */
 export type RunActivity = "active" | "waiting" | "paused" | "stopping";
 
-type RunFields = View<wire.Run, "parentId" | "correlationId" | "limitKey">;
-/** The fields that a run in a list lacks: those that are shown as they come, and the others. */
-type PlainDetail = "startsAt" | "stepCount" | "warnings";
-type Detail = PlainDetail | "input" | "output" | "variables" | "steps" | "unresolved";
-
-export interface RunSummary extends Omit<RunFields, Detail | "error" | "pause"> {
+export interface RunSummary {
+  readonly id: string;
+  readonly workflow: string;
+  /** Absent: the definition was sent with the run. */
+  readonly workflowVersion: number | undefined;
   readonly state: RunState;
   /** Absent: it has ended. */
   readonly activity: RunActivity | undefined;
   readonly startedAt: Date;
+  readonly finishedAt: Date | undefined;
   readonly error: JobError | undefined;
+  /** The run whose step waits for this one. */
+  readonly parentId: string | undefined;
+  readonly correlationId: string | undefined;
+  readonly tags: readonly string[];
+  /** Of the limit that it counts for. */
+  readonly limitKey: string | undefined;
+  /** It waits for a run with the same key to end. */
+  readonly isWaiting: boolean;
+  /** Counts from 1: a restart begins the next one. */
+  readonly generation: number;
+  /** How many steps are unresolved. */
+  readonly unresolvedCount: number;
   /** Absent: it is not paused. */
   readonly pause:
     | { readonly at: Date; readonly by: string; readonly reason: string | undefined }
     | undefined;
 }
 
-export interface Run<Output = unknown> extends RunSummary, Pick<RunFields, PlainDetail> {
+export interface Run<Output = unknown> extends RunSummary {
+  /** When the first steps of a delayed run start; unset from then on. */
+  readonly startsAt: Date | undefined;
   readonly input: unknown;
   /** Of a run that succeeded. */
   readonly output: Output | undefined;
   readonly variables: Readonly<Record<string, unknown>>;
   /** In the order of the definition. */
   readonly steps: readonly RunStep[];
+  /** Of all steps, also those outside the requested range. */
+  readonly stepCount: number;
   /** The first 1,000 steps whose effects may remain. A run in any state can have some. */
   readonly unresolved: readonly UnresolvedStep[];
+  readonly warnings: readonly string[];
 }
 
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
