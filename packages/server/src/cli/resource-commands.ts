@@ -27,14 +27,19 @@ export function tableCommand<Item>(name: string, description: string, list: List
   });
 }
 
-const PARTS = { Limit: "limits", Role: "roles", Secret: "secrets", Webhook: "webhooks" } as const;
+const DELETES = {
+  Limit: (client, name) => client.limits.delete(name),
+  Role: (client, name) => client.roles.delete(name),
+  Secret: (client, name) => client.secrets.delete(name),
+  Webhook: (client, name) => client.webhooks.delete(name),
+} satisfies Record<string, (client: Client, name: string) => Promise<void>>;
 
 /** `delete <name>` */
-export function deleteCommand(noun: keyof typeof PARTS, description: string): Command {
+export function deleteCommand(noun: keyof typeof DELETES, description: string): Command {
   return clientCommand("delete", description)
     .argument("<name>", `name of the ${noun.toLowerCase()}`)
     .action(async (name: string, flags: ClientFlags) => {
-      await useClient(flags, (client) => client[PARTS[noun]].delete(name));
+      await useClient(flags, (client) => DELETES[noun](client, name));
       if (flags.json) return writeJson({ name });
       note(`${noun} ${printable(name)} is deleted.`);
     });

@@ -260,7 +260,9 @@ function resolveCommand(verb: "undo" | "dismiss", description: string): Command 
   return withRun(verb, description)
     .argument("<step>", "name of the step")
     .action((run: string, step: string, flags: ClientFlags) =>
-      change(run, flags, `${done} step ${printable(step)}`, ({ runs }) => runs[verb](run, step)),
+      change(run, flags, `${done} step ${printable(step)}`, (client) =>
+        verb === "undo" ? client.runs.undo(run, step) : client.runs.dismiss(run, step),
+      ),
     );
 }
 

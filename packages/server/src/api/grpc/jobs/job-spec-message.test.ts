@@ -51,7 +51,6 @@ describe("jobSpecFromMessage", () => {
     assert.deepEqual(spec, {
       task: "echo",
       input: "[1]",
-      inputContentType: undefined,
       ...options,
       retry,
     });
