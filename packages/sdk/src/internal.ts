@@ -23,3 +23,4 @@ export {
   UNWIND,
 } from "./functions/fold-record.ts";
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
+export { issueText } from "./base/issue-text.ts";

@@ -1,5 +1,5 @@
 /** Reads a value from outside with a zod schema, and turns all of zod's issues into problems in Baton's wording. */
-import { issueText } from "@baton/sdk/contract";
+import { issueText } from "@baton/sdk/internal";
 import { withMilliseconds } from "@baton/sdk/time";
 import { z } from "zod";
 
