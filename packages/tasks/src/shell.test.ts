@@ -159,7 +159,7 @@ describe("shell, environment and folder", () => {
     const [directory = "", ...listed] = stdout.trimEnd().split("\n");
     assert.match(directory, /baton-shell-/);
     assert.deepEqual(listed, []);
-    assert.ok(!(await readdir(tmpdir())).some((name) => directory.endsWith(name)));
+    assert.ok(!(await readdir(tmpdir())).some((name) => directory.endsWith(`/${name}`)));
   });
 
   it("runs in a folder below the files folder, and not in one outside", async () => {
