@@ -3,6 +3,7 @@ import type { Option, OptionTable, OptionValues } from "@baton/sdk/internal";
 
 import { isJsonObject } from "../base/json/exact-json.ts";
 import { memberOf } from "../base/pages.ts";
+import { isEmpty } from "./grpc/present.ts";
 import { parseInstant } from "./rest/instant.ts";
 
 type Source = "body" | "message";
@@ -39,8 +40,4 @@ function valueOf(option: Option, value: unknown, source: Source, field: string):
   if (typeof value !== "string") return value;
   if (option.kind === "choice") return memberOf(option.choices, value, field);
   return option.kind === "instant" ? parseInstant(field, value) : value;
-}
-
-function isEmpty(value: unknown): boolean {
-  return value === "" || (Array.isArray(value) && value.length === 0);
 }

@@ -8,6 +8,11 @@ export interface SpecProblem {
   readonly message: string;
 }
 
+/** A problem whose words continue the name of its field. */
+export function problemAt(field: string, problem: string): SpecProblem {
+  return { field, message: `${field} ${problem}`.trimStart() };
+}
+
 /** Text that names something: letters, digits and `_ - . : /`, beginning with a letter or digit. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.:/-]*$/;
 

@@ -23,7 +23,7 @@ import type { Prepared } from "./prepare-process.ts";
 import type { ServerDatabase } from "./start-database.ts";
 import type { Startup } from "./startup.ts";
 
-/** What is under way when a stop begins may take so long. */
+/** Grace period for calls in flight at shutdown. */
 const SHUTDOWN_MS = 10_000;
 
 export interface Ports {

@@ -5,6 +5,10 @@ import type { JsonTextResult } from "../../base/json/json-text.ts";
 import { memberOf } from "../../base/pages.ts";
 import type { SchemaNode, View } from "../../base/schema.ts";
 
+export function isEmpty(value: unknown): boolean {
+  return value === "" || (Array.isArray(value) && value.length === 0);
+}
+
 export function presentText(text: string): string | undefined {
   return text === "" ? undefined : text;
 }
@@ -42,10 +46,9 @@ function readFields(
 ): object {
   const fields = Object.entries(properties).map(([name, property]): [string, unknown] => {
     const value: unknown = Reflect.get(message, name);
-    const isEmpty = value === "" || (Array.isArray(value) && value.length === 0);
     return [
       name,
-      isEmpty && !required?.includes(name) ? undefined : read(property, value, path + name),
+      isEmpty(value) && !required?.includes(name) ? undefined : read(property, value, path + name),
     ];
   });
   return Object.fromEntries(fields);

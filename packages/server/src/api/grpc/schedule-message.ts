@@ -13,7 +13,7 @@ import type { ScheduleView } from "../../schedules/domain/schedule-view.ts";
 import type { Tick } from "../../schedules/domain/tick.ts";
 import { jobTargetOf } from "../job-target.ts";
 import { jobSpecFromMessage } from "./jobs/job-spec-message.ts";
-import { presentText, requireJson } from "./present.ts";
+import { isEmpty, presentText, requireJson } from "./present.ts";
 import type { Fields } from "./serve.ts";
 import { wantsMessage } from "./task-message.ts";
 
@@ -101,9 +101,6 @@ export function calendarFromMessage(calendar: CalendarMessage): unknown {
 /** Without empty texts and lists. */
 function present(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   return Object.fromEntries(
-    Object.entries(fields).filter(
-      ([, value]) =>
-        value !== undefined && value !== "" && !(Array.isArray(value) && value.length === 0),
-    ),
+    Object.entries(fields).filter(([, value]) => value !== undefined && !isEmpty(value)),
   );
 }

@@ -4,7 +4,7 @@ import { withMilliseconds } from "@baton/sdk/time";
 import { z } from "zod";
 
 import { isJsonObject, isNested, rounded } from "../json/exact-json.ts";
-import { show, type SpecProblem } from "../names.ts";
+import { problemAt, show, type SpecProblem } from "../names.ts";
 import { nearestName } from "../nearest-name.ts";
 
 export interface Shaped<Value> {
@@ -51,11 +51,6 @@ export function readShape<Value extends object>(
     readable: read ?? {},
     problems: problemsOf(issues, path),
   };
-}
-
-/** A problem whose words continue the name of its field. */
-export function problemAt(field: string, problem: string): SpecProblem {
-  return { field, message: `${field} ${problem}`.trimStart() };
 }
 
 /** Example: `must be text, got 5`. The content of objects and lists is not quoted, because it may hold a secret. */

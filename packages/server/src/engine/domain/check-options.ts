@@ -3,7 +3,14 @@ import { RUN_OPTIONS, type Option, type OptionTable } from "@baton/sdk/internal"
 
 import { isJsonObject } from "../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX, TAG_CHARACTERS_MAX } from "../../base/limits.ts";
-import { checkName, checkText, isPlain, show, type SpecProblem } from "../../base/names.ts";
+import {
+  problemAt,
+  checkName,
+  checkText,
+  isPlain,
+  show,
+  type SpecProblem,
+} from "../../base/names.ts";
 import { rangeText, type IntegerRange } from "../../base/option-text.ts";
 
 /** A fixed range: how far ahead an instant lies is for the database's clock to say, not for this process's. */
@@ -16,7 +23,7 @@ export function checkOptions(
   path = "",
 ): SpecProblem | undefined {
   if (!isJsonObject(values)) return undefined;
-  // Not over the table: most jobs set no option.
+  // Loops over the values, not the table: most jobs set no option.
   for (const name in values) {
     const value = values[name];
     const option = value === undefined ? undefined : table[name];
@@ -35,7 +42,7 @@ function checkAmong(
 ): SpecProblem | undefined {
   const { excludes, toleratedMax, atLeast } = option;
   const rival = excludes?.find((name) => Reflect.get(others, name) !== undefined);
-  if (rival !== undefined) return fault(field, `and ${rival} are mutually exclusive, got both`);
+  if (rival !== undefined) return problemAt(field, `and ${rival} are mutually exclusive, got both`);
   if (toleratedMax !== undefined) return checkText(field, String(value), toleratedMax);
   const bound = atLeast && { min: Number(Reflect.get(others, atLeast)) };
   return checkOption(bound ? { ...option, ...bound } : option, field, value);
@@ -64,7 +71,7 @@ export function checkOption(
       return checkPlain(field, String(value), option.max);
     case "text":
       return value === ""
-        ? fault(field, "must not be empty")
+        ? problemAt(field, "must not be empty")
         : checkText(field, String(value), option.max);
     case "name":
       return checkName(field, String(value));
@@ -77,7 +84,10 @@ export function checkOption(
     case "choice":
       return option.choices.includes(String(value))
         ? undefined
-        : fault(field, `must be one of ${option.choices.join(", ")}, got ${show(String(value))}`);
+        : problemAt(
+            field,
+            `must be one of ${option.choices.join(", ")}, got ${show(String(value))}`,
+          );
     case "group":
       return checkOptions(option.fields, value, `${field}.`);
   }
@@ -89,7 +99,7 @@ export function checkInteger(
   range: IntegerRange,
 ): SpecProblem | undefined {
   if (Number.isInteger(value) && value >= range.min && value <= range.max) return undefined;
-  return fault(field, `must be ${rangeText(range)}, got ${show(value)}`);
+  return problemAt(field, `must be ${rangeText(range)}, got ${show(value)}`);
 }
 
 export function checkTag(field: string, tag: string): SpecProblem | undefined {
@@ -109,7 +119,7 @@ function checkTagList(
 
 function checkPlain(field: string, text: string, max: number): SpecProblem | undefined {
   if (text.length > 0 && text.length <= max && isPlain(text)) return undefined;
-  return fault(
+  return problemAt(
     field,
     `must be 1 to ${max} characters without control characters, got ${show(text)}`,
   );
@@ -117,7 +127,10 @@ function checkPlain(field: string, text: string, max: number): SpecProblem | und
 
 function checkInstant(field: string, instant: Date): SpecProblem | undefined {
   if (instant.getTime() >= 0 && instant.getTime() <= INSTANT_MS_MAX) return undefined;
-  return fault(field, `must be an instant from 1970 to 2200, got ${instant.toJSON() ?? "none"}`);
+  return problemAt(
+    field,
+    `must be an instant from 1970 to 2200, got ${instant.toJSON() ?? "none"}`,
+  );
 }
 
 function checkLabels(
@@ -126,15 +139,11 @@ function checkLabels(
   max: number,
 ): SpecProblem | undefined {
   if (labels.length > max)
-    return fault(field, `must have at most ${max} labels, got ${labels.length}`);
+    return problemAt(field, `must have at most ${max} labels, got ${labels.length}`);
   const bad = labels
     .flat()
     .map(String)
     .find((text) => checkPlain(field, text, NAME_CHARACTERS_MAX));
   const rule = `must have names and values of 1 to ${NAME_CHARACTERS_MAX} plain characters`;
-  return bad === undefined ? undefined : fault(field, `${rule}, got ${show(bad)}`);
-}
-
-function fault(field: string, problem: string): SpecProblem {
-  return { field, message: `${field} ${problem}` };
+  return bad === undefined ? undefined : problemAt(field, `${rule}, got ${show(bad)}`);
 }

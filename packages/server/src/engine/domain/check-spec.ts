@@ -23,7 +23,6 @@ import { checkInteger, checkOption, checkOptions, checkTag } from "./check-optio
 import type { JobSpec } from "./job-spec.ts";
 import type { JobFilter } from "./views/job-filter.ts";
 import type { TaskDefinition } from "./views/task-view.ts";
-import type { Labels } from "./wants.ts";
 
 /** What a job asks for beyond its task's definition; kept with its row, absent when it asks for nothing. */
 export interface JobOptions extends Pick<
@@ -158,9 +157,4 @@ export function maxAttemptsOf(spec: JobSpec, task: TaskDefinition): number {
 
 export function checkTags(tags: readonly string[] | undefined): SpecProblem | undefined {
   return checkOption(JOB_OPTIONS.tags, "tags", tags);
-}
-
-/** Problem with labels that a job wants of workers, or undefined. */
-export function checkWanted(field: string, labels: Labels): SpecProblem | undefined {
-  return checkOption(JOB_OPTIONS.requires, field, labels);
 }

@@ -4,7 +4,7 @@ import type { z } from "zod";
 
 import { optionText, rangeText } from "../../base/option-text.ts";
 import * as shape from "../../base/shape/shapes.ts";
-import { checkWanted } from "./check-spec.ts";
+import { checkOption } from "./check-options.ts";
 
 export type OptionShapes<Table> = {
   readonly [Name in keyof Table]: z.ZodOptional<z.ZodType<OptionValues<Table>[Name]>>;
@@ -36,7 +36,9 @@ function shapeOf(option: Option): z.ZodType {
       return shape.list(shape.text, option.max);
     case "labels":
       // The blank passes the check, so a label that is no text is reported once.
-      return shape.record(shape.text, { blank: "?" }).check(shape.passing(checkWanted));
+      return shape
+        .record(shape.text, { blank: "?" })
+        .check(shape.passing((field, labels) => checkOption(option, field, labels)));
     case "choice":
       return shape.oneOf(option.choices);
     case "group":

@@ -5,8 +5,8 @@ import type { z } from "zod";
 import { isJsonObject } from "../../base/json/exact-json.ts";
 import { memberNamed } from "../../base/json/typed-values.ts";
 import { SECRET_CHARACTERS_MIN } from "../../base/limits.ts";
-import type { SpecProblem } from "../../base/names.ts";
-import { mustBe, problemAt, readShape, type Shaped } from "../../base/shape/read-shape.ts";
+import { problemAt, type SpecProblem } from "../../base/names.ts";
+import { mustBe, readShape, type Shaped } from "../../base/shape/read-shape.ts";
 import * as shape from "../../base/shape/shapes.ts";
 import { zoneProblems } from "../../schedules/domain/read-times.ts";
 import {

@@ -9,8 +9,8 @@ import {
   EXPECTED_MS_MIN,
   NOTIFICATION_REPEAT_MS_MAX,
 } from "../../base/limits.ts";
-import { checkWorkName, type SpecProblem } from "../../base/names.ts";
-import { mustBe, problemAt, readShape } from "../../base/shape/read-shape.ts";
+import { problemAt, checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { mustBe, readShape } from "../../base/shape/read-shape.ts";
 import * as shape from "../../base/shape/shapes.ts";
 import { checkMessageTemplate } from "./message-template.ts";
 

@@ -1,8 +1,8 @@
 /** Checks rules that come from outside, and tells every problem at once. */
 import { MONTHS_END } from "../../base/time/days.ts";
 import { TICK_INTERVAL_MS_MIN } from "../../base/limits.ts";
-import type { SpecProblem } from "../../base/names.ts";
-import { mustBe, problemAt, readShape } from "../../base/shape/read-shape.ts";
+import { problemAt, type SpecProblem } from "../../base/names.ts";
+import { mustBe, readShape } from "../../base/shape/read-shape.ts";
 import { fields, needsOneOf, refuseAt } from "../../base/shape/shapes.ts";
 import { zoneWarning } from "../../base/time/time-zone.ts";
 import { nearestName } from "../../base/nearest-name.ts";

@@ -1,7 +1,7 @@
 /** The instants and time zones of a rule that comes from outside. */
 import { END_SECOND, FIRST_SECOND, DAY_SECONDS } from "../../base/time/days.ts";
-import type { SpecProblem } from "../../base/names.ts";
-import { mustBe, problemAt } from "../../base/shape/read-shape.ts";
+import { problemAt, type SpecProblem } from "../../base/names.ts";
+import { mustBe } from "../../base/shape/read-shape.ts";
 import { INSTANT_EXAMPLES, readInstant } from "../../base/time/instant.ts";
 import { expectedZone } from "../../base/time/time-zone.ts";
 import { zoneOffsets } from "./zone-offsets.ts";
