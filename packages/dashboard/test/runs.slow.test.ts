@@ -137,7 +137,8 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
 
     await page.getByRole("link", { name: "Show pay" }).click();
     const panel = page.getByRole("complementary", { name: "Step pay" });
-    await panel.getByText("Card declined").waitFor();
+    await panel.getByRole("list", { name: "Attempts" }).getByText("Error Card declined").waitFor();
+    await panel.getByText("Card declined", { exact: true }).waitFor();
     for (const view of ["Graph", "Table", "Timeline"]) {
       await page.getByRole("button", { name: view, exact: true }).click();
       await page.getByRole("button", { name: /pay/, pressed: true }).waitFor();
@@ -306,7 +307,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
 
     await page
       .getByRole("complementary", { name: "Step pay" })
-      .getByText("Card declined")
+      .getByText("Card declined", { exact: true })
       .waitFor();
   });
 
