@@ -113,6 +113,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["packages/dashboard/test/*.slow.test.ts"],
     inputs: [
       "packages/dashboard/**",
+      "packages/sdk/src/portable/**",
       `${SERVER}/api/{rest,http}/**`,
       "scripts/build/dashboard.ts",
       "node_modules/{react*,@tanstack/*,@codemirror/*,vite,playwright-core}",
