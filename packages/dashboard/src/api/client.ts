@@ -94,7 +94,7 @@ export async function call(
   return text;
 }
 
-/** Reads a JSON answer that has no payloads to keep exact. @throws Refusal, Unreachable */
+/** Reads a JSON response that has no payloads to keep exact. @throws Refusal, Unreachable */
 export async function get<Answer>(path: string, options: CallOptions): Promise<Answer> {
   return parse<Answer>(await call("GET", path, options));
 }

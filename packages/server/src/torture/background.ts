@@ -16,7 +16,7 @@ export class Background {
     return !this.#over.signal.aborted;
   }
 
-  /** Ends all sleeps, and resolves when every call has its answer. */
+  /** Ends all sleeps, and resolves when every call has its response. */
   async stop(): Promise<void> {
     this.#over.abort();
     while (this.#running.size > 0) await Promise.all(this.#running);

@@ -75,7 +75,7 @@ export function memberOf(value: unknown, key: string | number): unknown {
   return Object.getOwnPropertyDescriptor(value, key)?.value;
 }
 
-/** A member of a body as JSON text, with its numbers as they were written. */
+/** A field of a body as JSON text, with its numbers as they were written. */
 export function memberText(
   { body, bodyText }: { readonly body: unknown; readonly bodyText: string },
   name: string,

@@ -9,10 +9,10 @@ import { runsWith } from "./jobs/lease-batch.ts";
 import { slotsTaken } from "./lane.ts";
 import { isWorkerPaused } from "./pause.ts";
 
-/** A worker as it introduces itself. */
-type Told = "instance" | "connection" | "name" | "host" | "pid" | "sdk" | "slots" | "labels";
+type HelloField = "instance" | "connection" | "name" | "host" | "pid" | "sdk" | "slots" | "labels";
 
-export interface NewWorker extends Pick<WorkerHello, Told> {
+/** A worker as it introduces itself. */
+export interface NewWorker extends Pick<WorkerHello, HelloField> {
   readonly namespaceId: number;
   readonly serverId: number;
   readonly tasks: readonly string[];

@@ -17,7 +17,7 @@ export const QuietHours = fields(
   ({ from, to }, context) => {
     if (from !== undefined && from === to) refuseAt(context, ["to"], "must differ from the start");
   },
-).describe("Messages wait for the end of these hours, and are put together.");
+).describe("Messages wait for the end of these hours, and are combined.");
 export type QuietHours = z.output<typeof QuietHours>;
 
 /** When the quiet hours end in which an instant lies. Undefined: it lies in none. */

@@ -217,7 +217,7 @@ export const WORKFLOW_FIELDS = {
   limit: Limit.describe("How many runs run at the same time."),
   notify: shape
     .list(shape.plainName, limits.NOTIFY_NAMES_MAX)
-    .describe("Channels that are told when a run fails, and notification rules that apply."),
+    .describe("Channels to notify when a run fails, and notification rules that apply."),
   onFailure: text.describe("A workflow that is started when a run fails."),
   /**
    * Templates by name, with the names `run` and `error`: what that workflow gets beside the members of the failed run's input.
