@@ -35,7 +35,8 @@ export interface Activation {
     awaitsCall?: boolean,
   ) => Promise<CheckpointAck>;
   readonly isDraining: () => boolean;
-  /** These three are absent in a worker of an older copy of this package. */
+  /** The following are absent in a worker of an older copy of this package. */
+  readonly supports?: (feature: string) => boolean;
   readonly connection?: number;
   readonly hasLease?: () => boolean;
   /** After the job: the suspended function has gone on, and needs a new job. */

@@ -89,6 +89,8 @@ class StreamWorker implements Worker {
   /** It has sent this worker away, so it is the last one to connect to. */
   #leftServer: string | undefined;
   #client: BatonClient | undefined;
+  /** Of the latest server. */
+  #features: readonly string[] = [];
   #isWelcomed = false;
   #wasEverWelcomed = false;
   #registered: Promise<void> | undefined;
@@ -214,6 +216,7 @@ class StreamWorker implements Worker {
       resultBytesMax: this.#attempts.resultBytesMax,
       logger: this.#settings.logger,
       registered: this.#registered,
+      supports: (feature) => this.#features.includes(feature),
       isDraining: () => this.#phase !== "running",
       hasLease: () => !this.#lease.isOver(this.#environment.clock.now()),
       wake: (ms) => {
@@ -288,6 +291,7 @@ class StreamWorker implements Worker {
   #onWelcome(welcome: Welcome): void {
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
+    this.#features = welcome.features?.split(" ") ?? [];
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
     this.#outbox.discard(welcome.stale);
     this.#attempts.abandon(welcome.stale);

@@ -155,6 +155,8 @@ export interface Welcome {
   payloadBytesMax: number;
   /** How often to send a heartbeat while the worker holds nothing. 0: as often as at any time. */
   idleHeartbeatIntervalMs: number;
+  /** What the server supports beyond jobs and durable functions, separated by spaces. See docs/protocol.md. */
+  features?: string | undefined;
 }
 
 export interface LeasedJobs {
@@ -1458,6 +1460,7 @@ function createBaseWelcome(): Welcome {
     messageBytesMax: 0,
     payloadBytesMax: 0,
     idleHeartbeatIntervalMs: 0,
+    features: undefined,
   };
 }
 
@@ -1483,6 +1486,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.idleHeartbeatIntervalMs !== 0) {
       writer.uint32(56).int64(message.idleHeartbeatIntervalMs);
+    }
+    if (message.features !== undefined) {
+      writer.uint32(66).string(message.features);
     }
     return writer;
   },
@@ -1556,6 +1562,14 @@ export const Welcome: MessageFns<Welcome> = {
             message.idleHeartbeatIntervalMs = longToNumber(reader.int64());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.features = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1580,6 +1594,7 @@ export const Welcome: MessageFns<Welcome> = {
     message.messageBytesMax = object.messageBytesMax ?? 0;
     message.payloadBytesMax = object.payloadBytesMax ?? 0;
     message.idleHeartbeatIntervalMs = object.idleHeartbeatIntervalMs ?? 0;
+    message.features = object.features ?? undefined;
     return message;
   },
 };

@@ -137,6 +137,7 @@ describe("WorkerService.Connect", () => {
       server: "the server",
       heartbeatIntervalMs: 1_000,
       idleHeartbeatIntervalMs: 8_000,
+      features: "streams messages step-limits values",
       stale: [presented],
       messageBytesMax: MESSAGE_BYTES_MAX,
       payloadBytesMax: PAYLOAD_BYTES_MAX,

@@ -81,6 +81,7 @@ async function serve(
             stale: [...stale],
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
+            features: "streams messages step-limits values",
           },
         },
         stale.length,
