@@ -40,8 +40,17 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     only: [...CORE, "webhooks", "workflows/{domain,store}"],
     why: "it finds runs, and changes them through the pipeline",
   },
+  {
+    files: ["streams"],
+    only: [...CORE, "streams", "workflows/domain"],
+    why: "it names the steps that write",
+  },
   { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
-  { files: ["app"], only: [...MODULES, "webhooks", "config", "app"], why: "it knows no API" },
+  {
+    files: ["app"],
+    only: [...MODULES, "webhooks", "streams", "config", "app"],
+    why: "it knows no API",
+  },
   {
     files: ["api", "plugins", "kafka", "telemetry"],
     never: ["compat", "main.ts", "startup", "cli"],

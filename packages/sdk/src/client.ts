@@ -42,6 +42,7 @@ import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
 import type { Runs } from "./workflows/runs.ts";
 import type { Workflows } from "./workflows/workflows.ts";
+import type { Streams } from "./streams/streams.ts";
 
 export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | "connectTimeout"> {
   /** Of one call, repetitions included. @default 30,000 */
@@ -184,6 +185,8 @@ export interface Client {
   readonly calendars: Calendars;
   /** Notifications: where they go, and which events cause them. */
   readonly channels: Channels;
+  /** The chunks that handlers and steps write. */
+  readonly streams: Streams;
   /** Incoming webhooks. */
   readonly webhooks: Webhooks;
   /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. @param name of a job or a run its id */

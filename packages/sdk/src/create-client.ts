@@ -97,6 +97,7 @@ import { resolveConnection } from "./transport/connection.ts";
 import { openServices, type Calls, type Services } from "./transport/services.ts";
 import { callUnary, type UnaryMethod, type UnaryOptions } from "./transport/unary.ts";
 import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
+import { makeStreams } from "./streams/streams.ts";
 
 const OPTION_NAMES = optionNames<ClientOptions>({
   address: true,
@@ -169,6 +170,7 @@ export class BatonClient implements Client {
   readonly schedules: Client["schedules"];
   readonly calendars: Client["calendars"];
   readonly channels: Client["channels"];
+  readonly streams: Client["streams"];
   readonly webhooks: Client["webhooks"];
   readonly holds: Client["holds"];
   readonly secrets: Client["secrets"];
@@ -207,6 +209,7 @@ export class BatonClient implements Client {
       watch: (id, signal) => watchJob(this.#streams, id, signal),
       cancel: (id, reason) => this.#cancel(id, reason),
       logs: (id) => this.logs(id),
+      stream: (jobId) => (stream, options) => this.streams.read({ jobId }, stream, options),
       onHold: (id, { kind, message }) =>
         this.#warnings.tell(message, { job: id }, PASSING_HOLDS.has(kind) ? "info" : "warn"),
     };
@@ -233,6 +236,7 @@ export class BatonClient implements Client {
     this.schedules = makeSchedules(calls);
     this.calendars = makeCalendars(calls);
     this.channels = makeChannels(calls);
+    this.streams = makeStreams(calls);
     this.webhooks = makeWebhooks(calls);
     this.holds = makeHolds(calls);
     this.secrets = makeSecrets(calls);

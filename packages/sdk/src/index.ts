@@ -259,3 +259,14 @@ export { createOutbox, type Outbox, type RelayOptions } from "./outbox/outbox.ts
 export { OUTBOX_SQL } from "./outbox/schema.ts";
 export type { OutboxEntry, OutboxPool } from "./outbox/store.ts";
 export type { InTransaction, OutboxHandle, OutboxTransaction } from "./outbox/transaction.ts";
+
+export { stream } from "./streams/stream.ts";
+export type {
+  OpenStream,
+  ReadStream,
+  ReadStreamOptions,
+  StreamDefinition,
+  StreamWriter,
+} from "./streams/stream.ts";
+export type { StreamInfo, StreamOwner, Streams } from "./streams/streams.ts";
+export type { StreamChunk, StreamEnd, StreamEvent, StreamReset } from "./portable/stream-events.ts";

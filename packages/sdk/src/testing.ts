@@ -9,9 +9,11 @@ import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
 import type { LogLevel } from "./jobs/views.ts";
 import { AttemptContext } from "./worker/attempt-context.ts";
 import { Attempt, type StopReason } from "./worker/attempt.ts";
+import { MemoryStreams, type TestChunks } from "./streams/memory-streams.ts";
 
 export { testFunction } from "./functions/testing/test-function.ts";
 export type { TestFunctionOptions, TestRun, TestStep } from "./functions/testing/test-run.ts";
+export type { TestChunks } from "./streams/memory-streams.ts";
 export type { StopReason } from "./worker/attempt.ts";
 
 /** The job that the handler sees in `ctx.job`; `id` and `attempt` are its fence, too. */
@@ -39,6 +41,8 @@ export interface TestContext extends HandlerContext {
   readonly logs: readonly TestLogLine[];
   /** What the handler gave to `ctx.progress`, in order, as it arrives after JSON. */
   readonly progressValues: readonly unknown[];
+  /** What the handler wrote to a stream. */
+  readonly chunks: TestChunks;
   /** Jobs that the handler submitted by `ctx.enqueue`, in order. They are not run. */
   readonly enqueued: readonly TestEnqueued[];
   /**
@@ -106,6 +110,7 @@ const NO_SERVER: JobCalls = {
   watch: noServer,
   cancel: noServer,
   logs: noServer,
+  stream: () => noServer,
   onHold: noServer,
 };
 
@@ -114,10 +119,13 @@ class RecordingContext extends AttemptContext implements TestContext {
   readonly logs: TestLogLine[] = [];
   readonly progressValues: unknown[] = [];
   readonly enqueued: TestEnqueued[] = [];
+  readonly #streams = new MemoryStreams();
+  readonly chunks: TestChunks = this.#streams.chunks;
   readonly stop: (reason?: StopReason) => void;
 
   constructor(attempt: Attempt) {
     super(attempt, {
+      chunks: () => (attempt.chunks ??= this.#streams.open("")),
       progress: (_attempt, value) => {
         if (value !== undefined) this.progressValues.push(JSON.parse(value.toString()));
       },

@@ -10,6 +10,7 @@ export * from "./gen/baton/v1/job.ts";
 export * from "./gen/baton/v1/limit.ts";
 export * from "./gen/baton/v1/schedule.ts";
 export * from "./gen/baton/v1/secret.ts";
+export * from "./gen/baton/v1/stream.ts";
 export * from "./gen/baton/v1/webhook.ts";
 export * from "./gen/baton/v1/worker.ts";
 export * from "./gen/baton/v1/workflow.ts";

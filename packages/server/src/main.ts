@@ -31,6 +31,7 @@ import { Shutdown } from "./startup/shutdown.ts";
 import { startApis, type Ports } from "./startup/start-apis.ts";
 import { startDatabase } from "./startup/start-database.ts";
 import type { StartOptions } from "./startup/startup.ts";
+import { streamModule } from "./streams/module.ts";
 import { webhookModule } from "./webhooks/module.ts";
 import { passTime, type PassedTime } from "./workflows/dispatch/pass-time.ts";
 import { workflowModule } from "./workflows/module.ts";
@@ -81,10 +82,11 @@ export async function startModules(options: ModuleOptions): Promise<App> {
     ...options,
     enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),
   });
+  const streams = streamModule(engine, workflows.parts.runs.programs);
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
-  const app: App = startApp(engine, access, [...others, webhooks], options.retention);
+  const app: App = startApp(engine, access, [...others, webhooks, streams], options.retention);
   return app;
 }
 

@@ -969,6 +969,8 @@ export type RunStep = {
   readonly output?: unknown;
   /** The size of such an output that is too large. getStep returns it. */
   readonly outputBytes: number | null;
+  /** Of a step of a function: what its latest attempt has last reported. */
+  readonly progress?: string | null;
   readonly iteration: number | null;
   /** Of an approval that names who may decide. */
   readonly approvers: {
@@ -1368,6 +1370,14 @@ export type StepExecutionPage = {
     readonly error: string | null;
   })[];
   readonly nextCursor: string | null;
+};
+
+export type StreamInfo = {
+  readonly name: string;
+  /** Of its latest event. */
+  readonly position: number;
+  /** Of all its chunks, void ones included. */
+  readonly bytes: number;
 };
 
 export type Submitted = {

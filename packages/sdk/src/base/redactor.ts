@@ -91,6 +91,25 @@ export class Redactor {
     return replace(text, matches, "skip");
   };
 
+  /** The longest secret that begins before an index of a text, and ends behind it. */
+  findAcross(text: string, index: number): Match | undefined {
+    return find(text, this.#encodings(), COMPOUND_WORD)
+      .filter(({ start, end }) => start < index && end > index)
+      .sort((a, b) => a.start - b.start || b.end - a.end)[0];
+  }
+
+  /** How many characters at the end of a text are the start of a secret. */
+  startLength(text: string): number {
+    let longest = 0;
+    for (const { text: sought } of this.#encodings()) {
+      let start = text.indexOf(sought.charAt(0), text.length - sought.length + 1);
+      while (start >= 0 && !sought.startsWith(text.slice(start)))
+        start = text.indexOf(sought.charAt(0), start + 1);
+      if (start >= 0) longest = Math.max(longest, text.length - start);
+    }
+    return longest;
+  }
+
   error<Fields extends { code: string; message: string; stack?: string | undefined }>(
     error: Fields,
   ): Fields {

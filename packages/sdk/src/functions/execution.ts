@@ -214,6 +214,7 @@ export class Execution {
     const { log, resultBytesMax, late, signal, runId } = this.host;
     const { attempts = 0, failures = 0, state } = history.steps.get(step.name) ?? {};
     const attempt: StepAttempt = new StepAttempt(step, code, {
+      streams: this.host,
       runId,
       failures,
       isInDoubt,

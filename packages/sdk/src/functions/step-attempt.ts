@@ -1,4 +1,5 @@
 /** One attempt of a step whose code runs in the worker. */
+import { refuse } from "../base/errors.ts";
 import { startTimer } from "../base/timeout.ts";
 import { startStepSpan, type StepSpan } from "../base/tracing.ts";
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
@@ -6,9 +7,12 @@ import type { JobError } from "../gen/baton/v1/job.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { controlOf, TimedOut } from "../jobs/control-errors.ts";
 import { retryDelayMs } from "../jobs/retry-delay.ts";
+import { ChunkSource } from "../streams/chunk-source.ts";
+import { encodeProgress } from "../worker/attempt-context.ts";
+import type { Activation } from "../worker/checkpoints.ts";
 import type { Ending } from "../worker/attempt.ts";
 import { classifyOutcome } from "../worker/classify-outcome.ts";
-import { returned, threw, type Settlement } from "../worker/execute.ts";
+import { afterChunks, returned, threw, type Settlement } from "../worker/execute.ts";
 import { ownCodeOf, wireError } from "../worker/job-error.ts";
 import { isMarker } from "./fold-record.ts";
 import type { LateResults } from "./late-results.ts";
@@ -23,6 +27,7 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   readonly isInDoubt: boolean;
   readonly late: LateResults;
   readonly log: TaskLog;
+  readonly streams: Pick<Activation, "openChunks" | "hasStreams">;
   readonly resultBytesMax: number;
   /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
   readonly onEnd: (record: NewStepRecord | undefined) => void;
@@ -39,6 +44,7 @@ export class StepAttempt {
   #cancelTimer: (() => void) | undefined;
   #result: Promise<unknown> | undefined;
   #span: StepSpan | undefined;
+  #chunks: ChunkSource | undefined;
   #isOver = false;
 
   constructor(step: Step, code: StepCode, facts: AttemptFacts) {
@@ -56,18 +62,43 @@ export class StepAttempt {
       attempt,
       idempotencyKey,
       log,
+      stream: (stream) => this.#openChunks().writer(stream),
+      progress: (value) => this.#openChunks().progress(encodeProgress(value)),
       get signal() {
         return controller().signal;
       },
     };
     const step = this.#step;
+    if (
+      this.#facts.streams.hasStreams?.() === true &&
+      step.spec.kind === "step" &&
+      !isMarker(step.name)
+    )
+      this.#openChunks().announce();
     const work = (): Promise<unknown> => currentScope.run({ step }, async () => run(context));
     this.#result = step.context.runInAsyncScope(() => {
       if (step.spec.kind === "step" && !isMarker(step.name))
         this.#span = startStepSpan(step.name, runId, attempt);
       return this.#span === undefined ? work() : this.#span.run(work);
     });
-    void this.#result.then(returned, threw).then((settlement) => this.#settle(settlement));
+    void this.#result.then(returned, threw).then((settlement) => {
+      if (this.#chunks === undefined) return this.#settle(settlement);
+      void afterChunks(this.#chunks, settlement).then((last) => {
+        if (last !== settlement) this.keepResult();
+        this.#settle(last);
+      });
+    });
+  }
+
+  #openChunks(): ChunkSource {
+    // Code that outlives its attempt must not take the place of the next one.
+    this.#chunks ??= this.#isOver
+      ? new ChunkSource(() => undefined)
+      : this.#facts.streams.openChunks?.(this.#step.name);
+    if (this.#isOver) void this.#chunks?.close();
+    return (
+      this.#chunks ?? refuse("streams and progress need a worker of the same version of @baton/sdk")
+    );
   }
 
   /** Asks the code to stop. If it succeeds all the same, its result counts. */
@@ -125,7 +156,9 @@ export class StepAttempt {
     this.#isOver = true;
     this.#cancelTimer?.();
     this.#span?.end(ending && "error" in ending ? ending.error : undefined);
-    this.#facts.onEnd(ending && this.#recordOf(ending, isInDoubt));
+    const record = ending && this.#recordOf(ending, isInDoubt);
+    if (this.#chunks === undefined) this.#facts.onEnd(record);
+    else void this.#chunks.close().then(() => this.#facts.onEnd(record));
   }
 
   #recordOf(ending: Ending, isInDoubt: boolean): NewStepRecord {

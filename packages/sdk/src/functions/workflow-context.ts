@@ -1,6 +1,6 @@
 /** What a durable function gets as `ctx`. See docs/functions.md. */
 import type { JsonOf } from "../base/json-type.ts";
-import type { TaskLog } from "../jobs/context.ts";
+import type { Omittable, TaskLog } from "../jobs/context.ts";
 import type { RetryPolicy } from "../gen/options.ts";
 import type { Task } from "../jobs/task.ts";
 import type { OutboxTransaction } from "../outbox/transaction.ts";
@@ -8,6 +8,7 @@ import type { Duration, Durations } from "../time/duration.ts";
 import type { Workflow } from "../workflows/typed-workflow.ts";
 import type { Approvers, StepJobOptions } from "../workflows/workflow-definition.ts";
 import type { TransactionSource } from "./step-transaction.ts";
+import type { OpenStream } from "../streams/stream.ts";
 
 /**
  * Each method but `cleanup` and `patched` is a step: its result is recorded under its name, and the function gets that result whenever it is replayed.
@@ -125,7 +126,12 @@ export type RaceResult<Branches> = {
 }[keyof Branches];
 
 /** What the code of a step gets. */
-export interface StepContext {
+export interface StepContext extends Omittable<{
+  /** Writes to a stream of the run. A new attempt voids the chunks of this one. */
+  readonly stream?: OpenStream;
+  /** Shows how far the step is: any JSON value of at most 16 KiB. The latest value wins. */
+  readonly progress?: (value: unknown) => void;
+}> {
   /** From 1. An attempt that was lost with its worker is repeated with the same number. */
   readonly attempt: number;
   /** For the systems that the step calls. It is the same for all attempts, and changes only when a rerun or a compensation makes the step repeat its effect. */

@@ -1,9 +1,14 @@
 import type { JsonOf } from "../base/json-type.ts";
 import type { EnqueueOptions } from "./enqueue-options.ts";
 import type { JobHandle } from "./job-handle.ts";
+import type { OpenStream } from "../streams/stream.ts";
 
-/** What a handler is given beside its input. A hand-made one for a test may omit `enqueue` and `job.namespace`. */
-export interface TaskContext extends Omittable<{ readonly enqueue?: EnqueueNext }> {
+/** What a handler is given beside its input. A hand-made one for a test may omit `enqueue`, `stream` and `job.namespace`. */
+export interface TaskContext extends Omittable<{
+  readonly enqueue?: EnqueueNext;
+  /** Writes to a stream of the job, or of its run. A new attempt voids the chunks of this one. */
+  readonly stream?: OpenStream;
+}> {
   readonly job: JobInfo;
   /**
    * The job's input as JSON text, in which numbers have all their digits: the handler's `input` has doubles. Undefined for an
@@ -55,7 +60,7 @@ export interface HandlerContext extends TaskContext {
  * Methods that an object literal may omit, and that callers need not check for. TypeScript adds no `undefined` to an optional
  * member of a mapped type whose type mentions `void`.
  */
-type Omittable<Methods> = {
+export type Omittable<Methods> = {
   [Name in keyof Methods]: NonNullable<Methods[Name]> | (NonNullable<Methods[Name]> & void);
 };
 

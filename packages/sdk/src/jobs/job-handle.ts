@@ -3,6 +3,7 @@ import { withTimeout } from "../base/timeout.ts";
 import type { Durations } from "../time/duration.ts";
 import { readDurations } from "../time/time-options.ts";
 import type { Hold, Job, JobState, LogLine } from "./views.ts";
+import type { ReadStream } from "../streams/stream.ts";
 
 /** One job, from wherever its id came. `Output` is what its task returns, after its trip through JSON. */
 export interface JobHandle<Output = unknown> {
@@ -33,6 +34,8 @@ export interface JobHandle<Output = unknown> {
   cancel(reason?: string): Promise<"cancelled" | "running">;
   /** All log lines, oldest first. @throws BatonError job_not_found */
   logs(): AsyncIterable<LogLine>;
+  /** The events of one of its streams, as by `client.streams.read`. */
+  readonly stream: ReadStream;
 }
 
 export interface ResultOptions extends Durations<"timeout"> {

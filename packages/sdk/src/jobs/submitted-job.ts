@@ -3,6 +3,7 @@ import { refusingTransactions } from "../outbox/misplaced.ts";
 import { toJobState } from "./from-wire.ts";
 import { awaitResult, type JobHandle, type ResultOptions } from "./job-handle.ts";
 import type { Hold, Job, JobState, LogLine } from "./views.ts";
+import type { ReadStream } from "../streams/stream.ts";
 
 /** What a handle asks its client for. */
 export interface JobCalls {
@@ -10,6 +11,7 @@ export interface JobCalls {
   watch<Output>(id: string, signal: AbortSignal | undefined): AsyncIterable<Job<Output>>;
   cancel(id: string, reason: string | undefined): Promise<"cancelled" | "running">;
   logs(id: string): AsyncIterable<LogLine>;
+  stream(id: string): ReadStream;
   /** Called with the reason when a job does not start while a caller waits for its result. */
   onHold(id: string, hold: Hold): void;
 }
@@ -52,6 +54,10 @@ export class SubmittedJob<Output> implements JobHandle<Output> {
     return refusingTransactions({
       cancel: (reason?: string) => this.#calls.cancel(this.id, reason),
     }).cancel;
+  }
+
+  get stream(): ReadStream {
+    return this.#calls.stream(this.id);
   }
 
   get logs(): JobHandle<Output>["logs"] {

@@ -25,6 +25,7 @@ const SERVICES = {
   schedules: wire.ScheduleServiceService,
   secrets: wire.SecretServiceService,
   servers: wire.ServerServiceService,
+  streams: wire.StreamServiceService,
   tasks: wire.TaskServiceService,
   webhooks: wire.WebhookServiceService,
   workers: wire.WorkerServiceService,

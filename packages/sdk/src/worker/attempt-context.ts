@@ -17,6 +17,8 @@ import type { JobHandle } from "../jobs/job-handle.ts";
 import type { LogLevel } from "../jobs/views.ts";
 import type { Attempt } from "./attempt.ts";
 import { ACTIVATION, type Activation } from "./checkpoints.ts";
+import type { ChunkSource } from "../streams/chunk-source.ts";
+import type { OpenStream } from "../streams/stream.ts";
 
 /** Where a handler's reports and submissions go. */
 export interface ReportSink {
@@ -28,6 +30,8 @@ export interface ReportSink {
   ) => Promise<JobHandle<never>>;
   /** For the job of a durable function. Absent: there is no stream. */
   readonly activation?: (attempt: Attempt) => Activation | undefined;
+  /** The same for all calls with one attempt. */
+  readonly chunks: (attempt: Attempt) => ChunkSource;
   /** @param value JSON, or undefined for a heartbeat */
   readonly progress: (attempt: Attempt, value: Buffer | undefined) => void;
   readonly log: (
@@ -86,6 +90,10 @@ export class AttemptContext implements HandlerContext {
     return (value) => this.#sink.progress(this.#attempt, encodeProgress(value));
   }
 
+  get stream(): OpenStream {
+    return (stream) => this.#sink.chunks(this.#attempt).writer(stream);
+  }
+
   get heartbeat(): () => void {
     return () => this.#sink.progress(this.#attempt, undefined);
   }
@@ -136,7 +144,8 @@ export function toJobInfo(attempt: Attempt): HandlerJobInfo {
   };
 }
 
-function encodeProgress(value: unknown): Buffer {
+/** @throws BatonError payload_too_large, invalid_argument */
+export function encodeProgress(value: unknown): Buffer {
   // A percentage of nothing is NaN, which must not fail the job.
   const bytes = Buffer.from(lossyJson("progress", value ?? null));
   if (bytes.length <= PROGRESS_BYTES_MAX) return bytes;

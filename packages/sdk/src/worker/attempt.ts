@@ -7,6 +7,7 @@ import {
   WorkerStopped,
   type TimeoutReason,
 } from "../jobs/control-errors.ts";
+import type { ChunkSource } from "../streams/chunk-source.ts";
 
 /** Why an attempt shall end before its handler does. */
 export type StopReason = "cancelled" | TimeoutReason | "worker_stopped" | "lease_lost";
@@ -49,11 +50,16 @@ export class Attempt {
   onEnd: (() => void) | undefined;
   /** Set when a blocked event loop has cost the lease while it ran. */
   blocked: JobError | undefined;
+  /** What its handler writes to streams. */
+  chunks: ChunkSource | undefined;
+  /** Chunks may exist that a new attempt of its handler, or of a step in it, must void. */
+  hasStreams: boolean;
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 
   constructor(job: LeasedJob, namespace: string) {
     this.job = job;
+    this.hasStreams = job.hasStreams === true;
     this.namespace = namespace;
   }
 
@@ -76,6 +82,7 @@ export class Attempt {
   /** From here on nothing that the handler does counts. */
   end(phase: "reported" | "lost" | "over"): void {
     this.phase = phase;
+    void this.chunks?.close();
     this.cancelGrace?.();
     this.cancelGrace = undefined;
     this.onEnd?.();

@@ -21,7 +21,7 @@ import { Attempt, type Ending, type StopReason } from "./attempt.ts";
 import { BlockWatch } from "./block-watch.ts";
 import { classifyOutcome, endingOfStop } from "./classify-outcome.ts";
 import type { Clock } from "./clock.ts";
-import { execute, type Settlement } from "./execute.ts";
+import { afterChunks, execute, type Settlement } from "./execute.ts";
 import type { FailureLog } from "./failure-log.ts";
 import { runIsolated } from "./isolate/run-isolated.ts";
 import { messageOf, wireError } from "./job-error.ts";
@@ -253,13 +253,18 @@ export class Attempts {
             contextOf: (job) => new AttemptContext(attempt, sink, job),
             run: handle,
           });
+    if (attempt.hasStreams && !attempt.job.task.startsWith(FUNCTION_TASK_PREFIX))
+      sink.chunks(attempt).announce();
     const span = startHandlerSpan(attempt.job);
     void (span === undefined ? run() : span.run(run)).then((settlement) => {
       const thrown = thrownBy(settlement);
       span?.end(thrown?.error);
       this.#noteBlock();
       if (file === undefined) this.#handlerCount -= 1;
-      this.#settle(attempt, settlement, thrown);
+      if (attempt.chunks === undefined) return this.#settle(attempt, settlement, thrown);
+      void afterChunks(attempt.chunks, settlement).then((last) =>
+        this.#settle(attempt, last, thrownBy(last)),
+      );
     });
   }
 

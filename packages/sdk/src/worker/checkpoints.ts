@@ -11,6 +11,7 @@ import type {
 } from "../gen/baton/v1/function.ts";
 import { LeaseLost } from "../jobs/control-errors.ts";
 import type { Attempt } from "./attempt.ts";
+import type { ChunkSource } from "../streams/chunk-source.ts";
 
 /** What the job of a function needs from its worker. */
 export interface Activation {
@@ -38,6 +39,10 @@ export interface Activation {
   /** The following are absent in a worker of an older copy of this package. */
   readonly supports?: (feature: string) => boolean;
   readonly connection?: number;
+  /** Begins what one attempt of a step writes to streams. */
+  readonly openChunks?: (step: string) => ChunkSource;
+  /** Whether earlier attempts of steps may have written to streams. */
+  readonly hasStreams?: () => boolean;
   readonly hasLease?: () => boolean;
   /** After the job: the suspended function has gone on, and needs a new job. */
   readonly wake?: (awaitedMs: number) => void;

@@ -5,6 +5,7 @@ import type { TaskContext } from "../jobs/context.ts";
 import { toInput } from "../jobs/from-wire.ts";
 import { stepsOf, type Task, type TaskSteps } from "../jobs/task.ts";
 import type { Ending } from "./attempt.ts";
+import type { ChunkSource } from "../streams/chunk-source.ts";
 
 /** How the handler ended, or why it was not called. */
 export type Settlement =
@@ -46,6 +47,13 @@ function handle(
     return Promise.resolve({ ...validation, kind: "invalid_input" });
   }
   return Promise.resolve(steps.handle(validation.value, context)).then(returned, threw);
+}
+
+/** The settlement once the chunks of its attempt are stored. A refused chunk turns a success into an error. */
+export function afterChunks(chunks: ChunkSource, settlement: Settlement): Promise<Settlement> {
+  const { kind } = settlement.kind === "ended" ? settlement.ending : settlement;
+  const stored = kind === "returned" || kind === "succeeded" ? chunks.finish() : chunks.close();
+  return stored.then(() => settlement, threw);
 }
 
 export function returned(value: unknown): Settlement {

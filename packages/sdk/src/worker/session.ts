@@ -27,6 +27,7 @@ import {
 import type { Connection } from "../transport/connection.ts";
 import { AVOIDED_SERVER } from "../transport/several-servers.ts";
 import type { Clock } from "./clock.ts";
+import type { StreamAck } from "../gen/baton/v1/stream.ts";
 
 /** What a session tells its worker. Nothing comes after `onEnd`. */
 export interface SessionEvents {
@@ -37,6 +38,7 @@ export interface SessionEvents {
   readonly onJobs: (jobs: readonly LeasedJob[], leaseMsMin: number) => void;
   readonly onAck: (ack: OutcomesAck) => void;
   readonly onCheckpointAcks: (acks: readonly CheckpointAck[]) => void;
+  readonly onStreamAcks: (acks: readonly StreamAck[]) => void;
   readonly onStop: (attempts: readonly StopAttempt[]) => void;
   /** Whether the worker holds nothing: no attempt, and no outcome without its acknowledgement. */
   readonly isIdle: () => boolean;
@@ -186,6 +188,8 @@ export class Session {
         return this.#events.onAck(message.value);
       case "checkpointAcks":
         return this.#events.onCheckpointAcks(message.value.acks);
+      case "streamAcks":
+        return this.#events.onStreamAcks(message.value.acks);
       case "stop":
         return this.#events.onStop(message.value.attempts);
       case "heartbeatAck":

@@ -27,6 +27,7 @@ import type {
   WorkerMessage,
 } from "../gen/baton/v1/worker.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
+import { AppendOutbox } from "../streams/append-outbox.ts";
 import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
 import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
@@ -76,6 +77,7 @@ class StreamWorker implements Worker {
   readonly #id = randomUUID();
   readonly #outbox = new Outbox();
   readonly #checkpoints = new CheckpointOutbox();
+  readonly #appends = new AppendOutbox(() => this.#planFlush());
   readonly #logs = new LogBuffer();
   readonly #progress = new ProgressBuffer();
   readonly #lease = new Lease();
@@ -125,6 +127,7 @@ class StreamWorker implements Worker {
           this.#logs.add(attempt, level, message, fields);
           this.#planFlush();
         },
+        chunks: (attempt) => (attempt.chunks ??= this.#appends.open(attempt)),
         enqueue: enqueueNext(() => this.#ownClient()),
         activation: (attempt) => this.#activation(attempt),
       },
@@ -217,6 +220,8 @@ class StreamWorker implements Worker {
       logger: this.#settings.logger,
       registered: this.#registered,
       supports: (feature) => this.#features.includes(feature),
+      openChunks: (step) => this.#appends.open(attempt, step),
+      hasStreams: () => attempt.hasStreams,
       isDraining: () => this.#phase !== "running",
       hasLease: () => !this.#lease.isOver(this.#environment.clock.now()),
       wake: (ms) => {
@@ -246,6 +251,7 @@ class StreamWorker implements Worker {
     this.#cancelReconnect = undefined;
     this.#outbox.restart();
     this.#checkpoints.restart();
+    this.#appends.restart();
     this.#connectionCount += 1;
     const { connection } = this.#settings;
     const events: SessionEvents = {
@@ -255,6 +261,7 @@ class StreamWorker implements Worker {
       isIdle: () => this.#attempts.isIdle,
       onAck: (ack) => this.#onAck(ack),
       onCheckpointAcks: (acks) => this.#checkpoints.acknowledge(acks),
+      onStreamAcks: (acks) => this.#appends.acknowledge(acks),
       onStop: (stops) => this.#attempts.stop(stops),
       onWritable: () => this.#planFlush(),
       onDrainWanted: () => {
@@ -440,7 +447,10 @@ class StreamWorker implements Worker {
       if (progress !== undefined) return { $case: "progress", value: progress };
     }
     const outcomes = this.#outbox.take();
-    return outcomes === undefined ? undefined : { $case: "outcomes", value: outcomes };
+    if (outcomes !== undefined) return { $case: "outcomes", value: outcomes };
+    // Last: a result waits for its own chunks anyway, and must not wait for those of others.
+    const appends = this.#appends.take(this.#features);
+    return appends && { $case: "streamAppends", value: appends };
   }
 
   #planProgress(now: number): void {
@@ -469,6 +479,7 @@ class StreamWorker implements Worker {
     if (this.#phase === "stopped") return;
     this.#phase = "stopped";
     this.#checkpoints.restart(true);
+    this.#appends.restart();
     this.#failureLog.flush();
     if (this.#outbox.count > 0) {
       const message = "stopped with outcomes that no server has acknowledged";

@@ -3,6 +3,7 @@ import { brand } from "../base/brand.ts";
 import { BatonError } from "../base/errors.ts";
 import type { ResultOptions } from "../jobs/job-handle.ts";
 import type { Run, RunLogLine, StepRange } from "./workflow-views.ts";
+import type { ReadStream } from "../streams/stream.ts";
 
 export type WaitOptions = ResultOptions;
 
@@ -33,6 +34,8 @@ export interface RunHandle<Output = unknown> {
   cancel(options?: string | CancelRunOptions): Promise<void>;
   /** Log lines of all steps, in the order in which they arrived. @throws BatonError run_not_found */
   logs(): AsyncIterable<RunLogLine>;
+  /** The events of one of its streams, as by `client.streams.read`. */
+  readonly stream: ReadStream;
 }
 
 /** `result()` of a run that failed or was cancelled. Its code is `run_failed`. */

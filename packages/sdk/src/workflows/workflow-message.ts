@@ -74,7 +74,7 @@ export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
     input: parseTrusted(run.input, "input", parse),
     output: run.output === "" ? undefined : parseTrusted<Output>(run.output, "output", parse),
     variables: parseTrusted(run.variables, "variables", parse),
-    steps: run.steps.map(toRunStep),
+    steps: run.steps.map((step) => toRunStep(step, parse)),
     // Older servers send all steps, and no count.
     stepCount: run.stepCount || run.steps.length,
     unresolved: run.unresolved.map((step) => toView(step)),
@@ -105,9 +105,10 @@ export function toStepDetails<Output>(
   };
 }
 
-function toRunStep(step: wire.RunStep): RunStep {
+function toRunStep(step: wire.RunStep, parse: ParseJson | undefined): RunStep {
   return {
     ...toView(step, "block", "case", "compensates", "task", "jobId", "childId"),
+    progress: step.progress && parseTrusted(step.progress, "progress", parse),
     state: oneOf(STEP_STATES, step.state, "step state"),
     error: toJobError(step.error),
   };

@@ -105,9 +105,11 @@ export type StepState =
 
 export interface RunStep extends Omit<
   View<wire.RunStep, "block" | "case" | "compensates" | "task" | "jobId" | "childId">,
-  "error"
+  "progress" | "error"
 > {
   readonly state: StepState;
+  /** What the latest attempt has last given to `step.progress`. */
+  readonly progress?: unknown;
   readonly error: JobError | undefined;
 }
 

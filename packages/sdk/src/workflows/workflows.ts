@@ -48,6 +48,7 @@ import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-me
 import type { FunctionCheck, Run, StepRange, WorkflowView } from "./workflow-views.ts";
 import { checkRuns } from "./check-runs.ts";
 import type { Runs, StartRunOptions, StartRunsOptions } from "./runs.ts";
+import { readStream } from "../streams/streams.ts";
 
 export interface Workflows {
   /**
@@ -189,6 +190,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     watch: (options) => watch<Output>(runId, options),
     cancel: (...given) => all.cancel(runId, ...given),
     logs: () => all.logs(runId),
+    stream: (stream, options) => readStream(services, { runId }, stream, options),
   });
   /** Gives the server the workflow when it does not know it yet. */
   const withWorkflow = async <Answer>(

@@ -5,6 +5,7 @@ import type { Bound } from "../base/operation.ts";
 import { ENGINE_OPERATIONS } from "../engine/module.ts";
 import { CHANNELS } from "../notifications/operations/channels.ts";
 import { SCHEDULE_OPERATIONS } from "../schedules/module.ts";
+import { STREAMS } from "../streams/operations/streams.ts";
 import { WEBHOOKS } from "../webhooks/operations/webhooks.ts";
 import { WORKFLOW_OPERATIONS } from "../workflows/module.ts";
 import { APP_OPERATIONS } from "./module.ts";
@@ -15,6 +16,7 @@ export const DECLARATIONS = {
   ...WORKFLOW_OPERATIONS,
   ...CHANNELS,
   ...WEBHOOKS,
+  ...STREAMS,
   ...ACCESS_OPERATIONS,
   ...APP_OPERATIONS,
 };

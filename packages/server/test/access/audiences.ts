@@ -78,6 +78,8 @@ export const AUDIENCES: Readonly<Record<MarkerName, Audience>> = {
   stepInput: OTHER_INPUT,
   stepResult: OTHER_OUTPUT,
   stepLog: OTHER_OUTPUT,
+  stepChunk: OTHER_OUTPUT,
+  stepProgress: OF_RUN,
   orchestratorArgs: OTHER_INPUT,
   runInput: OF_RUN,
   runOutput: OF_RUN,

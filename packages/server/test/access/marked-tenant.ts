@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { inspect } from "node:util";
 
-import { createWorker, task } from "@baton/sdk";
+import { createWorker, task, workflow } from "@baton/sdk";
 
 import { jobTaskId } from "../../src/compat/conductor/domain/task-id.ts";
 import { aTask } from "../compat/a-conductor-door.ts";
@@ -50,7 +50,12 @@ export async function markedVariants(tenant: BusyTenant, doors: Doors): Promise<
   const base = { ...tenant, ids: { execution: tenant.runIds.waiting, task: present(taskIds[0]) } };
   const variants = [
     base,
-    ...jobs.map(({ id }) => ({ ...base, deadId: id, queuedId: id })),
+    ...jobs.map(({ id, runId }) => ({
+      ...base,
+      deadId: id,
+      queuedId: id,
+      ids: { ...base.ids, jobWithoutRun: runId === undefined ? id : base.deadId },
+    })),
     ...taskIds.map((id) => ({ ...base, ids: { ...base.ids, task: id } })),
     ...runs.map(({ id }) => ({
       ...base,
@@ -104,6 +109,7 @@ async function haveWorkOfSdk(
       received.push(JSON.stringify(input));
       ctx.log.info(`Got ${JSON.stringify(input)}`, { input });
       ctx.progress(input);
+      void ctx.stream("out").write(input);
       return { input, encoded: Object.values(input).map((value) => btoa(String(value))) };
     },
   });
@@ -122,6 +128,14 @@ async function haveWorkOfSdk(
       return marker("stepResult");
     },
   });
+  const streaming = workflow({
+    name: "streaming",
+    run: (_input: unknown, ctx) =>
+      ctx.step("write", (own) => {
+        own.progress(marker("stepProgress"));
+        return own.stream("out").write(marker("stepChunk"));
+      }),
+  });
   const workerLog: string[] = [];
   const write = (...line: readonly unknown[]): void =>
     void workerLog.push(inspect(line, { depth: null }));
@@ -132,12 +146,14 @@ async function haveWorkOfSdk(
     apiKey,
     namespace,
     tasks: [echo, careless, step],
+    workflows: [streaming],
   });
   await worker.start();
   try {
     await operations.secretPut({ name: "pay", value: marker("secretValue") });
     const input = JSON.stringify({ key: "${secret.pay}", note: marker("otherTaskInput") });
     await operations.submit([{ task: "careless", input }]);
+    await operations.runStart({ workflow: "streaming", input: "null" });
     await haveRun(tenant);
     await until(async () => {
       const filter = { states: ["queued", "running"] } as const;

@@ -13,6 +13,8 @@ export const MARKER_NAMES = [
   "stepInput",
   "stepResult",
   "stepLog",
+  "stepChunk",
+  "stepProgress",
   "orchestratorArgs",
   "runInput",
   "runOutput",

@@ -38,7 +38,9 @@ export interface BusyTenant extends Tenant {
   /** The name of a schedule. */
   readonly schedule: string;
   /** Of what a call's `renew` has made, and of Conductor's execution, task and schedule. */
-  readonly ids: Readonly<Partial<Record<"made" | "execution" | "task" | "schedule", string>>>;
+  readonly ids: Readonly<
+    Partial<Record<"made" | "execution" | "task" | "schedule" | "jobWithoutRun", string>>
+  >;
 }
 
 /** Stands in every text that the busy tenant gives the server. */

@@ -10,6 +10,7 @@ import { shown } from "../../base/shown.ts";
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { controlOf } from "../../jobs/control-errors.ts";
 import { parseTrusted } from "../../jobs/from-wire.ts";
+import { MemoryStreams } from "../../streams/memory-streams.ts";
 import { DURATION_EXAMPLES, readDuration, type Duration } from "../../time/duration.ts";
 import { messageOf, toWireError, wireError } from "../../worker/job-error.ts";
 import { WORKFLOW, type Workflow } from "../../workflows/typed-workflow.ts";
@@ -56,6 +57,8 @@ class MemoryRun implements TestRun<never> {
   state: TestRun["state"] = "running";
   error: TestRun["error"];
   unresolved: readonly string[] = [];
+  readonly #streams = new MemoryStreams();
+  readonly chunks = this.#streams.chunks;
   readonly #options: TestFunctionOptions;
   readonly #server: MemoryHistory;
   readonly #late = new LateResults();
@@ -80,11 +83,17 @@ class MemoryRun implements TestRun<never> {
   }
 
   get steps(): readonly TestStep[] {
-    return [...this.#server.history.steps.values()].flatMap(({ name, state, output }) =>
-      isMarker(name)
+    return [...this.#server.history.steps.values()].flatMap(({ name, state, output }) => {
+      const progress = this.#streams.progress.get(`${this.#generation} ${name}`);
+      return isMarker(name)
         ? []
-        : { name, state, ...(output && { output: parseTrusted(output, "result") }) },
-    );
+        : {
+            name,
+            state,
+            ...(output && { output: parseTrusted(output, "result") }),
+            ...(progress !== undefined && { progress }),
+          };
+    });
   }
 
   async result(): Promise<never> {
@@ -243,6 +252,8 @@ class MemoryRun implements TestRun<never> {
       {
         ...{ runId: id, worker: this, registered: undefined, resultBytesMax: RESULT_BYTES_MAX },
         ...{ log, logger: log, late, lingerMs: 0, signal: new AbortController().signal },
+        openChunks: (step) => this.#streams.open(`${generation} ${step}`),
+        hasStreams: () => this.#streams.isUsed,
         isDraining: () => this.#fault !== undefined || (hasResult && execution.isIdle),
         checkpoint: async (revision, records) => {
           const ack = await this.#server.checkpoint(revision, records);

@@ -2,6 +2,7 @@
 import type { Duration } from "../../time/duration.ts";
 import type { Workflow } from "../../workflows/typed-workflow.ts";
 import type { StepContext } from "../workflow-context.ts";
+import type { TestChunks } from "../../streams/memory-streams.ts";
 
 export interface TestFunctionOptions {
   /** Mocks of tasks and workflows, by their names. One that throws fails its call, without further attempts. */
@@ -19,6 +20,7 @@ export interface TestStep {
   /** `waiting`, `succeeded`, `failed` or `cancelled`. */
   readonly state: string;
   readonly output?: unknown;
+  readonly progress?: unknown;
 }
 
 /** Each command resolves when the function has ended or only waits, and rejects if the function is not deterministic. */
@@ -30,6 +32,8 @@ export interface TestRun<Output = unknown> {
   readonly error: { readonly code: string; readonly message: string } | undefined;
   /** Of the current generation, in the order of their starts. */
   readonly steps: readonly TestStep[];
+  /** What its steps wrote to a stream. */
+  readonly chunks: TestChunks;
   /** The names of its unresolved steps, once it has ended. */
   readonly unresolved: readonly string[];
   /** @throws Error with the run's `code` unless it has succeeded; for one that waits, the message says for what */

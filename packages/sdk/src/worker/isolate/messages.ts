@@ -3,6 +3,7 @@ import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import type { LogLevel } from "../../jobs/views.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
 import type { Ending, StopReason } from "../attempt.ts";
+import type { ChunkBatch } from "../../streams/chunk-source.ts";
 
 export interface RunMessage {
   readonly kind: "run";
@@ -18,11 +19,17 @@ export interface RunMessage {
 
 export type ToProcess =
   | RunMessage
+  /** Answers `chunks`. */
+  | {
+      readonly kind: "room";
+      readonly refusal?: { readonly code: string; readonly message: string };
+    }
   | { readonly kind: "stop"; readonly reason: StopReason; readonly message: string };
 
 export type Fields = Readonly<Record<string, unknown>> | undefined;
 
 export type FromProcess =
+  | { readonly kind: "chunks"; readonly batch: ChunkBatch }
   | { readonly kind: "progress"; readonly value: Buffer | undefined }
   | {
       readonly kind: "log";

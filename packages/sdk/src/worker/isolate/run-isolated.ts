@@ -17,7 +17,7 @@ import type { ReportSink } from "../attempt-context.ts";
 import type { Attempt, Ending } from "../attempt.ts";
 import { endingOfStop } from "../classify-outcome.ts";
 import type { Settlement } from "../execute.ts";
-import { messageOf, wireError } from "../job-error.ts";
+import { messageOf, toWireError, wireError } from "../job-error.ts";
 import type { Envelope, ToProcess } from "./messages.ts";
 import { programPath } from "./program.cjs";
 
@@ -89,6 +89,14 @@ export function runIsolated(
       if (told?.kind === "ended") resolve(told.ending);
       if (told?.kind === "progress") sink.progress(attempt, told.value);
       if (told?.kind === "log") sink.log(attempt, told.level, told.message, told.fields);
+      if (told?.kind === "chunks")
+        sink
+          .chunks(attempt)
+          .forward(told.batch)
+          .then(
+            () => send({ kind: "room" }),
+            (error: unknown) => send({ kind: "room", refusal: toWireError(error) }),
+          );
     });
     // A message fails only when the process has ended, which "close" tells.
     const send = (message: ToProcess): void => void child.send(message, () => undefined);

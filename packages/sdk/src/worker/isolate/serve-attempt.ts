@@ -5,11 +5,12 @@ import { Worker } from "node:worker_threads";
 import { BatonError } from "../../base/errors.ts";
 import { BatonClient } from "../../create-client.ts";
 import { collectTasks, type Task } from "../../jobs/task.ts";
+import { ChunkSource, type ChunkBatch } from "../../streams/chunk-source.ts";
 import { AttemptContext, type ReportSink } from "../attempt-context.ts";
 import { Attempt } from "../attempt.ts";
 import { classifyOutcome } from "../classify-outcome.ts";
 import { enqueueNext } from "../enqueue-next.ts";
-import { execute, type Settlement } from "../execute.ts";
+import { afterChunks, execute, type Settlement } from "../execute.ts";
 import { encodeFields, encodeMessage } from "../log-buffer.ts";
 import type { Fields, FromProcess, RunMessage, ToProcess } from "./messages.ts";
 
@@ -28,6 +29,7 @@ export function serveAttempt(): void {
   process.on("disconnect", () => process.kill(-process.pid, "SIGKILL"));
   let attempt: Attempt | undefined;
   process.on("message", (told: ToProcess) => {
+    if (told.kind === "room") return;
     if (told.kind === "stop") return attempt?.stop(told.reason, told.message);
     attempt = new Attempt(told.job, told.namespace);
     void run(attempt, told);
@@ -44,9 +46,10 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
       .then((tasks) => execute(tasks, job, context))
       .then(resolve, reject);
   }).catch((error: unknown): Settlement => ({ kind: "threw", error }));
+  const last = attempt.chunks ? await afterChunks(attempt.chunks, settlement) : settlement;
   const { stopReason } = attempt;
   const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax };
-  send({ kind: "ended", ending: classifyOutcome(settlement, facts) });
+  send({ kind: "ended", ending: classifyOutcome(last, facts) });
 }
 
 interface Loader {
@@ -68,6 +71,7 @@ async function load({ job, file, loader }: RunMessage): Promise<ReadonlyMap<stri
 function sinkOf({ connection }: RunMessage): ReportSink {
   let client: BatonClient | undefined;
   return {
+    chunks: (attempt) => (attempt.chunks ??= new ChunkSource(sendChunks)),
     progress: (_, value) => send({ kind: "progress", value }),
     log: (_, level, message, fields) =>
       send({
@@ -83,6 +87,20 @@ function sinkOf({ connection }: RunMessage): ReportSink {
       throw new BatonError("invalid_argument", message);
     }),
   };
+}
+
+/** The worker masks and stores them. */
+function sendChunks(batch: ChunkBatch): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const listen = (told: ToProcess): void => {
+      if (told.kind !== "room") return;
+      process.off("message", listen);
+      if (told.refusal === undefined) resolve();
+      else reject(new BatonError(told.refusal.code, told.refusal.message));
+    };
+    process.on("message", listen);
+    send({ kind: "chunks", batch });
+  });
 }
 
 /** As they are logged, so that they can be copied whatever they contain. */

@@ -34,6 +34,7 @@ import { Task } from "../../engine/domain/views/task-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
+import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
 import { WaitingApproval } from "../../workflows/domain/approval-view.ts";
 import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
@@ -76,6 +77,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   StepDetails,
   TaskDefinition: Task,
   Tick: TickEntry,
+  StreamInfo,
   Webhook,
   WebhookDelivery,
   Worker,
@@ -135,6 +137,7 @@ const ONLY_GRPC: Exceptions = {
   "workers, which also apply the schedules of their program": ["workerConnect", "scheduleApply"],
   "the histories of durable functions, which only an SDK can replay": [
     "checkpointWrite",
+    "streamWrite",
     "stepRecordList",
   ],
   "the SDK's recovery of lost answers; REST has idempotency keys": [

@@ -18,6 +18,7 @@ import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.
 import type { ServerTls } from "../server-tls.ts";
 import { accessMethods } from "./access.ts";
 import { channelMethods } from "./channels.ts";
+import { streamMethods } from "../streams/stream-methods.ts";
 import { webhookMethods } from "./webhooks.ts";
 import type { Logger } from "./error-status.ts";
 import { addHealth } from "./health.ts";
@@ -192,6 +193,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     accessMethods(context),
     channelMethods(context),
     webhookMethods(context),
+    streamMethods(context),
     limitMethods(context),
     holdMethods(context),
     secretMethods(context),

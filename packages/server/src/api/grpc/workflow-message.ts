@@ -20,7 +20,11 @@ export function workflowMessage(workflow: WorkflowView): WorkflowMessage {
 /** A run with its steps. */
 export function runMessage(run: RunView): RunMessage {
   const output = run.output ?? (run.state === "succeeded" ? "null" : "");
-  return toMessage(RunMessage, { ...run, output, variables: JSON.stringify(run.variables) });
+  const steps = run.steps.map((step) => ({
+    ...step,
+    progress: step.progress === undefined ? undefined : Buffer.from(step.progress),
+  }));
+  return toMessage(RunMessage, { ...run, output, steps, variables: JSON.stringify(run.variables) });
 }
 
 /** A run in a list. */

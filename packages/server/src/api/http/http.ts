@@ -42,6 +42,7 @@ import { settingsRoutes, type SettingsOptions } from "../rest/settings.ts";
 import { SHARED_SCHEMAS } from "../rest/shared-schemas.ts";
 import { summaryRoutes } from "../rest/summary.ts";
 import { taskRoutes } from "../rest/tasks.ts";
+import { streamRoutes } from "../streams/stream-routes.ts";
 import { webhookRoutes } from "../rest/webhooks.ts";
 import { workerRoutes } from "../rest/workers.ts";
 import { workflowRoutes } from "../rest/workflows.ts";
@@ -236,6 +237,7 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   calendarRoutes(app);
   channelRoutes(app);
   webhookRoutes(app);
+  streamRoutes(app, options);
   workerRoutes(app);
   namespaceRoutes(app);
   accessRoutes(app);

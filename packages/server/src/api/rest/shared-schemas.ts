@@ -47,6 +47,7 @@ import {
   WorkflowWithSteps,
 } from "../../workflows/domain/run-schemas.ts";
 import { Problem } from "../http/problem.ts";
+import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
 import { Channels, Delivery } from "./channels.ts";
 import { JobBody } from "./jobs/job-body.ts";
@@ -70,6 +71,7 @@ import { TaskList } from "./tasks.ts";
 export const SHARED_SCHEMAS: readonly TSchema[] = [
   Attempt,
   Channels,
+  StreamInfo,
   Webhook,
   WebhookDelivery,
   Delivery,

@@ -34,6 +34,8 @@ export interface JobOptions extends Pick<
   readonly traceParent?: string | undefined;
   /** The `idempotencyKey` that its handler gets. Absent: its id. */
   readonly effectKey?: string | undefined;
+  /** Chunks may exist that its attempts must void. */
+  readonly hasStreams?: true | undefined;
   /** Earlier jobs with its debounce key. It stays scheduled until they have finished. */
   readonly afterIds?: readonly string[] | undefined;
   /** A later job has its debounce key, so it gets no further attempt. */

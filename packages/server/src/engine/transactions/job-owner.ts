@@ -26,6 +26,8 @@ export interface OwnedJob {
   readonly spec: JobSpec;
   /** See `JobOptions`. */
   readonly effectKey?: string | undefined;
+  /** Chunks may exist that its attempts must void. */
+  readonly hasStreams?: true | undefined;
   /** A finished job with this id continues with its next attempt. If that job is still live, this one gets a new id and the same key. */
   readonly isAgain?: boolean | undefined;
   /** Defaults for a task without a definition. */

@@ -44,6 +44,7 @@ const READS_RUN = {
     origin: (origin, _caller, { outline }) => outline ?? origin,
     steps: {
       ...REQUEST_PAYLOADS,
+      progress: omitted,
       output: omitted,
       error: withoutOutput,
       decision: { comment: () => "" },

@@ -8,6 +8,7 @@ import type { StepChange } from "../domain/decision.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import type { StepJob } from "../domain/view-steps.ts";
+import { hasStreams } from "./run.ts";
 
 export interface RunListRow {
   readonly id: string;
@@ -41,6 +42,7 @@ export interface RunFullRow extends RunListRow {
   readonly revision: number;
   /** Of the history of a function. */
   readonly record_count: number | null;
+  readonly has_streams?: true | null;
   readonly state: Partial<RunState>;
   readonly input: string;
   readonly output: string | null;
@@ -81,10 +83,10 @@ export async function runFull(
   const [row] = await db.query<RunFullRow>(
     sql`
     select ${liveColumns}, ${hasActivity ? activityOfRun : sql`null`} as activity,
-           ${recordCount}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
+           ${recordCount}, ${hasStreams}, namespace_id, parent_step, revision, state, input, null::text as output from baton.run
      where id = ${id} and namespace_id = ${namespaceId}
     union all
-    select ${finishedColumns}, ${recordCount}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
+    select ${finishedColumns}, ${recordCount}, ${hasStreams}, namespace_id, parent_step, revision, state, input, output from baton.run_finished
      where id = ${id} and namespace_id = ${namespaceId}`,
     hasActivity ? "run_full_activity" : "run_full",
   );
@@ -257,12 +259,27 @@ export async function runGlance(
   id: string,
 ): Promise<string | undefined> {
   const [row] = await db.query<{ readonly mark: string }>(sql`
-    select concat_ws(' ', revision, paused_at, is_waiting) as mark from baton.run
+    select concat_ws(' ', revision, paused_at, is_waiting,
+                     (select sum(hashtext(progress)) from baton.stream_writer where owner_id = run.id and generation = run.generation)) as mark
+      from baton.run
      where id = ${id} and namespace_id = ${namespaceId}
     union all
     select concat_ws(' ', revision, outcome) from baton.run_finished
      where id = ${id} and namespace_id = ${namespaceId}`);
   return row?.mark;
+}
+
+/** The progress of steps as JSON text, by their names: of the latest 1,000 that have any. */
+export async function runStepProgress(
+  db: Db,
+  { id, generation }: RunFullRow,
+): Promise<ReadonlyMap<string, string>> {
+  const rows = await db.query<{ readonly source: string; readonly progress: string }>(sql`
+    select source, progress from baton.stream_writer
+     where owner_id = ${id} and generation = ${generation} and progress is not null
+     order by job_id desc, attempt desc, number desc
+     limit 1000`);
+  return new Map(rows.map(({ source, progress }) => [source, progress]));
 }
 
 export interface RunLogRow {

@@ -19,6 +19,7 @@ export interface RunRow {
   readonly revision: number;
   readonly generation: number;
   readonly state: Partial<RunState>;
+  readonly has_streams?: true | null;
   /** Null: it is large, see {@link runInput}. */
   readonly input: string | null;
   readonly workflow: string;
@@ -49,10 +50,13 @@ export const isRunPaused = sql`(paused_at is not null or exists (
             where pause.namespace_id = run.namespace_id and pause.kind = 'workflow' and pause.name = run.workflow
               for key share))`;
 
+/** True if a step of the run has written chunks or progress, otherwise null. */
+export const hasStreams = sql`(select true from baton.stream_writer where owner_id = id order by generation limit 1) as has_streams`;
+
 /** A run decides at each end of a job, and mostly needs little of a large input. */
 const INPUT_BYTES_MAX = sql`4096`;
 
-const columns = sql`id, namespace_id, program_id, revision, generation, state,
+const columns = sql`id, namespace_id, program_id, revision, generation, state, ${hasStreams},
          case when octet_length(input) <= ${INPUT_BYTES_MAX} then input end as input, workflow, workflow_version, parent_id, parent_step, parent_branch, depth,
          ${isRunPaused} as is_paused, is_waiting, is_parent_told, limit_key, limit_count, schedule_id, correlation_id, ${ms(sql`created_at`)} as started_ms, ${ms(sql`baton.clock()`)} as now_ms`;
 

@@ -212,6 +212,7 @@ function jobsOf(
         id,
         isAgain,
         effectKey: idempotencyKey,
+        hasStreams: row.has_streams ?? undefined,
         namespaceId: row.namespace_id,
         owner: { kind: "run", id: row.id, step, branch },
         taskDefaults: dialect.taskDefaults(branch !== undefined),

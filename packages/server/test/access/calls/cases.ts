@@ -8,6 +8,7 @@ import { QUEUE_CASES } from "./queues.ts";
 import { SCHEDULE_CASES } from "./schedules.ts";
 import { SERVER_CASES } from "./servers.ts";
 import { SETTING_CASES } from "./settings.ts";
+import { STREAM_CASES } from "./streams.ts";
 import { WEBHOOK_CASES } from "./webhooks.ts";
 import { WORKER_CASES } from "./workers.ts";
 import { WORKFLOW_CASES } from "./workflows.ts";
@@ -17,6 +18,7 @@ export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   queues: QUEUE_CASES,
   schedules: SCHEDULE_CASES,
   settings: SETTING_CASES,
+  streams: STREAM_CASES,
   webhooks: WEBHOOK_CASES,
   workflows: WORKFLOW_CASES,
   journals: JOURNAL_CASES,
@@ -30,6 +32,7 @@ export const CASES: Readonly<Record<OperationName, Case>> = {
   ...QUEUE_CASES,
   ...SCHEDULE_CASES,
   ...SETTING_CASES,
+  ...STREAM_CASES,
   ...WEBHOOK_CASES,
   ...WORKFLOW_CASES,
   ...JOURNAL_CASES,

@@ -67,8 +67,8 @@ const workerConnect: Call = {
   },
 };
 
-/** A worker that sends a checkpoint for their running job. Only the acknowledgement is its answer. */
-const checkpoint: Call = {
+/** A worker that sends a checkpoint or a chunk for their running job. Only the acknowledgement is its answer. */
+const foreignWrite = (answered: "checkpointAcks" | "streamAcks"): Call => ({
   through: WorkerServiceService.connect.path,
   ask: async (as, theirs, { client }) => {
     const { path, requestSerialize, responseDeserialize } = WorkerServiceService.connect;
@@ -88,17 +88,24 @@ const checkpoint: Call = {
       sdk: "test/0",
     };
     const checkpoints = [{ jobId: theirs.runningId, attempt: 1 }];
+    const chunks = [Buffer.from(markerJson("request"))];
+    const appends = [{ ...checkpoints[0], writer: 1, sequence: 1, stream: "out", chunks }];
     call.write(WorkerMessage.fromPartial({ message: { $case: "hello", value: hello } }));
     call.write(
-      WorkerMessage.fromPartial({ message: { $case: "checkpoints", value: { checkpoints } } }),
+      WorkerMessage.fromPartial({
+        message:
+          answered === "streamAcks"
+            ? { $case: "streamAppends", value: { appends } }
+            : { $case: "checkpoints", value: { checkpoints } },
+      }),
     );
-    const answer = await readUntil(call, '"$case":"checkpointAcks"');
+    const answer = await readUntil(call, `"$case":"${answered}"`);
     return {
       ...answer,
-      text: answer.text.slice(Math.max(0, answer.text.indexOf('"checkpointAcks"'))),
+      text: answer.text.slice(Math.max(0, answer.text.indexOf(`"${answered}"`))),
     };
   },
-};
+});
 
 /** No job is submitted for it, so any address of the test will do. */
 const registerWorker: Call = {
@@ -183,7 +190,8 @@ export const WORKER_CASES = {
     ],
     renew: aJobToTake,
   },
-  checkpointWrite: { same: [checkpoint] },
+  checkpointWrite: { same: [foreignWrite("checkpointAcks")] },
+  streamWrite: { same: [foreignWrite("streamAcks")] },
   workerConnect: {
     shows: [{ ...workerConnect, sign: queuedId }],
     changes: [

@@ -24,6 +24,7 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { CheckpointAcks, Checkpoints } from "./function.ts";
 import { JobError, RetryPolicy, Wants } from "./job.ts";
 import { JobLimit } from "./limit.ts";
+import { StreamAcks, StreamAppends } from "./stream.ts";
 
 export interface WorkerMessage {
   message:
@@ -34,6 +35,7 @@ export interface WorkerMessage {
     | { $case: "heartbeat"; value: Heartbeat }
     | { $case: "drain"; value: Drain }
     | { $case: "checkpoints"; value: Checkpoints }
+    | { $case: "streamAppends"; value: StreamAppends }
     | undefined;
   /**
    * With automatic prefetch: how many jobs of durable functions the worker takes beyond its slots, because others only wait for a
@@ -54,6 +56,7 @@ export interface ServerMessage {
     /** Somebody wants the worker to end: it does what it does when it wants to itself. */
     { $case: "drain"; value: Drain }
     | { $case: "checkpointAcks"; value: CheckpointAcks }
+    | { $case: "streamAcks"; value: StreamAcks }
     | undefined;
 }
 
@@ -192,7 +195,11 @@ export interface LeasedJob {
     | string
     | undefined;
   /** Identifies the effect of the job to other systems. Absent: job_id. */
-  idempotencyKey?: string | undefined;
+  idempotencyKey?:
+    | string
+    | undefined;
+  /** Earlier attempts may have written to streams, so this one must announce itself. See docs/protocol.md. */
+  hasStreams?: boolean | undefined;
 }
 
 export interface JobSecrets {
@@ -370,6 +377,9 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
       case "checkpoints":
         Checkpoints.encode(message.message.value, writer.uint32(58).fork()).join();
         break;
+      case "streamAppends":
+        StreamAppends.encode(message.message.value, writer.uint32(74).fork()).join();
+        break;
     }
     if (message.lentSlots !== undefined) {
       writer.uint32(64).int32(message.lentSlots);
@@ -446,6 +456,14 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
             message.message = { $case: "checkpoints", value: Checkpoints.decode(reader, reader.uint32()) };
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.message = { $case: "streamAppends", value: StreamAppends.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 8: {
             if (tag !== 64) {
               break;
@@ -514,6 +532,12 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
         }
         break;
       }
+      case "streamAppends": {
+        if (object.message?.value !== undefined && object.message?.value !== null) {
+          message.message = { $case: "streamAppends", value: StreamAppends.fromPartial(object.message.value) };
+        }
+        break;
+      }
     }
     message.lentSlots = object.lentSlots ?? undefined;
     return message;
@@ -550,6 +574,9 @@ export const ServerMessage: MessageFns<ServerMessage> = {
         break;
       case "checkpointAcks":
         CheckpointAcks.encode(message.message.value, writer.uint32(66).fork()).join();
+        break;
+      case "streamAcks":
+        StreamAcks.encode(message.message.value, writer.uint32(74).fork()).join();
         break;
     }
     return writer;
@@ -632,6 +659,14 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             message.message = { $case: "checkpointAcks", value: CheckpointAcks.decode(reader, reader.uint32()) };
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.message = { $case: "streamAcks", value: StreamAcks.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -695,6 +730,12 @@ export const ServerMessage: MessageFns<ServerMessage> = {
       case "checkpointAcks": {
         if (object.message?.value !== undefined && object.message?.value !== null) {
           message.message = { $case: "checkpointAcks", value: CheckpointAcks.fromPartial(object.message.value) };
+        }
+        break;
+      }
+      case "streamAcks": {
+        if (object.message?.value !== undefined && object.message?.value !== null) {
+          message.message = { $case: "streamAcks", value: StreamAcks.fromPartial(object.message.value) };
         }
         break;
       }
@@ -1673,6 +1714,7 @@ function createBaseLeasedJob(): LeasedJob {
     resultBytesMax: undefined,
     runId: undefined,
     idempotencyKey: undefined,
+    hasStreams: undefined,
   };
 }
 
@@ -1728,6 +1770,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.idempotencyKey !== undefined) {
       writer.uint32(138).string(message.idempotencyKey);
+    }
+    if (message.hasStreams !== undefined) {
+      writer.uint32(144).bool(message.hasStreams);
     }
     return writer;
   },
@@ -1881,6 +1926,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.idempotencyKey = reader.string();
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.hasStreams = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1917,6 +1970,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.resultBytesMax = object.resultBytesMax ?? undefined;
     message.runId = object.runId ?? undefined;
     message.idempotencyKey = object.idempotencyKey ?? undefined;
+    message.hasStreams = object.hasStreams ?? undefined;
     return message;
   },
 };

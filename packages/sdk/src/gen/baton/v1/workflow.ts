@@ -380,7 +380,11 @@ export interface RunStep {
     | number
     | undefined;
   /** The size of a large output of a wait, or of a step of a function. GetStep returns it. */
-  outputBytes?: number | undefined;
+  outputBytes?:
+    | number
+    | undefined;
+  /** Of a step of a function: what its latest attempt has last reported, as JSON. */
+  progress?: Buffer | undefined;
 }
 
 /** Identities with one of these names or one of these roles. */
@@ -3353,6 +3357,7 @@ function createBaseRunStep(): RunStep {
     details: undefined,
     execution: undefined,
     outputBytes: undefined,
+    progress: undefined,
   };
 }
 
@@ -3435,6 +3440,9 @@ export const RunStep: MessageFns<RunStep> = {
     }
     if (message.outputBytes !== undefined) {
       writer.uint32(208).int32(message.outputBytes);
+    }
+    if (message.progress !== undefined) {
+      writer.uint32(242).bytes(message.progress);
     }
     return writer;
   },
@@ -3660,6 +3668,14 @@ export const RunStep: MessageFns<RunStep> = {
             message.outputBytes = reader.int32();
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.progress = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3711,6 +3727,7 @@ export const RunStep: MessageFns<RunStep> = {
     message.details = object.details ?? undefined;
     message.execution = object.execution ?? undefined;
     message.outputBytes = object.outputBytes ?? undefined;
+    message.progress = object.progress ?? undefined;
     return message;
   },
 };

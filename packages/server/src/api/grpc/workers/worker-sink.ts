@@ -150,6 +150,7 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     slots: job.lane.slots,
     resultBytesMax: job.options?.resultBytesMax,
     idempotencyKey: job.options?.effectKey,
+    hasStreams: job.options?.hasStreams,
     runId: job.owner?.kind === "run" ? job.owner.id : undefined,
   };
 }

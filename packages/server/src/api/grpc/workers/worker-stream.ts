@@ -14,7 +14,8 @@ import type { Decoded } from "../decode.ts";
 import { requestOf } from "../entrance-request.ts";
 import { errorStatus, type Logger } from "../error-status.ts";
 import { messageOf } from "../methods.ts";
-import { CheckpointStream, type CheckpointStreamParts } from "./checkpoint-stream.ts";
+import { AppendStream, type AppendStreamParts } from "./append-stream.ts";
+import { CheckpointStream } from "./checkpoint-stream.ts";
 import {
   helloFromMessage,
   logLineFromMessage,
@@ -119,7 +120,7 @@ async function firstMessage(
   return message.value;
 }
 
-interface Following extends CheckpointStreamParts {
+interface Following extends AppendStreamParts {
   readonly messages: Messages;
 }
 
@@ -127,6 +128,7 @@ async function follow(following: Following): Promise<void> {
   const { messages, connection, sink, fail, payloadBytesMax } = following;
   const waiting = new Set<Promise<void>>();
   const checkpoints = new CheckpointStream(following);
+  const appends = new AppendStream(following);
   const bytesMaxOf = (ref: AttemptRef): number => connection.resultBytesMax(ref) ?? payloadBytesMax;
   for (;;) {
     // What a worker says makes something to write, here or down to it: it is not read while either is full.
@@ -153,6 +155,9 @@ async function follow(following: Following): Promise<void> {
           bounded("checkpoints", message.value.checkpoints),
           message.value.wakeUp,
         );
+        break;
+      case "streamAppends":
+        await appends.take(bounded("appends", message.value.appends));
         break;
       case "progress":
         connection.progress(bounded("reports", message.value.reports).map(progressFromMessage));

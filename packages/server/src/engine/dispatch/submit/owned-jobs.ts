@@ -61,7 +61,7 @@ export class OwnedJobs {
   }
 
   #admit(owned: PlacedJob): CheckedJob {
-    const { id, namespaceId, owner, spec, effectKey = id, attemptsBefore } = owned;
+    const { id, namespaceId, owner, spec, effectKey = id, attemptsBefore, hasStreams } = owned;
     const lane = this.#laneOf(owned);
     if (lane === undefined) throw new Error(`the lane of job ${id} was not looked up`);
     // A task that no worker has registered yet has the defaults.
@@ -70,7 +70,9 @@ export class OwnedJobs {
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
     const job = admitted(spec, lane, task, owned.limits, id);
     // A job with nothing but an owner and a key takes the faster insert.
-    const keyed = effectKey !== id && { options: { ...job.extra?.options, effectKey } };
+    const keyed = (hasStreams ?? effectKey !== id) && {
+      options: { ...job.extra?.options, effectKey, hasStreams },
+    };
     const numbered = attemptsBefore !== undefined && { attemptsBefore };
     return { ...job, extra: { ...job.extra, owner, ...keyed, ...numbered } };
   }

@@ -78,6 +78,15 @@ export class WorkerConnection {
     this.#parts.reports.progress(kept);
   }
 
+  /** Chunks are heartbeats of their handler. @returns what redacts their JSON; undefined unless this worker holds the attempt */
+  hearChunks(ref: AttemptRef): ((json: string) => string) | undefined {
+    this.#heard();
+    const held = this.#parts.session.find(ref.jobId, ref.attempt);
+    if (held === undefined) return undefined;
+    held.heardAtMs = this.#parts.now();
+    return (json) => this.#parts.secrets.chunk(ref, json);
+  }
+
   /** Keeps log lines. Resolves at once, or, when many wait, after they are written. */
   async logs(lines: readonly NewLogLine[]): Promise<void> {
     this.#heard();

@@ -135,6 +135,11 @@ export class WorkerSecrets implements WorkerSink {
     });
   }
 
+  chunk(ref: AttemptRef, json: string): string {
+    const redact = this.#redactorOf(ref)?.data;
+    return redact ? redactJson(json, redact) : json;
+  }
+
   logs(lines: readonly NewLogLine[]): readonly NewLogLine[] {
     if (this.#given.size === 0) return lines;
     return lines.map((line) => {

@@ -139,6 +139,7 @@ export function jobReplace(
              tags = case when extra ? 'tags' then array(select jsonb_array_elements_text(extra->'tags')) end,
              -- Under the key of an earlier attempt, the new input would be dropped as a duplicate.
              options = nullif(coalesce(extra->'options', '{}') || jsonb_strip_nulls(jsonb_build_object(
+                         'hasStreams', job.options->'hasStreams',
                          'afterIds', job.options->'afterIds', 'effectKey', case when job.attempt > 0 then extra->'id' end)), '{}'),
              permits = extra->'permits'
         from held

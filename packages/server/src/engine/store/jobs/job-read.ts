@@ -416,6 +416,7 @@ function toSpec(row: JobRow): JobSpec {
     traceParent: _trace,
     callerTasks: _tasks,
     effectKey: _key,
+    hasStreams: _hasStreams,
     afterIds: _after,
     isSuperseded: _superseded,
     resultBytesMax: _bytes,

@@ -11,7 +11,7 @@ import { unpackStep } from "../../domain/program.ts";
 import { readState } from "../../domain/run-state.ts";
 import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
 import { recordList, recordsOfStep } from "../../store/function-record.ts";
-import { runStepJobs, toSummary } from "../../store/run-read.ts";
+import { runStepJobs, runStepProgress, toSummary } from "../../store/run-read.ts";
 import { requireStep, SHOWN_ATTEMPTS_MAX, type StepReader } from "./decider.ts";
 
 /** Of a step. */
@@ -22,11 +22,13 @@ const RECORDS_MAX = 3 * SHOWN_ATTEMPTS_MAX;
 export const FUNCTION_STEPS: StepReader = {
   async steps(db, { row, program }) {
     const [whole] = viewSteps(program, readState(row.state, program), NO_HISTORY);
-    const [records, jobs] = await Promise.all([
+    const [records, jobs, progress] = await Promise.all([
       recordList(db, row.id, 0, SHOWN_OUTPUT_BYTES_MAX),
       runStepJobs(db, row.id, RUN_HISTORY_MAX),
+      row.has_streams === true ? runStepProgress(db, row) : undefined,
     ]);
-    return viewFunction(toSummary(row), whole?.task, row.state.function, { records, jobs });
+    const steps = viewFunction(toSummary(row), whole?.task, row.state.function, { records, jobs });
+    return progress ? steps.map((step) => ({ ...step, progress: progress.get(step.name) })) : steps;
   },
 
   async stepDetails(db, row, { name, kind, state }) {

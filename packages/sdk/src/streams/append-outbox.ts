@@ -1,0 +1,93 @@
+/** The appends of a worker on their way: kept until they are acknowledged, and sent again on the next connection. */
+import { deferred, type Deferred } from "../base/deferred.ts";
+import { BatonError } from "../base/errors.ts";
+import { OUTCOME_BATCH_MAX } from "../base/limits.ts";
+import type { StreamAck, StreamAppend, StreamAppends } from "../gen/baton/v1/stream.ts";
+import type { Attempt } from "../worker/attempt.ts";
+import { ChunkSource, type ChunkBatch } from "./chunk-source.ts";
+
+/** Small, because heartbeats wait behind a message. */
+const MESSAGE_BYTES = 1024 * 1024;
+
+interface Pending extends Deferred<void> {
+  readonly attempt: Attempt;
+  readonly source: ChunkSource;
+  readonly append: StreamAppend;
+}
+
+export class AppendOutbox {
+  readonly #onWaiting: () => void;
+  /** By writer. */
+  readonly #pending = new Map<number, Pending>();
+  /** Not yet sent on this connection. */
+  readonly #waiting = new Set<Pending>();
+  #writerCount = 0;
+
+  constructor(onWaiting: () => void) {
+    this.#onWaiting = onWaiting;
+  }
+
+  /** For the handler of an attempt, or for one attempt of a step in it. */
+  open(attempt: Attempt, step = ""): ChunkSource {
+    const { jobId, attempt: number, secrets } = attempt.job;
+    const writer = (this.#writerCount += 1);
+    let sequence = 0;
+    // Every chunk passes here, with its final bytes. A writer has one call at a time.
+    const send = async (batch: ChunkBatch): Promise<void> => {
+      if (attempt.phase !== "running") return void source.close();
+      sequence += 1;
+      const append = { jobId, attempt: number, writer, sequence, step, ...batch };
+      const pending = { attempt, source, append, ...deferred<void>() };
+      this.#pending.set(writer, pending);
+      this.#waiting.add(pending);
+      this.#onWaiting();
+      return pending.promise;
+    };
+    const source: ChunkSource = new ChunkSource(send, secrets?.secrets);
+    attempt.hasStreams = true;
+    return source;
+  }
+
+  /** The next message; undefined when all are sent. @param features of the server */
+  take(features: readonly string[]): StreamAppends | undefined {
+    if (this.#waiting.size === 0) return undefined;
+    if (!features.includes("streams")) {
+      const message = "the server is too old for streams and the progress of steps; upgrade it";
+      for (const pending of this.#waiting)
+        this.#settle(pending, { code: "unimplemented", message });
+      return undefined;
+    }
+    const appends: StreamAppend[] = [];
+    let bytes = 0;
+    for (const pending of this.#waiting) {
+      const { chunks, progress } = pending.append;
+      this.#waiting.delete(pending);
+      bytes += chunks.reduce((sum, { length }) => sum + length, progress?.length ?? 0);
+      if (appends.push(pending.append) === OUTCOME_BATCH_MAX || bytes >= MESSAGE_BYTES) break;
+    }
+    return { appends };
+  }
+
+  acknowledge(acks: readonly StreamAck[]): void {
+    for (const { writer, isStale, refusal } of acks) {
+      const pending = this.#pending.get(writer);
+      if (isStale) void pending?.source.close();
+      if (pending !== undefined) this.#settle(pending, refusal);
+    }
+  }
+
+  /** A new connection, or none any more. Appends of attempts that are over are given up. */
+  restart(): void {
+    for (const pending of this.#pending.values()) {
+      if (pending.attempt.phase === "running") this.#waiting.add(pending);
+      else this.#settle(pending, undefined);
+    }
+  }
+
+  #settle(pending: Pending, refusal: { code: string; message: string } | undefined): void {
+    this.#pending.delete(pending.append.writer);
+    this.#waiting.delete(pending);
+    if (refusal === undefined) pending.resolve();
+    else pending.reject(new BatonError(refusal.code, refusal.message));
+  }
+}
