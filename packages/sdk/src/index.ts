@@ -187,6 +187,13 @@ export type {
 export { RunFailedError } from "./workflows/run-handle.ts";
 export type { CancelRunOptions, RunHandle, WaitOptions } from "./workflows/run-handle.ts";
 export type { ApprovalDecision, Runs, RunSignal, StartRunOptions } from "./workflows/runs.ts";
+export type {
+  KeyAddress,
+  KeyedStart,
+  RunAddress,
+  RunMessage,
+  SentMessage,
+} from "./workflows/run-address.ts";
 export type { Workflows } from "./workflows/workflows.ts";
 export { createWorker } from "./worker/create-worker.ts";
 export type { WorkerLogger } from "./base/logger.ts";
@@ -254,6 +261,7 @@ export type {
   StepContext,
   FunctionWaitOptions,
   WorkflowContext,
+  ReceivedMessage,
 } from "./functions/workflow-context.ts";
 export { createOutbox, type Outbox, type RelayOptions } from "./outbox/outbox.ts";
 export { OUTBOX_SQL } from "./outbox/schema.ts";

@@ -1500,7 +1500,7 @@ export type Webhook = {
   readonly task: string | null;
   /** Starts a run of this workflow. With signal: only its runs get the signal. */
   readonly workflow: string | null;
-  /** Sends this signal to the run that runId, correlationId or idempotencyKey finds. */
+  /** Sends this signal to the run that uniqueKey, runId, correlationId or idempotencyKey finds. */
   readonly signal: string | null;
   /** Template of the input, or of the signal's payload. Default: the body. */
   readonly input?: unknown;
@@ -1510,6 +1510,12 @@ export type Webhook = {
   readonly correlationId: string | null;
   /** Template of the idempotency key of the job, or of the run to start or to signal. */
   readonly idempotencyKey: string | null;
+  /** Template of the unique key of the run to start or to signal. */
+  readonly uniqueKey: string | null;
+  /** Template of the input of the run that a signal starts if its unique key has no unfinished one. */
+  readonly startInput?: unknown;
+  /** Waits this long for the run's reply to the signal, which is then the body of the response. */
+  readonly replyTimeoutMs: number | null;
   /** For github: deduplicates by the unsigned X-GitHub-Delivery, not by the body. */
   readonly trustsDeliveryHeader: boolean;
   /** Where the sender posts its deliveries. */

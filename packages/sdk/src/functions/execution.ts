@@ -18,7 +18,7 @@ import { isFinal } from "./fold-record.ts";
 import type { LateResults } from "./late-results.ts";
 import type { Replay } from "./replay.ts";
 import { StepAttempt } from "./step-attempt.ts";
-import { markerRecord, type Step, type StepCode } from "./step.ts";
+import { isOutgoing, isPost, isReceive, markerRecord, type Step, type StepCode } from "./step.ts";
 
 /** The server's limits. Further waits queue here. */
 const WAITS_MAX = 1_000;
@@ -145,6 +145,15 @@ export class Execution {
     const markers = trail.takeMarkers();
     for (const [name, value] of markers) this.#outbox.push(markerRecord(name, after, value));
     if (markers.length > 0 || changed.size + this.#requests.size === 0) return false;
+    if (
+      this.host.supports?.("messages") === false &&
+      [...changed].some(({ spec }) => isPost(spec.kind) || isOutgoing(spec.kind))
+    )
+      return (
+        this.replay.reject(
+          "The function uses messages, which its server does not support. Upgrade the server.",
+        ) ?? false
+      );
     const sending = new Set(this.#outbox.map(({ record }) => record?.name));
     const local: (readonly [Step, StepCode])[] = [];
     for (const step of changed) {
@@ -186,7 +195,9 @@ export class Execution {
     if (recorded?.state === "waiting" || this.#running.has(step) || this.#requests.has(step))
       return undefined;
     if ("run" in work) return work;
-    const idempotencyKey = kind === "task" ? this.#keyOf(step) : undefined;
+    if (isPost(kind))
+      return void this.#outbox.push(step.record({ state: "succeeded", output: work.request }));
+    const idempotencyKey = kind === "task" || isOutgoing(kind) ? this.#keyOf(step) : undefined;
     this.#requests.set(step, step.record({ state: "waiting" }, { ...work, idempotencyKey }));
     return undefined;
   }
@@ -257,6 +268,9 @@ export class Execution {
 
   #onlyCalls(records: readonly NewStepRecord[]): boolean {
     if (!this.isIdle || this.#outbox.length + this.replay.changed.size > 0) return false;
+    // A request that has ended at once, or any other result, makes the server answer without delay.
+    if (records.some(({ record }) => isReceive(this.replay.open.get(record?.name ?? ""))))
+      return true;
     return (
       records.length > 0 &&
       records.every(({ record }) => record?.kind === "task" && record.state === "waiting")

@@ -34,7 +34,8 @@ export async function succeed(
   const { history, undoable } = replay;
   const open = new Set(replay.open.values());
   replay.close();
-  const signals = kind === "continued" ? await unreadWaits(replay, open) : undefined;
+  const signals =
+    kind === "continued" ? await unreadWaits(replay, open) : await unreadAtEnd(replay, open);
   const losers: Step[] = [];
   for (const step of undoable)
     if (step.loss && (await isAbandoned(replay, step))) losers.push(step);
@@ -46,6 +47,16 @@ export async function succeed(
       ? `Step ${kept.name} has lost a Promise.race, and its effect stays. Use ctx.race, which undoes its losers.`
       : signals?.warning;
   return { kind, isUnsettled: isUnsettled || undefined, ...signals, warning, value };
+}
+
+/** Their messages go to the next run of the key, or are reported. */
+async function unreadAtEnd(
+  replay: Replay,
+  open: ReadonlySet<Step>,
+): Promise<{ readonly unread: readonly string[]; readonly warning?: undefined } | undefined> {
+  if (replay.listeners.size === 0) return undefined;
+  const { unread } = await unreadWaits(replay, open);
+  return unread.length === 0 ? undefined : { unread };
 }
 
 async function isAbandoned(replay: Replay, step: Step): Promise<boolean> {

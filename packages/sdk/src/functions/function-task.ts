@@ -16,6 +16,7 @@ import { LateResults } from "./late-results.ts";
 import { makeContext } from "./make-context.ts";
 import type { FunctionBody, Replay } from "./replay.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
+import { isReceive } from "./step.ts";
 
 /** Before the name of a function, it is the name of its task. */
 export const FUNCTION_TASK_PREFIX = "function:";
@@ -38,7 +39,7 @@ interface Told {
 }
 
 /**
- * A function that waits for a call or a retry usually goes on soon, so its worker keeps it, and the next job replays nothing. One that
+ * A function that waits for a call, a retry or a message usually goes on soon, so its worker keeps it, and the next job replays nothing. One that
  * only waits for timers, signals or approvals is kept only if its history is long, since a loop would otherwise take quadratic time.
  */
 const KEPT_MS = 10_000;
@@ -148,7 +149,10 @@ export function bodyOf(
 }
 
 function isWorthKeeping({ open, history }: Replay): boolean {
-  return history.steps.size >= KEPT_STEPS_MIN || [...open.values()].some(({ isWork }) => isWork);
+  return (
+    history.steps.size >= KEPT_STEPS_MIN ||
+    [...open.values()].some((step) => step.isWork || isReceive(step))
+  );
 }
 
 class KeptExecutions {

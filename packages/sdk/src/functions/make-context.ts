@@ -13,6 +13,7 @@ import { isTask, type Task } from "../jobs/task.ts";
 import { durationHint, DURATION_EXAMPLES, readDuration } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
+import { outgoingStep, post, receivedOf } from "./message-steps.ts";
 import { race } from "./race.ts";
 import type { Replay } from "./replay.ts";
 import { runOnce, undoOnce } from "./step-transaction.ts";
@@ -46,6 +47,7 @@ type CallOptions = Omit<FunctionCallOptions<never>, "compensate"> & {
   readonly compensate?: Compensation | undefined;
 };
 type StepOptions = Omit<FunctionStepOptions<never>, "compensate"> & Pick<CallOptions, "compensate">;
+type WaitOptions = Partial<FunctionWaitOptions<unknown>>;
 type Unnamed = Omit<StepSpec, "name">;
 
 /** With its number and `.compensate`, a name stays below the server's 200. */
@@ -103,6 +105,22 @@ export function makeContext(
       work: instantly(() => (output ? JSON.parse(String(output)) : draw())),
     });
   };
+  const waitFor = (
+    signal: string,
+    given?: WaitOptions,
+    resultOf?: StepSpec["resultOf"],
+  ): Promise<never> => {
+    const options = given ?? {};
+    const { timeoutMs: forMs, onTimeout } = readOptions(options, WAIT_OPTIONS);
+    const fallback = "onTimeout" in options ? { value: onTimeout } : undefined;
+    if (fallback !== undefined && forMs === undefined)
+      refuse(`onTimeout of the wait for ${signal} needs a timeout`);
+    if (typeof onTimeout === "function")
+      refuse(`onTimeout of the wait for ${signal} must be a value such as null, got a function`);
+    const work = asking({ wait: { signal: checkedName(signal), forMs } });
+    const spec = { name: `signal:${signal}`, kind: "signal", target: signal };
+    return replay.create({ ...spec, forMs, fallback, work, resultOf }).promise;
+  };
   return {
     run: ownRun,
     log: withoutReplay(replay, logOf),
@@ -132,18 +150,14 @@ export function makeContext(
       const forMs = "forMs" in wait ? wait.forMs : Date.parse(wait.until) - Date.now();
       return create(name, { kind: "sleep", forMs, work: asking({ wait }) });
     },
-    waitFor: (signal: string, given?: Partial<FunctionWaitOptions<unknown>>) => {
-      const options = given ?? {};
-      const { timeoutMs: forMs, onTimeout } = readOptions(options, WAIT_OPTIONS);
-      const fallback = "onTimeout" in options ? { value: onTimeout } : undefined;
-      if (fallback !== undefined && forMs === undefined)
-        refuse(`onTimeout of the wait for ${signal} needs a timeout`);
-      if (typeof onTimeout === "function")
-        refuse(`onTimeout of the wait for ${signal} must be a value such as null, got a function`);
-      const work = asking({ wait: { signal: checkedName(signal), forMs } });
-      const spec = { name: `signal:${signal}`, kind: "signal", target: signal };
-      return replay.create({ ...spec, forMs, fallback, work }).promise;
-    },
+    waitFor: (signal: string, given?: WaitOptions) => waitFor(signal, given),
+    receive: (name: string, given?: WaitOptions) =>
+      waitFor(name, given, (record) => receivedOf(replay, record)),
+    publish: (name, given) =>
+      post(replay, { name: `publish:${checkedName(name)}`, kind: "publish", target: name }, given),
+    send: (name, to, message) => create(name, outgoingStep("send", to, message)),
+    ask: (name, to, message, options) => create(name, outgoingStep("ask", to, message, options)),
+    join: (name, to, options) => create(name, outgoingStep("join", to, undefined, options)),
     approval: (name, options = {}) =>
       create(name, {
         kind: "approval",

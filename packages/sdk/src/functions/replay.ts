@@ -12,7 +12,7 @@ import { parseTrusted } from "../jobs/from-wire.ts";
 import { Failures } from "./failures.ts";
 import { HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
 import { History, type RecordedStep } from "./history.ts";
-import { currentScope, isWait, Step, trusted, type StepSpec } from "./step.ts";
+import { currentScope, isPost, isWait, Step, trusted, type StepSpec } from "./step.ts";
 import { Trail, type Changes } from "./trail.ts";
 
 /** A function with its input. */
@@ -263,7 +263,12 @@ export class Replay {
   #replace(earlier: Step | undefined): void {
     if (earlier === undefined || earlier.name === this.#fork?.hidden) return;
     const { kind, name } = earlier.spec;
-    if (VALUE_KINDS.has(kind) || (isWait(kind) && earlier.cancellation !== undefined)) return;
+    if (
+      VALUE_KINDS.has(kind) ||
+      isPost(kind) ||
+      (isWait(kind) && earlier.cancellation !== undefined)
+    )
+      return;
     const hasLost =
       earlier.loss !== undefined || (earlier.isInPlainRace && earlier.after !== this.#after);
     if (isWait(kind) && hasLost) return this.cancel(earlier, "replaced");

@@ -18,6 +18,8 @@ export interface StepSpec {
   /** It repeats the step that it compensates, under that step's key. */
   readonly isRecovery?: boolean | undefined;
   readonly returned?: ReturnedSignal[] | undefined;
+  /** Of a reply: that of its message. */
+  readonly arrival?: number | undefined;
   /** Of a race. */
   readonly winner?: string | undefined;
   /** Of a wait: how long it can take. */
@@ -83,7 +85,23 @@ export function isWait(kind: string): boolean {
 
 /** Whether steps of this kind can have effects. */
 export function isAction(kind: string): boolean {
-  return kind === "step" || kind === "task" || kind === "workflow";
+  return (
+    kind === "step" || kind === "task" || kind === "workflow" || kind === "send" || kind === "ask"
+  );
+}
+
+/** Whether steps of this kind only record a value, which is their `request`. */
+export function isPost(kind: string): boolean {
+  return kind === "reply" || kind === "publish";
+}
+
+export function isOutgoing(kind: string): boolean {
+  return kind === "send" || kind === "ask" || kind === "join";
+}
+
+/** A function that receives is likely to be asked again soon. */
+export function isReceive(step: Step | undefined): boolean {
+  return step?.spec.kind === "signal" && step.spec.resultOf !== undefined;
 }
 
 /** A step, and the one whose end has made the function create it. */
@@ -162,6 +180,7 @@ export class Step {
       target,
       compensates,
       dueMs,
+      arrival: spec.arrival,
       state,
       attempts,
       durationMs,

@@ -9,6 +9,7 @@ import type { Workflow } from "../workflows/typed-workflow.ts";
 import type { Approvers, StepJobOptions } from "../workflows/workflow-definition.ts";
 import type { TransactionSource } from "./step-transaction.ts";
 import type { OpenStream } from "../streams/stream.ts";
+import type { RunAddress, RunMessage, SentMessage } from "../workflows/run-address.ts";
 
 /**
  * Each method but `cleanup` and `patched` is a step: its result is recorded under its name, and the function gets that result whenever it is replayed.
@@ -57,6 +58,36 @@ export interface WorkflowContext<Input = never> {
     ): Promise<Payload | Fallback>;
   };
 
+  /** Like `waitFor`, and gives the means to reply. */
+  readonly receive: {
+    <Payload = unknown>(name: string, options?: StepTimeout): Promise<ReceivedMessage<Payload>>;
+    <Payload = unknown, Fallback = null>(
+      name: string,
+      options: FunctionWaitOptions<Fallback>,
+    ): Promise<ReceivedMessage<Payload> | Fallback>;
+  };
+
+  /** Sets a value that clients read without a worker; `undefined` deletes it. It commits before any later step or reply. */
+  readonly publish: (name: string, value: unknown) => Promise<void>;
+
+  /** Gives a message to another run, exactly once. It waits without a worker while that run's buffer is full. */
+  readonly send: (name: string, to: RunAddress, message: RunMessage) => Promise<SentMessage>;
+
+  /** Also waits for the reply. It fails with `no_reply`, or at its timeout with `signal_timed_out`. */
+  readonly ask: <Reply = unknown>(
+    name: string,
+    to: RunAddress,
+    message: RunMessage,
+    options?: StepTimeout,
+  ) => Promise<Reply>;
+
+  /** The output of another run; for a key, of its latest one. It fails with `run_failed` unless that run succeeds. */
+  readonly join: <Output = unknown>(
+    name: string,
+    run: RunAddress,
+    options?: StepTimeout,
+  ) => Promise<Output>;
+
   /** Waits for a person's decision. A rejection fails the step with `rejected`, and a timeout with `signal_timed_out`. */
   readonly approval: (
     name: string,
@@ -96,6 +127,12 @@ export interface WorkflowContext<Input = never> {
    * `finally` blocks do not run.
    */
   readonly continueAsNew: (input: Input) => Promise<never>;
+}
+
+export interface ReceivedMessage<Payload = unknown> {
+  readonly payload: Payload;
+  /** Answers the message, now or later in this generation. The first reply counts. It commits before any later step. */
+  readonly reply: (value?: unknown) => Promise<void>;
 }
 
 export type RaceBranch = Promise<unknown> | (() => Promise<unknown>);

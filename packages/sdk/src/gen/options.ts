@@ -113,4 +113,6 @@ export interface RunOptions {
   readonly runAt?: Date | string | undefined;
   /** Calls with one key become one job or run, with the input and options of the last call. Not together with delayMs or runAt. */
   readonly debounce?: Debounce | undefined;
+  /** If an unfinished run of the workflow has this key, that run is returned. Messages can be addressed to it. Not together with debounce. Takes 1 to 255 characters. */
+  readonly uniqueKey?: string | undefined;
 }

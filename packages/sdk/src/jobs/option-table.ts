@@ -208,6 +208,12 @@ export const RUN_OPTIONS = {
   },
   runAt: { ...JOB_OPTIONS.runAt, about: "When the first steps and the timeout start." },
   debounce: { ...JOB_OPTIONS.debounce, excludes: ["delayMs", "runAt"] },
+  uniqueKey: {
+    ...KEY,
+    excludes: ["debounce"],
+    about:
+      "If an unfinished run of the workflow has this key, that run is returned. Messages can be addressed to it.",
+  },
 } as const satisfies OptionTable;
 
 type Rows = typeof JOB_OPTIONS;

@@ -1,7 +1,11 @@
 /** From requests to outbox entries. An entry's options are those of the SDK, and `traceParent`. */
 import { BatonError } from "../base/errors.ts";
 import type { JobSpec } from "../gen/baton/v1/job.ts";
-import type { SignalRunRequest, StartRunRequest } from "../gen/baton/v1/workflow.ts";
+import type {
+  SendMessageRequest,
+  SignalRunRequest,
+  StartRunRequest,
+} from "../gen/baton/v1/workflow.ts";
 import { isJson } from "../jobs/from-wire.ts";
 import { optionsOfSpec } from "../middleware/client-middleware.ts";
 import type { NewEntry } from "./transaction.ts";
@@ -32,4 +36,27 @@ export function entryOfSignal(
 ): NewEntry {
   const options = { name, id: signalId || undefined };
   return { namespace, kind: "signal", name: runId, input: payload, options };
+}
+
+/** A signal with the option `to`, so that the table needs no change. Entries with one name are relayed in order. */
+export function entryOfMessage(
+  { to, name, payload, id }: SendMessageRequest,
+  namespace: string,
+): NewEntry {
+  const { runId, workflow, key, start } = to ?? {};
+  const run = start && entryOfRun(start, namespace);
+  // The input is text, because the options lose their nulls.
+  const options = {
+    name,
+    id,
+    to: runId || { workflow, key, start: run?.options },
+    startInput: run?.input,
+  };
+  return {
+    namespace,
+    kind: "signal",
+    name: runId || `${workflow} ${key}`,
+    input: payload.toString(),
+    options,
+  };
 }

@@ -39,6 +39,8 @@ const OUTAGE_PAUSE_MS = 1_000;
 const RETRY_MS_MAX = 30_000;
 /** About a day of retries. */
 const UNKNOWN_ATTEMPTS_MAX = 2_880;
+/** About a minute, which outlasts a claim. */
+const EARLY_ATTEMPTS_MAX = 9;
 const ERROR_CHARACTERS_MAX = 2_000;
 
 /** The same entry would be refused again. */
@@ -134,7 +136,7 @@ async function deliver(
     refusal = reasonOf(error);
   }
   const isPermanent =
-    PERMANENT_CODES.has(refusal.code) ||
+    (PERMANENT_CODES.has(refusal.code) && !mayPrecedeStart(entry, refusal.code)) ||
     (UNKNOWN_CODES.has(refusal.code) && attempts >= UNKNOWN_ATTEMPTS_MAX);
   if (!isPermanent && refusal.code !== "request_id_used") {
     return { ...refusal, retryInMs: backoffMs, isRequestVoid: false };
@@ -145,6 +147,16 @@ async function deliver(
   } catch (error) {
     return { ...reasonOf(error), retryInMs: backoffMs, isRequestVoid: false };
   }
+}
+
+/** A message to a key can overtake the entry that starts its run. The name of its entry is workflow and key. */
+function mayPrecedeStart({ kind, name, attempts }: ClaimedEntry, code: string): boolean {
+  const isToKey = kind === "signal" && name.includes(" ");
+  return (
+    isToKey &&
+    attempts < EARLY_ATTEMPTS_MAX &&
+    (code === "run_not_found" || code === "run_finished")
+  );
 }
 
 async function send(services: Services, entry: ClaimedEntry, claimedAtMs: number): Promise<void> {
@@ -158,6 +170,9 @@ async function send(services: Services, entry: ClaimedEntry, claimedAtMs: number
   const options = { ...CALL, requestId: entry.requestId };
   if ("task" in request) await callUnary(services, services.jobs.submit, request, options);
   else if ("runId" in request) await callUnary(services, services.runs.signal, request, options);
+  else if ("payload" in request) await callUnary(services, services.runs.send, request, options);
+  else if (request.uniqueKey)
+    await callUnary(services, services.runs.startUnique, { runs: [request] }, options);
   else await callUnary(services, services.runs.start, request, options);
 }
 

@@ -2,13 +2,19 @@
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
-import { StartRunRequest, type SignalRunRequest } from "../gen/baton/v1/workflow.ts";
+import {
+  StartRunRequest,
+  type SendMessageRequest,
+  type SignalRunRequest,
+} from "../gen/baton/v1/workflow.ts";
 import { readEnqueueOptions, type EnqueueOptions } from "../jobs/enqueue-options.ts";
 import { isJson } from "../jobs/from-wire.ts";
 import { toJobSpec } from "../jobs/job-spec.ts";
 import { checkInt32, checkMessage, checkText } from "../transport/check-message.ts";
 import type { StartRunOptions } from "../workflows/runs.ts";
 import { startRequest } from "../workflows/workflows.ts";
+import type { RunAddress } from "../workflows/run-address.ts";
+import { addressOf } from "../workflows/run-messages.ts";
 
 /** What a relay reads of an entry. Its options are unchecked: the SQL function takes any. */
 export interface StoredEntry {
@@ -52,13 +58,30 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
 }
 
 /** Without an id of its own it has the entry's, for servers that keep no receipts of signals. @throws as {@link jobOfEntry} */
-export function signalOfEntry(entry: StoredEntry): SignalRunRequest {
-  const options: { readonly name?: unknown; readonly id?: unknown } = optionsOf(entry);
-  checkOptionNames(options, ["name", "id"], ["debounce"]);
-  const { name, id: signalId = entry.id } = options;
+export async function signalOfEntry(
+  entry: StoredEntry,
+): Promise<SignalRunRequest | SendMessageRequest> {
+  const options: {
+    readonly name?: unknown;
+    readonly id?: unknown;
+    readonly to?: RunAddress;
+    readonly startInput?: string;
+  } = optionsOf(entry);
+  checkOptionNames(options, ["name", "id", "to", "startInput"], ["debounce"]);
+  const { name, id: signalId = entry.id, to, startInput = "null" } = options;
   if (typeof name !== "string" || typeof signalId !== "string")
     throw new BatonError("invalid_argument", "options name and id of a signal must be strings");
-  return { runId: entry.name, name, payload: entry.input, signalId };
+  if (to === undefined) return { runId: entry.name, name, payload: entry.input, signalId };
+  const address = addressOf(to);
+  checkText("startInput", startInput);
+  if (typeof to !== "string" && to.start !== undefined)
+    address.start = await runOfEntry({
+      ...entry,
+      name: address.workflow,
+      input: startInput,
+      options: JSON.stringify(to.start),
+    });
+  return { to: address, name, payload: Buffer.from(entry.input), id: signalId };
 }
 
 /** The table guarantees an object. The callers check its members, as those of a call from plain JavaScript. */

@@ -23,7 +23,7 @@ export interface Webhook {
   readonly task?: string | undefined;
   /** Starts a run of this workflow. With `signal`: only its runs get the signal. */
   readonly workflow?: string | undefined;
-  /** Sends this signal to the run that `runId`, `correlationId` or `idempotencyKey` finds. */
+  /** Sends this signal to the run that `uniqueKey`, `runId`, `correlationId` or `idempotencyKey` finds. */
   readonly signal?: string | undefined;
   /** Template of the input, or of the signal's payload. @default the body */
   readonly input?: unknown;
@@ -33,6 +33,12 @@ export interface Webhook {
   readonly correlationId?: string | undefined;
   /** Template of the idempotency key of the job, or of the run to start or to signal. */
   readonly idempotencyKey?: string | undefined;
+  /** Template of the unique key of the run to start or to signal. It needs `workflow`. */
+  readonly uniqueKey?: string | undefined;
+  /** Template of the input of the run that a signal starts if its unique key has no unfinished one. @default none starts */
+  readonly startInput?: unknown;
+  /** Waits this long, at most 60,000, for the run's reply to the signal, which is then the body of the response. */
+  readonly replyTimeoutMs?: number | undefined;
   /** For `github`: deduplicates by the unsigned `X-GitHub-Delivery`, not by the body. @default false */
   readonly trustsDeliveryHeader?: boolean | undefined;
 }
@@ -72,8 +78,26 @@ export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls):
       const input = Buffer.from(
         webhook.input === undefined ? "" : jsonText("input", webhook.input),
       );
-      const message = { ...wire.Webhook.fromPartial({}), ...withoutAbsent<object>(webhook), input };
-      return toWebhook(await ask(webhooks.put, message), parseJson);
+      const startInput =
+        webhook.startInput === undefined
+          ? undefined
+          : Buffer.from(jsonText("startInput", webhook.startInput));
+      const message = {
+        ...wire.Webhook.fromPartial({}),
+        ...withoutAbsent<object>(webhook),
+        input,
+        startInput,
+      };
+      const saved = await ask(webhooks.put, message);
+      if (
+        (message.uniqueKey && !saved.uniqueKey) ||
+        (message.replyTimeoutMs && !saved.replyTimeoutMs)
+      )
+        throw new BatonError(
+          "invalid_argument",
+          "the server has saved the webhook without uniqueKey and replyTimeoutMs; upgrade it, and save the webhook again",
+        );
+      return toWebhook(saved, parseJson);
     },
     delete: async (name) => void (await ask(webhooks.delete, { name })),
     deliveries: async function* (name, { outcome = "" } = {}) {
@@ -95,7 +119,7 @@ function checkKinds({ secrets, trustsDeliveryHeader = false }: Webhook): void {
 }
 
 function toWebhook(message: wire.Webhook, parse: ParseJson | undefined): WebhookView {
-  const { scheme, input } = message;
+  const { scheme, input, startInput } = message;
   return {
     ...toView(
       message,
@@ -108,6 +132,7 @@ function toWebhook(message: wire.Webhook, parse: ParseJson | undefined): Webhook
       "idempotencyKey",
     ),
     scheme: oneOf(SCHEMES, scheme, "webhook scheme"),
+    startInput: startInput && parseTrusted(startInput, "startInput", parse),
     input: input.length === 0 ? undefined : parseTrusted(input, "input", parse),
   };
 }

@@ -4,6 +4,7 @@ import { BatonError } from "../base/errors.ts";
 import type { ResultOptions } from "../jobs/job-handle.ts";
 import type { Run, RunLogLine, StepRange } from "./workflow-views.ts";
 import type { ReadStream } from "../streams/stream.ts";
+import type { RunMessage, SentMessage } from "./run-address.ts";
 
 export type WaitOptions = ResultOptions;
 
@@ -16,7 +17,7 @@ export interface CancelRunOptions {
 /** A started run. */
 export interface RunHandle<Output = unknown> {
   readonly id: string;
-  /** True when an idempotency key or a debounce key led to an earlier run. */
+  /** True when an idempotency, unique or debounce key led to an earlier run. */
   readonly isDuplicate: boolean;
   /**
    * Waits for the end of the run, and gives its output.
@@ -36,6 +37,12 @@ export interface RunHandle<Output = unknown> {
   logs(): AsyncIterable<RunLogLine>;
   /** The events of one of its streams, as by `client.streams.read`. */
   readonly stream: ReadStream;
+  /** See `runs.send`. */
+  send(message: RunMessage): Promise<SentMessage>;
+  /** See `runs.ask`. */
+  ask<Reply = unknown>(message: RunMessage, options?: WaitOptions): Promise<Reply>;
+  /** What the run has published under this name. @throws BatonError run_not_found */
+  state<Value = unknown>(name: string): Promise<Value | undefined>;
 }
 
 /** `result()` of a run that failed or was cancelled. Its code is `run_failed`. */

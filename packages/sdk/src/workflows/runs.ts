@@ -7,6 +7,7 @@ import type { RunTriage } from "./run-triage.ts";
 import type { Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import type { Run, RunLogLine, RunSummary, StepRange } from "./workflow-views.ts";
+import type { RunMessages } from "./run-messages.ts";
 
 export interface StartRunOptions extends RunOptions {
   /** With a transaction, other overloads apply, which return no handle of a run. */
@@ -35,7 +36,9 @@ export type StartRunsOptions<Input> =
   | StartRunOptions
   | ((input: Input, index: number) => StartRunOptions);
 
-export interface Runs extends RunTriage {
+export interface Runs extends RunTriage, RunMessages {
+  /** The handle of any run. It makes no call. */
+  handle<Output = unknown>(id: string): RunHandle<Output>;
   /**
    * Starts a run of the latest version of a workflow, or of a definition for this run alone. Resolves after the server has
    * committed it.

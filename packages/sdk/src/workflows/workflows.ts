@@ -1,5 +1,5 @@
 /** The part of the client that is about workflows and their runs. */
-import { BatonError, lacksDefinition } from "../base/errors.ts";
+import { BatonError, lacksDefinition, refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { PAGE_RUNS } from "../base/limits.ts";
 import { checkOptionNames, withoutUnknown } from "../base/option-names.ts";
@@ -33,6 +33,7 @@ import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { toWireRunFilter } from "./run-filter.ts";
+import { makeRunMessages } from "./run-messages.ts";
 import { makeSignal } from "./run-signal.ts";
 import {
   RunFailedError,
@@ -89,6 +90,9 @@ export async function startRequest(
   refuseTransaction("this call", given);
   const options = readOptions(given, START_OPTION_NAMES);
   const { tags = [] } = options;
+  const { uniqueKey } = options;
+  if (uniqueKey !== undefined && (typeof uniqueKey !== "string" || uniqueKey === ""))
+    refuse("uniqueKey must be a text that is not empty");
   const { delayMs, runAt } = readEnqueueOptions({ delayMs: options.delayMs, runAt: options.runAt });
   const request = {
     ...StartRunRequest.create(),
@@ -191,6 +195,9 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     cancel: (...given) => all.cancel(runId, ...given),
     logs: () => all.logs(runId),
     stream: (stream, options) => readStream(services, { runId }, stream, options),
+    send: (...given) => all.send(runId, ...given),
+    ask: (message, options) => all.ask(runId, message, options),
+    state: (name) => all.state(runId, name),
   });
   /** Gives the server the workflow when it does not know it yet. */
   const withWorkflow = async <Answer>(
@@ -227,6 +234,9 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       checkMessage(request);
       return writeEntry(tx, entryOfRun(request, services.connection.namespace));
     }
+    const [unique] =
+      options.uniqueKey === undefined ? [] : await startMany(workflow, [input], options);
+    if (unique !== undefined) return unique;
     const request = await startRequest(workflow, input, options);
     checkMessage(request);
     const submission = {
@@ -269,7 +279,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       );
     if (requests.length === 0) return [];
     const submission = {
-      method: runs.startMany,
+      method: requests.some(({ uniqueKey }) => uniqueKey) ? runs.startUnique : runs.startMany,
       request: { runs: requests },
       items: requests,
       recover: runs.recover,
@@ -280,6 +290,8 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   }
   const all: Runs = {
     ...makeRunTriage({ services, ask, once }),
+    ...makeRunMessages(services, limits, { startRequest, withWorkflow }),
+    handle: (runId) => handle({ runId, isDuplicate: false }),
     start,
     startMany,
     get: async <Output>(runId: string, range?: StepRange) =>

@@ -63,6 +63,8 @@ export const ERRORS = {
   plugin_failed: { http: 500, rpc: Rpc.INTERNAL, isRetryable: false },
   change_refused: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   run_finished: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
+  no_reply: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
+  reply_timed_out: { http: 504, rpc: Rpc.DEADLINE_EXCEEDED, isRetryable: true },
   precondition_failed: { http: 412, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   calendar_in_use: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   stale_lease: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },

@@ -217,8 +217,9 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
   return runListener({
     db,
     serverId: () => lease.id,
-    onWakeUp: ({ lanes, stops, isHoldChanged, isLimitChanged, tasks }) =>
+    onWakeUp: ({ lanes, stops, isHoldChanged, isLimitChanged, tasks, hints }) =>
       announcer.hear({
+        hints,
         queuedLaneIds: lanes,
         stops: stops?.map(([jobId, attempt, workerId, message]) => ({
           jobId,

@@ -46,6 +46,11 @@ import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./dispatch/checkpoints.ts";
 import { FUNCTIONS } from "./operations/functions.ts";
+import { AddressQueues } from "./dispatch/address-queues.ts";
+import { MESSAGES } from "./operations/messages.ts";
+import { messagePrune } from "./store/run-message.ts";
+import { outgoingNextDue } from "./store/run-outgoing.ts";
+import { relayDue } from "./transactions/messages/relay-outgoing.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -58,6 +63,7 @@ export const WORKFLOW_OPERATIONS = {
   ...RUN_JOURNALS,
   ...APPROVALS,
   ...FUNCTIONS,
+  ...MESSAGES,
 };
 
 export interface WorkflowOptions {
@@ -101,6 +107,7 @@ export async function workflowModule(
     runStarts: new RunStarts({ ...core, runs, announce }),
     checkpoints: new Checkpoints({ ...core, runs, announce }),
     workflowLookup: new WorkflowLookup(db, runs.programs),
+    addressQueues: new AddressQueues(),
     stepPlaces: new Map(),
     largeHistories: new LargeHistories(),
   };
@@ -115,11 +122,21 @@ export async function workflowModule(
       fail: (id, error) => failWaking(db, runs, id, error),
     },
   );
+  const messages = new DueBatches(
+    { ...core, announce },
+    {
+      loop: "messages",
+      noun: "message",
+      batchMax: RELAYED_BATCH_MAX,
+      next: (most, among) => outgoingNextDue(db, most, among),
+      take: (most, among) => relayDue({ db, runs, announce }, most, among),
+    },
+  );
   return {
     parts,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
-    due: { timers: timers.passOnce },
+    due: { timers: timers.passOnce, messages: messages.passOnce },
     owners: { run: runOwner(runs) },
     prune: pruneRuns,
     stop: async () => {
@@ -130,6 +147,9 @@ export async function workflowModule(
 }
 
 const DAY_MS = 86_400_000;
+
+/** Each takes a transaction. */
+const RELAYED_BATCH_MAX = 50;
 
 /** In one statement; each can have thousands of changes. */
 const RENEWED_RUNS_MAX = 100;
@@ -156,6 +176,12 @@ export const pruneRuns: Prune = (db, retention) => {
     function_record: async () => {
       const beforeMs = (await clockMs(db)) - days * DAY_MS;
       await untilDone((limit) => recordPrune(db, beforeMs, limit));
+    },
+    run_message: async () => {
+      const beforeMs = (await clockMs(db)) - days * DAY_MS;
+      await untilDone((limit) => messagePrune(db, beforeMs, limit));
+      for (const table of ["run_message", "run_published", "run_key"] as const)
+        await untilDone((limit) => recordPrune(db, beforeMs, limit, table));
     },
     run_tree: () => untilDone((limit) => runTreePrune(db, limit)),
   };

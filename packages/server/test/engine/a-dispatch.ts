@@ -108,6 +108,7 @@ export async function aDispatch(
       lanes: () => undefined,
       stop: () => undefined,
       tasks: () => undefined,
+      hints: () => undefined,
       limitChanged: () => undefined,
       holdChanged: () => undefined,
     },

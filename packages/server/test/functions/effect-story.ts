@@ -1,5 +1,5 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
-import { audit } from "../../src/torture/effects/bank.ts";
+import { audit, auditAnswers } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
 import { approvalSignal } from "../../src/workflows/domain/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
@@ -21,7 +21,7 @@ export class Story {
   #isHarmful = false;
   #isEnding = false;
 
-  constructor(draw: plans.Draw, plan = plans.generatePlan(draw), sdks?: Sdks) {
+  constructor(draw: plans.Draw, plan = plans.generatePlan(draw, draw(2) === 1), sdks?: Sdks) {
     this.#draw = draw;
     // Another SDK is change enough.
     this.#isEdited = sdks !== undefined;
@@ -87,6 +87,8 @@ export class Story {
     if (this.#isHarmful) this.#rollBack("rolled back");
     this.events.push(`${site.root.end?.state}`);
     faults.push(...audit(site.entries, site.runs.map(endedOrder)));
+    if (this.#plan.hasMessages)
+      faults.push(...(await auditAnswers(endedOrder(site.root).beliefs, site.root)));
   }
 
   #rollBack(event: string): void {

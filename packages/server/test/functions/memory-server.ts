@@ -4,18 +4,24 @@ import assert from "node:assert/strict";
 import type * as wire from "@baton/sdk/contract";
 
 import { recordFromMessage, recordMessage } from "../../src/api/grpc/workers/checkpoint-message.ts";
+import { LOWEST_ID } from "../../src/base/job-id.ts";
 import type { Caller } from "../../src/base/scope.ts";
+import type { Entry } from "../../src/torture/effects/bank.ts";
 import { compileWorkflow } from "../../src/workflows/domain/compile-workflow.ts";
 import type * as decision from "../../src/workflows/domain/decision.ts";
 import { admitted, checkRecord } from "../../src/workflows/domain/functions/checkpoint.ts";
 import * as decider from "../../src/workflows/domain/functions/decide-function.ts";
 import { FunctionDraft } from "../../src/workflows/domain/functions/function-draft.ts";
+import { waitsOf } from "../../src/workflows/domain/functions/function-state.ts";
 import * as history from "../../src/workflows/domain/functions/history.ts";
 import { account } from "../../src/workflows/domain/functions/ledger.ts";
 import { copyState, initialState } from "../../src/workflows/domain/run-state.ts";
 
 export const BYTES_MAX = 1024 * 1024;
-const WORKER: Caller = { name: "w", permissions: new Set(["jobs:submit", "runs:start"]) };
+const WORKER: Caller = {
+  name: "w",
+  permissions: new Set(["jobs:submit", "runs:start", "runs:read", "runs:change", "payloads:read"]),
+};
 const compiled = compileWorkflow({ name: "f", steps: {}, function: { task: "function:f" } });
 assert(compiled.kind === "program");
 const { program } = compiled;
@@ -23,6 +29,7 @@ const { program } = compiled;
 export interface World {
   readonly nowMs: number;
   readonly runs: MemoryRun[];
+  readonly entries: Entry[];
   newId(): string;
   /** Does something after a random delay, and not before `dueMs`. */
   later(act: () => void, dueMs?: number): void;
@@ -42,6 +49,10 @@ export class MemoryRun {
   isCutShort = false;
   #onEnd: ((end: decision.RunEnd) => void) | undefined;
   readonly #world: World;
+  /** By name and payload. */
+  readonly #arrivals = new Map<string, number | undefined>();
+  readonly #replies = new Map<number | undefined, unknown>();
+  readonly #published = new Map<string | undefined, unknown>();
   readonly #stops = new Map<number, () => void>();
 
   constructor(world: World, input: string) {
@@ -53,6 +64,14 @@ export class MemoryRun {
 
   tell(happening: decision.Happening): void {
     if (this.end === undefined) this.decide(happening);
+  }
+
+  reply(name: string, payload: unknown): unknown {
+    return this.#replies.get(this.#arrivals.get(`${name} ${String(payload)}`));
+  }
+
+  published(name: string): unknown {
+    return this.#published.get(name);
   }
 
   /** Reopens a run that has ended. */
@@ -69,6 +88,8 @@ export class MemoryRun {
     };
     const run = new FunctionDraft(program, facts, copyState(this.state));
     decider.takeHappening(run, happening);
+    if (happening.kind === "signalled")
+      this.#arrivals.set(`${happening.signal} ${String(happening.payload)}`, run.own.lastArrival);
     for (const child of run.runs) this.#startChild(run, child);
     const isDue = decider.isDue(run);
     account(run, this.records);
@@ -104,7 +125,13 @@ export class MemoryRun {
     for (const record of run.records) {
       const stored = { ...record, revision, number: this.records.length + 1, atMs: world.nowMs };
       this.records.push(JSON.parse(JSON.stringify(stored)));
+      const { kind, target, arrival, output } = record;
+      if (output === undefined) continue;
+      if (kind === "publish") this.#published.set(target, JSON.parse(output));
+      if (kind === "reply" && !this.#replies.has(arrival))
+        this.#replies.set(arrival, JSON.parse(output));
     }
+    for (const outgoing of run.outgoing) world.later(() => this.#relay(outgoing));
     for (const job of run.jobs) this.#stops.set(job.step, world.startJob(this, job));
     for (const { step, what, dueMs } of run.timers) {
       const due =
@@ -113,6 +140,29 @@ export class MemoryRun {
     }
     for (const step of run.stopped) this.#stops.get(step)?.();
     if (run.end !== undefined) this.#onEnd?.(run.end);
+  }
+
+  /** The other run is a clerk, who charges once for each message id. */
+  #relay([id, request]: FunctionDraft["outgoing"][number]): void {
+    const [step] = waitsOf(this.state.function).find(([, wait]) => wait.outgoingId === id) ?? [];
+    if (step === undefined) return;
+    if (request.kind !== "join")
+      this.#world.entries.push({
+        kind: "charge",
+        id: JSON.parse(request.payload),
+        key: request.id,
+        scope: "clerk",
+        isUndoable: false,
+      });
+    const end = () =>
+      this.tell({
+        kind: "ended",
+        step,
+        state: "succeeded",
+        result: JSON.stringify({ runId: LOWEST_ID }),
+      });
+    if (request.kind === "send") end();
+    else this.#world.later(end);
   }
 
   #startChild(run: FunctionDraft, { step, input, earlier }: decision.StartedRun): void {

@@ -4,19 +4,28 @@ import { parseTrusted } from "../../jobs/from-wire.ts";
 import { wireError } from "../../worker/job-error.ts";
 import { isFinal, SECOND_STOP, STOP } from "../fold-record.ts";
 import { History } from "../history.ts";
+import { isOutgoing } from "../step.ts";
 
 interface Request {
   readonly input?: unknown;
+  readonly payload?: unknown;
   readonly wait?: { readonly forMs?: number; readonly until?: string };
   readonly approval?: { readonly timeoutMs?: number };
 }
 
-/** Runs a task or a workflow. @returns the fields of its final record */
-export type Callee = (target: string, input: unknown, key: string) => Promise<Partial<StepRecord>>;
+/** Runs a task or a workflow, or stands for another run. @returns the fields of its final record */
+export type Callee = (
+  step: StepRecord,
+  input: unknown,
+  key: string,
+) => Promise<Partial<StepRecord>>;
 
 export class MemoryHistory {
   nowMs: number;
   history = new History();
+  readonly published = new Map<string, Buffer | undefined>();
+  /** By the arrivals of their messages. Undefined: there will be none. */
+  readonly #replies = new Map<number | undefined, (reply: Buffer | undefined) => void>();
   #records: StepRecord[] = [];
   #signals: { name: string; payload: Buffer; arrival?: number | undefined }[] = [];
   #signalCount = 0;
@@ -56,11 +65,25 @@ export class MemoryHistory {
     });
     this.#records.push(record);
     this.history.add(record);
+    if (record.kind === "publish") this.published.set(record.target, record.output);
+    if (record.kind === "reply") this.#replies.get(record.arrival)?.(record.output);
   }
 
   signal(name: string, payload: Buffer): void {
     this.#signals.push({ name, payload, arrival: (this.#signalCount += 1) });
     this.endReadyWaits();
+  }
+
+  /** @returns its reply; undefined if it gets none */
+  message(name: string, payload: Buffer): Promise<Buffer | undefined> {
+    this.signal(name, payload);
+    return new Promise((resolve) => void this.#replies.set(this.#signalCount, resolve));
+  }
+
+  /** Ends the asks whose messages were read. @param isAll the others too */
+  endAsks(isAll: boolean): void {
+    for (const [arrival, end] of this.#replies)
+      if (isAll || !this.#signals.some((one) => one.arrival === arrival)) end(undefined);
   }
 
   stop(code: string, message: string): void {
@@ -74,6 +97,7 @@ export class MemoryHistory {
       const { target: name = "", output: payload, arrival } = this.history.steps.get(step) ?? {};
       if (payload !== undefined) this.#signals.push({ name, payload, arrival });
     }
+    this.endAsks(false);
     [this.#records, this.history] = [[], new History()];
   }
 
@@ -101,13 +125,18 @@ export class MemoryHistory {
     this.#signals.push(...returned);
     if (record === undefined) return;
     if (request === undefined) return this.append(record);
-    const { input = null, wait, approval } = parseTrusted<Request>(request, "request");
+    const {
+      payload = null,
+      input = payload,
+      wait,
+      approval,
+    } = parseTrusted<Request>(request, "request");
     // The backoff after a failed attempt takes no time.
     const forMs = record.error === undefined ? (wait?.forMs ?? approval?.timeoutMs) : 0;
     const untilMs = wait?.until === undefined ? undefined : Date.parse(wait.until);
     const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : this.nowMs + forMs);
     this.append({ ...record, dueMs });
-    if (record.kind === "task" || record.kind === "workflow")
-      this.append({ ...record, ...(await this.#call(record.target, input, idempotencyKey)) });
+    if (record.kind === "task" || record.kind === "workflow" || isOutgoing(record.kind))
+      this.append({ ...record, ...(await this.#call(record, input, idempotencyKey)) });
   }
 }

@@ -19,11 +19,17 @@ import { Execution, type ActivationEnd } from "../execution.ts";
 import { isFinal, isMarker, STOP } from "../fold-record.ts";
 import { bodyOf, codeOf, type DurableFunction } from "../function-task.ts";
 import { LateResults } from "../late-results.ts";
-import { trusted, type Step, type StepSpec } from "../step.ts";
+import { isOutgoing, trusted, type Step, type StepSpec } from "../step.ts";
 import { MemoryHistory } from "./memory-history.ts";
 import type { TestFunctionOptions, TestRun, TestStep } from "./test-run.ts";
+import { checkRunMessage, type RunMessage } from "../../workflows/run-address.ts";
 
-const OPTION_NAMES = optionNames<TestFunctionOptions>({ calls: true, steps: true, now: true });
+const OPTION_NAMES = optionNames<TestFunctionOptions>({
+  calls: true,
+  steps: true,
+  messages: true,
+  now: true,
+});
 /** The default of servers. */
 const RESULT_BYTES_MAX = 1024 * 1024;
 /** Without a wait between them. */
@@ -65,6 +71,8 @@ class MemoryRun implements TestRun<never> {
   readonly #timeoutMs: number;
   /** What earlier replays of this code have asked for, by step. */
   readonly #seen = new Map<string, string>();
+  /** By message id. */
+  readonly #replies = new Map<string, Promise<Buffer | undefined>>();
   #code: DurableFunction;
   #isOriginal = true;
   #generation = 1;
@@ -111,6 +119,26 @@ class MemoryRun implements TestRun<never> {
     return this.#command(() =>
       this.#server.signal(name, Buffer.from(jsonText("payload", payload))),
     );
+  }
+
+  async send(message: RunMessage): Promise<void> {
+    checkRunMessage(message);
+    const { name, payload = null, id = randomUUID() } = message;
+    if (this.#replies.has(id)) return;
+    const bytes = Buffer.from(jsonText("payload", payload));
+    await this.#command(() => void this.#replies.set(id, this.#server.message(name, bytes)));
+  }
+
+  async ask<Reply>({ id = randomUUID(), ...message }: RunMessage): Promise<Reply> {
+    await this.send({ ...message, id });
+    const reply = await this.#replies.get(id);
+    if (reply !== undefined) return parseTrusted<Reply>(reply, "reply");
+    throw new BatonError("no_reply", `The function has not replied to ${message.name}.`);
+  }
+
+  published(name: string): unknown {
+    const value = this.#server.published.get(name);
+    return value && parseTrusted(value, "state");
   }
 
   approve(step: string, comment = ""): Promise<void> {
@@ -174,6 +202,7 @@ class MemoryRun implements TestRun<never> {
       );
     act();
     await (this.#commands = this.#commands.then(() => this.#settle()));
+    if (!this.#isLive) this.#server.endAsks(true);
   }
 
   async #settle(): Promise<void> {
@@ -304,24 +333,30 @@ class MemoryRun implements TestRun<never> {
   }
 
   async #call(
-    target: string,
+    { name, kind, target: called }: StepRecord,
     input: unknown,
     idempotencyKey: string,
   ): Promise<Partial<StepRecord>> {
-    const mock = mockOf(this.#options.calls, target);
+    const [option, target] = isOutgoing(kind)
+      ? (["messages", name.replace(/~\d+$/, "")] as const)
+      : (["calls", called] as const);
+    const sent = kind === "send" ? { runId: randomUUID(), isStarted: false } : undefined;
+    const mocks: TestFunctionOptions["calls"] = this.#options[option];
+    const mock = mockOf(mocks, target) ?? (sent && quiet);
     if (mock === undefined)
       throw invalid(
-        `The function calls ${target}, which has no mock. Pass { calls: { ${JSON.stringify(target)}: (input) => … } }.`,
+        `The function calls ${target}, which has no mock. Pass { ${option}: { ${JSON.stringify(target)}: (input) => … } }.`,
       );
     try {
-      const result = await mock(trusted(input), { idempotencyKey });
+      const answer = await mock(trusted(input), { idempotencyKey });
+      const result = sent ?? answer;
       const output = result === undefined ? undefined : Buffer.from(jsonText("result", result));
       return { state: "succeeded", output };
     } catch (thrown) {
       const control = controlOf(thrown);
       const code = control?.kind === "fatal" ? control.code : undefined;
-      // Only tasks have keys. A child run accounts for its own steps.
-      const isInDoubt = code === undefined && idempotencyKey !== "";
+      // A child run accounts for its own steps.
+      const isInDoubt = code === undefined && kind === "task";
       return { state: "failed", error: toWireError(thrown, code), isInDoubt };
     }
   }

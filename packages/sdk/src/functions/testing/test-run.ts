@@ -3,6 +3,7 @@ import type { Duration } from "../../time/duration.ts";
 import type { Workflow } from "../../workflows/typed-workflow.ts";
 import type { StepContext } from "../workflow-context.ts";
 import type { TestChunks } from "../../streams/memory-streams.ts";
+import type { RunMessage } from "../../workflows/run-address.ts";
 
 export interface TestFunctionOptions {
   /** Mocks of tasks and workflows, by their names. One that throws fails its call, without further attempts. */
@@ -11,6 +12,8 @@ export interface TestFunctionOptions {
     | undefined;
   /** Mocks of the code of steps and transactions, by their names, such as `charge` or `charge.compensate`. */
   readonly steps?: Readonly<Record<string, (step: StepContext) => unknown>> | undefined;
+  /** Mocks of `ctx.send`, `ctx.ask` and `ctx.join`, by the names of their steps. Each gets the payload. A send needs none. */
+  readonly messages?: Readonly<Record<string, (payload: never) => unknown>> | undefined;
   /** When the run starts. @default the current time */
   readonly now?: Date | undefined;
 }
@@ -39,6 +42,11 @@ export interface TestRun<Output = unknown> {
   /** @throws Error with the run's `code` unless it has succeeded; for one that waits, the message says for what */
   result(): Promise<Output>;
   signal(name: string, payload?: unknown): Promise<void>;
+  send(message: RunMessage): Promise<void>;
+  /** Settles when the function has replied, which may take further commands. @throws BatonError no_reply */
+  ask<Reply = unknown>(message: RunMessage): Promise<Reply>;
+  /** The value of the latest `ctx.publish` of this name. */
+  published(name: string): unknown;
   approve(step: string, comment?: string): Promise<void>;
   reject(step: string, comment?: string): Promise<void>;
   cancel(): Promise<void>;

@@ -21,7 +21,8 @@ export function webhookMethods(context: MethodContext): readonly Method[] {
     put: async (message, operations) => {
       const definition = fromMessage(WebhookDefinitionSchema, message);
       const input = inputText(message.input);
-      return webhookMessage(await operations.webhookPut({ ...definition, input }));
+      const startInput = message.startInput && inputText(message.startInput);
+      return webhookMessage(await operations.webhookPut({ ...definition, input, startInput }));
     },
     delete: ({ name }, operations) => operations.webhookDelete(name),
     listDeliveries: async ({ name, outcome: text, limit, cursor }, operations) => {
@@ -32,8 +33,11 @@ export function webhookMethods(context: MethodContext): readonly Method[] {
   });
 }
 
-function webhookMessage(view: WebhookView): Omit<WebhookView, "input"> & { input: Buffer } {
-  return { ...view, input: Buffer.from(view.input ?? "") };
+function webhookMessage(
+  view: WebhookView,
+): Omit<WebhookView, "input" | "startInput"> & { input: Buffer; startInput: Buffer | undefined } {
+  const startInput = view.startInput === undefined ? undefined : Buffer.from(view.startInput);
+  return { ...view, startInput, input: Buffer.from(view.input ?? "") };
 }
 
 function inputText(bytes: Uint8Array): string | undefined {

@@ -4,6 +4,7 @@ import {
   RunServiceDefinition,
   RunServiceService,
   StartRunRequest,
+  type StartRunsRequest,
   WatchRunRequest,
   WorkflowServiceDefinition,
 } from "@baton/sdk/contract";
@@ -21,7 +22,7 @@ import { readEach } from "../read-each.ts";
 import { readOptions } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
 import { decodeMessage } from "./decode.ts";
-import { requestIdOf } from "./entrance-request.ts";
+import { type IncomingCall, requestIdOf } from "./entrance-request.ts";
 import { errorFields, errorStatus } from "./error-status.ts";
 import { type Method, type MethodContext, serverStream } from "./methods.ts";
 import { fromMessage, presentText, requireJson } from "./present.ts";
@@ -33,6 +34,7 @@ import {
   workflowMessage,
 } from "./workflow-message.ts";
 import { recordMessage } from "./workers/checkpoint-message.ts";
+import { addressOf, messageOf } from "./messages.ts";
 
 const START_CALLS_MAX = 100;
 
@@ -56,6 +58,14 @@ export function workflowMethods(context: MethodContext): readonly Method[] {
 export function runMethods(context: MethodContext, payloadBytesMax: number): readonly Method[] {
   const newInput = (input: string): string | undefined =>
     input === "" ? undefined : checkedJson("input", input, payloadBytesMax).text;
+  const startMany = async (
+    { runs }: StartRunsRequest,
+    operations: Operations,
+    call: IncomingCall,
+  ) => {
+    const { specs, unread } = readEach(runs, (run) => runRequest(run, payloadBytesMax));
+    return { runs: await operations.runStartMany(specs, unread, requestIdOf(call)) };
+  };
   const custom = {
     watch: serverStream(context, RunServiceService.watch, decodeMessage(WatchRunRequest), watch),
   };
@@ -81,10 +91,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         });
         return { answers: await Promise.all(answers) };
       },
-      startMany: async ({ runs }, operations, call) => {
-        const { specs, unread } = readEach(runs, (run) => runRequest(run, payloadBytesMax));
-        return { runs: await operations.runStartMany(specs, unread, requestIdOf(call)) };
-      },
+      startMany,
+      startUnique: startMany,
       recover: async ({ requestId }, operations) => ({
         runs: await operations.runStartRecover(requestId),
       }),
@@ -114,6 +122,19 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
         const signal = { name, payload: text, id: presentText(signalId), execution };
         return operations.runSignal(runId, signal, requestIdOf(call));
+      },
+      send: (request, operations, call) =>
+        operations.messageSend(messageOf(request, payloadBytesMax), requestIdOf(call)),
+      ask: async (request, operations) => {
+        const { reply = "", ...asked } = await operations.messageAsk(
+          messageOf(request, payloadBytesMax),
+          { waitMs: request.waitMs },
+        );
+        return { ...asked, reply: Buffer.from(reply) };
+      },
+      getState: async ({ to, name }, operations) => {
+        const { runId, values } = await operations.stateGet(addressOf(to, payloadBytesMax), name);
+        return { runId, values: values.map((one) => ({ ...one, value: Buffer.from(one.value) })) };
       },
       retry: ({ runId }, operations) => operations.runRetry(runId),
       planRetry: ({ runId }, operations) => operations.runRetryPlan(runId),

@@ -33,6 +33,7 @@ import { limitRoutes } from "../rest/limits.ts";
 import { namespaceRoutes } from "../rest/namespaces.ts";
 import { queueRoutes } from "../rest/queues.ts";
 import { runListRoutes } from "../rest/run-lists.ts";
+import { messageRoutes } from "../rest/messages.ts";
 import { runRoutes } from "../rest/runs.ts";
 import { calendarRoutes, scheduleRoutes } from "../rest/schedules.ts";
 import { searchRoutes } from "../rest/search.ts";
@@ -234,6 +235,7 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   scheduleRoutes(app);
   workflowRoutes(app);
   runRoutes(app, options);
+  messageRoutes(app, options);
   calendarRoutes(app);
   channelRoutes(app);
   webhookRoutes(app);

@@ -58,7 +58,11 @@ export function webhookReceiver(app: HttpApp, entrance: Entrance, payloadBytesMa
     let body: Buffer | AppError;
     try {
       body = await read(request, held);
-      if (Buffer.isBuffer(body)) return await receive(request, body);
+      if (Buffer.isBuffer(body)) {
+        const answer = await receive(request, body);
+        void reply.type("application/json");
+        return answer.reply ?? answer;
+      }
     } finally {
       excessBytes -= held.bytes;
     }

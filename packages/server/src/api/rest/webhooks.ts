@@ -38,7 +38,8 @@ export function webhookRoutes(app: HttpApp): void {
     response: { 200: viewOf(Webhook), ...refusals(400, 404, 429) },
     handler: ({ params, body, bodyText, operations }) => {
       const input = memberText({ body, bodyText }, "input");
-      return operations.webhookPut({ name: params.name, ...withoutNulls(body), input });
+      const startInput = memberText({ body, bodyText }, "startInput");
+      return operations.webhookPut({ name: params.name, ...withoutNulls(body), input, startInput });
     },
   });
 

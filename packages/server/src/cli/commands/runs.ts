@@ -24,6 +24,7 @@ import {
   historyCommand,
   stepCommand,
 } from "./run-triage.ts";
+import { askCommand, sendCommand, stateCommand } from "./run-messages.ts";
 
 const SHOWN_DEFAULT = 20;
 
@@ -45,6 +46,9 @@ export function createCommand(): Command {
     .addCommand(retryCommand())
     .addCommand(restartCommand())
     .addCommand(signalCommand())
+    .addCommand(sendCommand())
+    .addCommand(askCommand())
+    .addCommand(stateCommand())
     .addCommand(approvalsCommand())
     .addCommand(approveCommand())
     .addCommand(approvalLinkCommand())

@@ -3,7 +3,7 @@ import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { limitOption, take } from "../input/list-limit.ts";
-import { parseList } from "../input/option-values.ts";
+import { parseDuration, parseList } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
@@ -44,6 +44,7 @@ function getCommand(): Command {
         ...webhook,
         secrets: secrets.join(", "),
         input: JSON.stringify(input),
+        startInput: JSON.stringify(webhook.startInput),
         updatedAt: updatedAt && agoText(updatedAt),
       }).filter(([, value]) => value);
       const lines = fields.map(([field, value]) => `${field}: ${printable(String(value))}`);
@@ -54,6 +55,7 @@ function getCommand(): Command {
 
 interface PutFlags extends ClientFlags, Omit<Webhook, "name" | "input" | "trustsDeliveryHeader"> {
   readonly input?: string;
+  readonly startInput?: string;
   readonly trustDeliveryHeader?: boolean;
 }
 
@@ -76,17 +78,32 @@ function putCommand(): Command {
     .option("--run-id <template>", "id of the run to signal")
     .option("--correlation-id <template>", "of the run to start or to signal")
     .option("--idempotency-key <template>", "of the job, or of the run to start or to signal")
+    .option("--unique-key <template>", "of the run to start or to signal")
+    .option(
+      "--start-input <json>",
+      "with --signal: start a run with this input if the key has none",
+    )
+    .option(
+      "--reply-timeout-ms <duration>",
+      "with --signal: respond with the run's reply",
+      parseDuration,
+    )
     .option(
       "--trust-delivery-header",
       "for github: deduplicate by X-GitHub-Delivery, not by the body",
     )
     .action(async (name: string, flags: PutFlags) => {
-      const { scheme, secrets, filter, task, workflow, signal } = flags;
+      const { scheme, secrets, filter, task, workflow, signal, uniqueKey, replyTimeoutMs } = flags;
       const { runId, correlationId, idempotencyKey, trustDeliveryHeader } = flags;
       const input = flags.input === undefined ? undefined : parseJsonText(flags.input, "--input");
+      const startInput =
+        flags.startInput === undefined
+          ? undefined
+          : parseJsonText(flags.startInput, "--start-input");
       const webhook = await useClient(flags, (client) =>
         client.webhooks.put({
           ...{ name, scheme, secrets, filter, task, workflow, signal, input },
+          ...{ uniqueKey, startInput, replyTimeoutMs },
           ...{ runId, correlationId, idempotencyKey, trustsDeliveryHeader: trustDeliveryHeader },
         }),
       );

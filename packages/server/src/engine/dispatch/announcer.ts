@@ -18,6 +18,7 @@ export interface Listeners {
     lanes(laneIds: Iterable<number>): void;
     stop(jobId: string, attempt: number, workerId: number, message: string): void;
     tasks(namespaceId: number, names: readonly string[]): void;
+    hints(hints: readonly string[]): void;
     limitChanged(): void;
     holdChanged(): void;
   };
@@ -49,6 +50,7 @@ export class Announcer {
     if (queuedLaneIds.length > 0) otherServers.lanes(queuedLaneIds);
     if (requeuedLaneIds.length > 0) otherServers.lanes(requeuedLaneIds);
     for (const { namespaceId, names } of changedTasks) otherServers.tasks(namespaceId, names);
+    if (effects.hints?.length) otherServers.hints(effects.hints);
     if (effects.isLimitChanged === true) otherServers.limitChanged();
     if (effects.isHoldChanged === true) otherServers.holdChanged();
     for (const stop of this.#announceHere(effects)) {
@@ -85,6 +87,7 @@ export class Announcer {
     if (dueInMs !== undefined) dueService.wake(dueInMs);
     if (effects.timerInMs !== undefined) dueService.wake(effects.timerInMs, "timers");
     if (changedJobIds !== undefined && changedJobIds.length > 0) watchers.hint(changedJobIds);
+    if (effects.hints?.length) watchers.hint(effects.hints);
     return (effects.stops ?? []).filter((stop) => !stops.cancel(stop));
   }
 

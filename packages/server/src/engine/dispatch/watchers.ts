@@ -39,6 +39,13 @@ export interface WatchersOptions {
   readonly onError: (error: unknown) => void;
 }
 
+interface Hints extends Disposable {
+  /** Listens to these too. @returns whether any is new, and so may have been missed */
+  add(hints: readonly string[]): boolean;
+  /** Until a hint since the last wait, or the next poll. @throws AppError unavailable at shutdown */
+  wait(waitMsMax: number, signal?: AbortSignal): Promise<void>;
+}
+
 export class Watchers {
   readonly #options: WatchersOptions;
   readonly #jobs = new Map<string, Set<() => void>>();
@@ -181,6 +188,34 @@ export class Watchers {
       this.#events.delete(hint.wake);
       this.#leave();
     }
+  }
+
+  /** For a wait that the `hints` of effects end. It counts as a watch. @throws AppError resource_exhausted, unavailable */
+  hints(): Hints {
+    this.#enter();
+    const hint = new Hint();
+    const own = new Set<string>();
+    return {
+      add: (hints) => {
+        const { size } = own;
+        for (const id of hints) {
+          own.add(id);
+          this.#jobs.set(id, (this.#jobs.get(id) ?? new Set()).add(hint.wake));
+        }
+        return own.size > size;
+      },
+      wait: async (waitMsMax, signal) => {
+        if (this.#isStopped) throw shuttingDown();
+        await hint.wait(Math.min(waitMsMax, this.#options.pollMs), signal);
+      },
+      [Symbol.dispose]: () => {
+        for (const id of own) {
+          const wakes = this.#jobs.get(id);
+          if (wakes?.delete(hint.wake) && wakes.size === 0) this.#jobs.delete(id);
+        }
+        this.#leave();
+      },
+    };
   }
 
   /** Ends all watches; their callers reconnect elsewhere. */

@@ -39,6 +39,8 @@ export interface Effects {
   readonly timerInMs?: number | undefined;
   /** Jobs whose watchers look again. */
   readonly changedJobIds?: readonly string[] | undefined;
+  /** For waits on any server, see `Watchers.hints`. At most 60 ASCII characters each. */
+  readonly hints?: readonly string[] | undefined;
   readonly stops?: readonly StopNotice[] | undefined;
   /** Tasks whose definitions changed. */
   readonly changedTasks?: readonly TaskNames[] | undefined;
@@ -64,6 +66,7 @@ export function mergeEffects(parts: readonly Effects[]): Effects {
     dueInMs: earliest(all.flatMap((part) => part.dueInMs ?? [])),
     timerInMs: earliest(all.flatMap((part) => part.timerInMs ?? [])),
     changedJobIds: all.flatMap((part) => part.changedJobIds ?? []),
+    hints: all.flatMap((part) => part.hints ?? []),
     stops: all.flatMap((part) => part.stops ?? []),
     changedTasks: all.flatMap((part) => part.changedTasks ?? []),
     isLimitChanged: all.some((part) => part.isLimitChanged),

@@ -103,3 +103,25 @@ function* runFaults(
   for (const [id, scope] of locked)
     if (hasFailed && !run.isCutShort && scope === own) yield `finally skipped: ${id}`;
 }
+
+/** What callers can see of a run that replies to each message with its payload, and publishes that first. */
+export interface Answers {
+  reply(name: string, payload: unknown): unknown;
+  published(name: string): unknown;
+}
+
+/** @param beliefs of a run that has succeeded */
+export async function auditAnswers(
+  beliefs: Beliefs | undefined,
+  answers: Answers,
+): Promise<string[]> {
+  const faults: string[] = [];
+  for (const [name, payloads] of Object.entries(beliefs?.read ?? {})) {
+    for (const [index, payload] of payloads.entries())
+      if ((await answers.reply(name, payload)) !== payload)
+        faults.push(`reply lost or mixed up: ${name} ${index + 1}`);
+    if (Number((await answers.published(name)) ?? 0) < payloads.length)
+      faults.push(`published state behind its replies: ${name}`);
+  }
+  return faults;
+}

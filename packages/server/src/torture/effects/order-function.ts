@@ -1,5 +1,5 @@
 /** The code of a generated durable function. */
-import { Fatal, type StepContext, type WorkflowContext } from "@baton/sdk";
+import { Fatal, type ReceivedMessage, type StepContext, type WorkflowContext } from "@baton/sdk";
 
 import type { Beliefs, Entry } from "./bank.ts";
 import type { Block, Form, OrderPlan, Payment, Statement } from "./order-plan.ts";
@@ -18,6 +18,8 @@ export interface OrderInput {
   readonly plan: OrderPlan;
   /** Of earlier generations. */
   readonly beliefs?: Beliefs;
+  /** The run only makes the payment that a message names. */
+  readonly isClerk?: boolean;
 }
 
 export interface Transfer {
@@ -73,6 +75,7 @@ export async function runOrder(
   const { id, generation } = ctx.run;
   const beliefs = structuredClone(input.beliefs) ?? { paid: [], unpaid: [], read: {} };
   const place = { ...input, ctx, teller, beliefs, scope: `${id} ${generation}`, channel: "main" };
+  if (input.isClerk === true) await serveAsClerk(place);
   await runBlock(place, generations[generation - 1] ?? []);
   if (generation < generations.length) return ctx.continueAsNew({ ...input, beliefs });
   // A signal that was lost shows as a gap.
@@ -88,7 +91,7 @@ async function runBlock(place: Place, block: Block): Promise<void> {
 }
 
 async function runStatement(place: Place, one: Statement): Promise<unknown> {
-  const { ctx, teller, beliefs, channel, scope, order, plan } = place;
+  const { ctx, teller, beliefs, scope, order, plan } = place;
   const { id } = one;
   switch (one.kind) {
     case "pay":
@@ -102,15 +105,18 @@ async function runStatement(place: Place, one: Statement): Promise<unknown> {
     case "sleep":
       return ctx.sleep(id, SLEEP_MS);
     case "signal":
-      return readOf(place).push(await ctx.waitFor(channel));
+      return readerOf(place)(await nextSignal(place));
+    case "send":
+    case "ask":
+      return payByClerk(place, one.kind, id);
     case "approval":
       return ctx.approval(id);
     case "bids":
       return takeBids(place, id);
     case "poll": {
-      const read = readOf(place);
-      const payload = await Promise.race([ctx.waitFor(channel), ctx.sleep(id, SLEEP_MS)]);
-      return payload !== undefined && read.push(payload);
+      const read = readerOf(place);
+      const payload = await Promise.race([nextSignal(place), ctx.sleep(id, SLEEP_MS)]);
+      return payload !== undefined && read(payload);
     }
     case "race":
       return race(place, one);
@@ -148,8 +154,43 @@ async function runStatement(place: Place, one: Statement): Promise<unknown> {
   }
 }
 
-function readOf({ beliefs, channel }: Place): unknown[] {
-  return (beliefs.read[channel] ??= []);
+function nextSignal({ ctx, channel, plan }: Place): Promise<unknown> {
+  return plan.hasMessages === true ? ctx.receive(channel) : ctx.waitFor(channel);
+}
+
+/** Notes what `nextSignal` gives. The payload of a message is published, and is its reply. */
+function readerOf({ ctx, beliefs, channel }: Place): (signal: unknown) => void {
+  const read = (beliefs.read[channel] ??= []);
+  return (signal) => {
+    if (!isMessage(signal)) return void read.push(signal);
+    read.push(signal.payload);
+    void ctx.publish(channel, signal.payload);
+    void signal.reply(signal.payload);
+  };
+}
+
+function isMessage(signal: unknown): signal is ReceivedMessage {
+  return Reflect.get(Object(signal), "reply") !== undefined;
+}
+
+/** A second message would start a second clerk, who charges again. */
+async function payByClerk(
+  { ctx, order, plan, beliefs }: Place,
+  kind: string,
+  id: string,
+): Promise<void> {
+  const input = { order, plan: { ...plan, generations: [] }, isClerk: true };
+  const to = { workflow: orderName(plan.isStrict), key: `${order} ${id}`, start: { input } };
+  const message = { name: "pay", payload: id };
+  if (kind === "ask") await ctx.ask(id, to, message);
+  else await ctx.join(`join ${id}`, (await ctx.send(id, to, message)).runId);
+  beliefs.paid.push(id);
+}
+
+async function serveAsClerk(place: Place): Promise<void> {
+  const { payload: id, reply } = await place.ctx.receive<string>("pay");
+  await pay(place, { kind: "pay", id, name: id, via: "step", undo: "none", fault: "none" });
+  await reply();
 }
 
 function pay({ ctx, teller, order, scope }: Place, payment: Payment): Promise<unknown> {
@@ -175,9 +216,9 @@ function pay({ ctx, teller, order, scope }: Place, payment: Payment): Promise<un
 }
 
 async function race(place: Place, one: Extract<Statement, { kind: "race" }>): Promise<void> {
-  const { ctx, beliefs, channel } = place;
-  const read = one.pay === undefined ? readOf(place) : [];
-  const start = (): Promise<unknown> => (one.pay ? pay(place, one.pay) : ctx.waitFor(channel));
+  const { ctx, beliefs } = place;
+  const read = one.pay === undefined ? readerOf(place) : undefined;
+  const start = (): Promise<unknown> => (one.pay ? pay(place, one.pay) : nextSignal(place));
   const forms: Record<Form, () => Promise<unknown> | typeof start> = {
     bare: start,
     helper: async () => start(),
@@ -194,16 +235,16 @@ async function race(place: Place, one: Extract<Statement, { kind: "race" }>): Pr
     late: ctx.sleep(`${one.id} deadline`, one.pay ? 20 : SLEEP_MS),
   });
   if (one.pay) (winner === "first" ? beliefs.paid : beliefs.unpaid).push(one.pay.id);
-  else if (winner === "first") read.push(value);
+  else if (winner === "first") read?.(value);
 }
 
 async function takeBids(place: Place, id: string): Promise<void> {
-  const { ctx, channel } = place;
-  const read = readOf(place);
+  const { ctx } = place;
+  const read = readerOf(place);
   const close = ctx.sleep(`${id} close`, SLEEP_MS);
   for (;;) {
-    const { winner, value } = await ctx.race(id, { bid: ctx.waitFor(channel), close });
+    const { winner, value } = await ctx.race(id, { bid: nextSignal(place), close });
     if (winner === "close") return;
-    read.push(value);
+    read(value);
   }
 }

@@ -19,7 +19,10 @@ export type Form = (typeof FORMS)[number];
 
 export type Statement =
   | Payment
-  | { readonly kind: "sleep" | "signal" | "approval" | "bids" | "poll"; readonly id: string }
+  | {
+      readonly kind: "sleep" | "signal" | "approval" | "bids" | "poll" | "send" | "ask";
+      readonly id: string;
+    }
   /** Against a timer. Without a payment, it races for a signal. */
   | { readonly kind: "race"; readonly id: string; readonly form: Form; readonly pay?: Payment }
   | { readonly kind: "all" | "settled"; readonly id: string; readonly branches: readonly Block[] }
@@ -31,6 +34,8 @@ export type Block = readonly Statement[];
 
 export interface OrderPlan {
   readonly isStrict: boolean;
+  /** It replies to its signals, and has other runs pay. */
+  readonly hasMessages?: boolean;
   /** `continueAsNew` leads from each to the next. */
   readonly generations: readonly Block[];
   readonly renamed?: Readonly<Record<string, string>>;
@@ -40,7 +45,7 @@ export function oneOf<const Item>(draw: Draw, items: readonly [Item, ...Item[]])
   return items[draw(items.length)] ?? items[0];
 }
 
-export function generatePlan(draw: Draw): OrderPlan {
+export function generatePlan(draw: Draw, hasMessages: boolean = false): OrderPlan {
   let count = 0;
   const nextId = (): string => `s${(count += 1)}`;
   const payment = (id: string): Payment => ({
@@ -56,6 +61,7 @@ export function generatePlan(draw: Draw): OrderPlan {
   const statement = (depth: number): Statement => {
     const id = nextId();
     const shape = draw(depth > 2 ? 7 : 10);
+    if (shape === 3 && hasMessages) return { kind: oneOf(draw, ["send", "ask"]), id };
     if (shape < 4) return payment(id);
     if (shape === 4)
       return { kind: oneOf(draw, ["sleep", "signal", "approval", "bids", "poll"]), id };
@@ -66,6 +72,7 @@ export function generatePlan(draw: Draw): OrderPlan {
     return { kind, id, branches: [block(depth), block(depth)] };
   };
   return {
+    hasMessages,
     isStrict: draw(2) === 0,
     generations: draw(5) < 4 ? [block(0)] : [block(0), block(0)],
   };

@@ -7,7 +7,7 @@ import { z } from "zod";
 import type { ModelRunsOptions } from "../model-runs.ts";
 import { randomOf } from "../random.ts";
 import { BankFile, orderFunction } from "./bank-files.ts";
-import { audit, type EndedOrder } from "./bank.ts";
+import { audit, auditAnswers, type Answers, type EndedOrder } from "./bank.ts";
 import { generatePlan, type Draw } from "./order-plan.ts";
 
 const POLL_MS = 250;
@@ -45,12 +45,14 @@ class Order {
   readonly #options: ModelRunsOptions;
   readonly #name: string;
   readonly #draw: Draw;
+  readonly #hasMessages: boolean;
   /** Acknowledged signals, by run and name. */
   readonly #sent = new Map<string, number>();
 
   constructor(options: ModelRunsOptions, number: number) {
     const random = randomOf(options.seed, number, 2);
     this.#options = options;
+    this.#hasMessages = number % 2 === 1;
     this.#name = `${options.tag}-order-${number}`;
     this.#draw = (count) => Math.floor(random() * count);
   }
@@ -59,7 +61,7 @@ class Order {
     const { client, directory, failures } = this.#options;
     const order = this.#name;
     const bank = new BankFile(directory, order);
-    const plan = generatePlan(this.#draw);
+    const plan = generatePlan(this.#draw, this.#hasMessages);
     const made = orderFunction(directory, plan.isStrict);
     bank.setOutage(true);
     ({ id: this.id } = await this.#insist(() =>
@@ -67,7 +69,10 @@ class Order {
     ));
     for (let round = 1; ; round += 1) {
       const runs = await this.#untilEnd(round === 1 ? this.#draw(10) : Infinity);
-      const faults = audit(bank.entries(), runs.map(endedOrder));
+      const ended = runs.map(endedOrder);
+      const faults = audit(bank.entries(), ended);
+      if (this.#hasMessages)
+        faults.push(...(await auditAnswers(ended[0]?.beliefs, this.#answers())));
       if (faults.length > 0 || runs[0]?.state === "succeeded" || round === ROUNDS_MAX)
         return faults;
       bank.setOutage(false);
@@ -105,10 +110,20 @@ class Order {
       if (kind === "approval") await runs.approve(id, name);
       else if (signal !== undefined) {
         const payload = (this.#sent.get(`${id} ${signal}`) ?? 0) + 1;
-        await runs.signal(id, { name: signal, payload, id: `${signal} ${payload}` });
+        const message = { name: signal, payload, id: `${signal} ${payload}` };
+        await (this.#hasMessages ? runs.send(id, message) : runs.signal(id, message));
         this.#sent.set(`${id} ${signal}`, payload);
       }
     }
+  }
+
+  #answers(): Answers {
+    const run = this.#options.client.runs.handle(this.id);
+    return {
+      reply: (name, payload) =>
+        this.#insist(() => run.ask({ name, id: `${name} ${String(payload)}` })),
+      published: (name) => this.#insist(async () => (await run.state(name)) ?? 0),
+    };
   }
 
   async #insist<Result>(call: () => Promise<Result>): Promise<Result> {

@@ -16,6 +16,7 @@ import { runFull } from "../../workflows/store/run-read.ts";
 import { inputOf, runKeysOf, type Delivery, type RunKeys } from "../domain/delivery.ts";
 import { callerNameOf, type WebhookDefinition } from "../domain/webhook.ts";
 import { runsCorrelated } from "../store/webhook.ts";
+import type { Asked, AskOptions, Message, Sent } from "../../workflows/domain/messages/message.ts";
 
 /** The operations that webhooks call. */
 interface Targets {
@@ -25,6 +26,8 @@ interface Targets {
     requestId: string,
   ): Promise<readonly SubmitResult[]>;
   runStart(request: RunRequest, requestId: string): Promise<StartedRun>;
+  messageSend(message: Message, requestId: string): Promise<Sent>;
+  messageAsk(message: Message, options: AskOptions): Promise<Asked>;
   runSignal(
     runId: string,
     signal: { name: string; payload: string },
@@ -51,25 +54,63 @@ interface TargetAnswer {
   readonly reason?: string;
 }
 
-/** The one permission that a webhook has, and that saving it needs. */
-export function permissionOf({ task, signal }: WebhookDefinition): Permission {
-  if (task !== undefined) return "jobs:submit";
-  return signal === undefined ? "runs:start" : "runs:change";
+/** The permissions that a webhook has, and that saving it needs. */
+export function permissionsOf({
+  task,
+  signal,
+  startInput,
+  replyTimeoutMs,
+}: WebhookDefinition): readonly Permission[] {
+  if (task !== undefined) return ["jobs:submit"];
+  if (signal === undefined) return ["runs:start"];
+  const needed: Permission[] = ["runs:change"];
+  if (startInput !== undefined) needed.push("runs:start");
+  if (replyTimeoutMs !== undefined) needed.push("payloads:read");
+  return needed;
+}
+
+function enter(
+  { enterAs }: TargetParts,
+  { namespace, caller: { address } }: Scope,
+  webhook: WebhookDefinition,
+): Targets | Promise<Targets> {
+  const permissions = new Set(permissionsOf(webhook));
+  return enterAs({ name: callerNameOf(webhook.name), permissions, address }, namespace);
+}
+
+/** The reply to a delivery that a run has got, as JSON text. @throws AppError reply_timed_out, no_reply */
+export async function awaitReply(
+  parts: TargetParts,
+  scope: Scope,
+  { webhook, delivery, requestId: id }: TargetCall,
+  runId: string,
+): Promise<string> {
+  const { workflow = "", signal: name = "", replyTimeoutMs: waitMs } = webhook;
+  const { uniqueKey: key } = runKeysOf(webhook, delivery);
+  const message = { to: key === undefined ? runId : { workflow, key }, name, id, payload: "null" };
+  const operations = await enter(parts, scope, webhook);
+  const { reply } = await operations.messageAsk(message, { waitMs, isSent: true });
+  if (reply !== undefined) return reply;
+  throw new AppError(
+    "reply_timed_out",
+    `Run ${runId} has not replied within ${waitMs} ms. Send the same delivery again to get its reply.`,
+    { runId },
+  );
 }
 
 /** @throws AppError of the operation; run_not_found, change_refused */
 export async function callTarget(
-  { db, payloadBytesMax, enterAs }: TargetParts,
-  { namespace, namespaceId, caller: { address } }: Scope,
+  parts: TargetParts,
+  scope: Scope,
   { webhook, delivery, requestId }: TargetCall,
 ): Promise<TargetAnswer> {
-  const { name, task, workflow, signal } = webhook;
+  const [{ db, payloadBytesMax }, { namespaceId }] = [parts, scope];
+  const { task, workflow, signal, startInput, replyTimeoutMs } = webhook;
   const input = inputOf(webhook, delivery, payloadBytesMax);
-  const permissions = new Set([permissionOf(webhook)]);
-  const operations = await enterAs({ name: callerNameOf(name), permissions, address }, namespace);
+  const operations = await enter(parts, scope, webhook);
   const keys = runKeysOf(webhook, delivery);
   if (signal === undefined) {
-    const { correlationId, idempotencyKey } = keys;
+    const { correlationId, idempotencyKey, uniqueKey } = keys;
     try {
       if (task !== undefined) {
         const [job] = await operations.submit([{ task, input, idempotencyKey }], [], requestId);
@@ -77,7 +118,7 @@ export async function callTarget(
         return { outcome: "accepted", jobId: job.jobId };
       }
       assert(workflow !== undefined, "a webhook has a target");
-      const request = { workflow, input, correlationId, idempotencyKey };
+      const request = { workflow, input, correlationId, idempotencyKey, uniqueKey };
       return { outcome: "accepted", runId: (await operations.runStart(request, requestId)).runId };
     } catch (error) {
       // Two events for one change differ in their ids. After an error the sender would retry until the key has expired.
@@ -87,9 +128,23 @@ export async function callTarget(
       return { outcome: "discarded", ...holder, reason };
     }
   }
-  const runId = await withRetry(db, () => findRun(db, namespaceId, keys, workflow));
+  const start =
+    startInput === undefined
+      ? undefined
+      : { input: inputOf({ ...webhook, input: startInput }, delivery, payloadBytesMax) };
+  const to =
+    keys.uniqueKey === undefined
+      ? await withRetry(db, () => findRun(db, namespaceId, keys, workflow))
+      : { workflow: workflow ?? "", key: keys.uniqueKey, start };
   try {
-    await operations.runSignal(runId, { name: signal, payload: input }, requestId);
+    if (typeof to === "string" && replyTimeoutMs === undefined) {
+      await operations.runSignal(to, { name: signal, payload: input }, requestId);
+      return { outcome: "accepted", runId: to };
+    }
+    const message = { to, name: signal, payload: input, id: requestId };
+    const { runId } = await (replyTimeoutMs === undefined
+      ? operations.messageSend(message, requestId)
+      : operations.messageAsk(message, { waitMs: 0, requestId }));
     return { outcome: "accepted", runId };
   } catch (error) {
     // A failed run can be retried, and then needs the signal.
@@ -97,8 +152,8 @@ export async function callTarget(
       error instanceof AppError &&
       error.code === "run_finished" &&
       error.details["state"] !== "failed";
-    if (!isOver) throw error;
-    return { outcome: "discarded", runId, reason: error.message };
+    if (!isOver || replyTimeoutMs !== undefined) throw error;
+    return { outcome: "discarded", runId: String(error.details["runId"]), reason: error.message };
   }
 }
 

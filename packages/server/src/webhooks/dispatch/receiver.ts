@@ -25,7 +25,7 @@ import {
 import type { WebhookDefinition } from "../domain/webhook.ts";
 import { deliveryCommitted, deliveryNote, type DeliveryNote } from "../store/delivery.ts";
 import { webhookGet } from "../store/webhook.ts";
-import { callTarget, type TargetParts } from "./call-target.ts";
+import { awaitReply, callTarget, type TargetParts } from "./call-target.ts";
 
 export interface WebhookRequest {
   readonly name: string;
@@ -40,6 +40,8 @@ export interface WebhookAnswer {
   readonly jobId?: string | undefined;
   readonly runId?: string | undefined;
   readonly reason?: string | undefined;
+  /** JSON text, which the sender gets in place of the rest. */
+  readonly reply?: string;
 }
 
 export interface ReceiverParts extends TargetParts {
@@ -83,7 +85,10 @@ export class Receiver {
       await this.#note(scope, name, key, failure(error));
       throw error;
     }
-    return this.#deliver(scope, webhook, delivery);
+    const answer = await this.#deliver(scope, webhook, delivery);
+    if (webhook.replyTimeoutMs === undefined || answer.runId === undefined) return answer;
+    const call = { webhook, delivery, requestId: this.#keyOf(scope, name, delivery.identity) };
+    return { ...answer, reply: await awaitReply(this.#parts, scope, call, answer.runId) };
   }
 
   async #faultOf(

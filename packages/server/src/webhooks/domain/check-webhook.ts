@@ -14,6 +14,7 @@ import { mayNameSecrets } from "../../base/secret-text.ts";
 import { approvedStep } from "../../workflows/domain/approval-link.ts";
 import { inField, KEY_FIELDS, TEMPLATE_HEADERS } from "./delivery.ts";
 import type { WebhookDefinition } from "./webhook.ts";
+import { ASK_WAIT_MS } from "../../workflows/domain/messages/message.ts";
 
 /** Each costs one HMAC of every request. */
 const SECRETS_MAX = 5;
@@ -37,7 +38,13 @@ export function checkWebhook(webhook: WebhookDefinition): void {
 }
 
 function checkTarget(webhook: WebhookDefinition): void {
-  const { task, workflow, signal, runId } = webhook;
+  const { task, workflow, signal, runId, uniqueKey, startInput, replyTimeoutMs } = webhook;
+  if (uniqueKey !== undefined && workflow === undefined) fail("uniqueKey", "needs workflow");
+  if (startInput !== undefined && (uniqueKey === undefined || signal === undefined))
+    fail("startInput", "needs signal and uniqueKey");
+  if (replyTimeoutMs !== undefined && signal === undefined) fail("replyTimeoutMs", "needs signal");
+  if (replyTimeoutMs !== undefined && (replyTimeoutMs < 1 || replyTimeoutMs > ASK_WAIT_MS.max))
+    fail("replyTimeoutMs", `must be 1 to ${ASK_WAIT_MS.max}, got ${replyTimeoutMs}`);
   const keys = KEY_FIELDS.filter((field) => webhook[field] !== undefined);
   if (task !== undefined) {
     refuse(checkWorkName("task", task));
@@ -59,7 +66,7 @@ function checkTarget(webhook: WebhookDefinition): void {
 }
 
 function checkTemplates(webhook: WebhookDefinition): void {
-  const { filter, input, task } = webhook;
+  const { filter, task } = webhook;
   if (filter !== undefined) {
     refuse(checkText("filter", filter, EXPRESSION_CHARACTERS_MAX));
     if (filter.startsWith("${")) fail("filter", "is a condition: write it without ${ and }");
@@ -68,12 +75,14 @@ function checkTemplates(webhook: WebhookDefinition): void {
       if (problem !== undefined) fail("filter", problem);
     }
   }
-  if (input !== undefined) {
+  for (const field of ["input", "startInput"] as const) {
+    const input = webhook[field];
+    if (input === undefined) continue;
     const json = checkJsonText(input, { bytesMax: INPUT_BYTES_MAX });
-    if (json.kind === "invalid") fail("input", `must be valid JSON: ${json.message}`);
-    refuse(referenceProblems(readJson(input), "input", referenceProblem)[0]);
+    if (json.kind === "invalid") fail(field, `must be valid JSON: ${json.message}`);
+    refuse(referenceProblems(readJson(input), field, referenceProblem)[0]);
     if (task === undefined && mayNameSecrets(input))
-      fail("input", "can name secrets only for a task. Name them in the steps of the workflow.");
+      fail(field, "can name secrets only for a task. Name them in the steps of the workflow.");
   }
   for (const field of KEY_FIELDS) {
     const template = webhook[field];

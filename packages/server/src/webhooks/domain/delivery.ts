@@ -124,7 +124,7 @@ function inputTooLarge(bytesMax: number, bytes?: number): AppError {
   );
 }
 
-export const KEY_FIELDS = ["runId", "correlationId", "idempotencyKey"] as const;
+export const KEY_FIELDS = ["runId", "correlationId", "idempotencyKey", "uniqueKey"] as const;
 export type RunKeys = Pick<WebhookDefinition, (typeof KEY_FIELDS)[number]>;
 
 /** A missing value is an error: as the text `null` it would give unrelated deliveries one key. */

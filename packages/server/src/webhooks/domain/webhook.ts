@@ -23,12 +23,24 @@ export const webhookOptions = {
   filter: text("A condition on body and headers. Other deliveries are ignored."),
   task: text("Submits a job of this task."),
   workflow: text("Starts a run of this workflow. With signal: only its runs get the signal."),
-  signal: text("Sends this signal to the run that runId, correlationId or idempotencyKey finds."),
+  signal: text(
+    "Sends this signal to the run that uniqueKey, runId, correlationId or idempotencyKey finds.",
+  ),
   input: jsonText("Template of the input, or of the signal's payload. Default: the body."),
   runId: text("Template of the id of the run that gets the signal."),
   correlationId: text("Template of the correlation id of the run to start or to signal."),
   idempotencyKey: text(
     "Template of the idempotency key of the job, or of the run to start or to signal.",
+  ),
+  uniqueKey: text("Template of the unique key of the run to start or to signal."),
+  startInput: jsonText(
+    "Template of the input of the run that a signal starts if its unique key has no unfinished one.",
+  ),
+  replyTimeoutMs: optional(
+    Type.Integer({
+      description:
+        "Waits this long for the run's reply to the signal, which is then the body of the response.",
+    }),
   ),
   trustsDeliveryHeader: withDefault(
     Type.Boolean({

@@ -10,7 +10,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
 import { readSecrets } from "../../engine/transactions/secrets.ts";
-import { permissionOf } from "../dispatch/call-target.ts";
+import { permissionsOf } from "../dispatch/call-target.ts";
 import type { Receiver, WebhookRequest } from "../dispatch/receiver.ts";
 import { checkWebhook } from "../domain/check-webhook.ts";
 import { signingKeys } from "../domain/signature.ts";
@@ -22,6 +22,7 @@ import type {
 } from "../domain/webhook.ts";
 import { deliveryList, type DeliveryRow } from "../store/delivery.ts";
 import * as store from "../store/webhook.ts";
+import { requireNewServers } from "../../workflows/store/run-key.ts";
 
 export interface WebhookContext extends EngineContext {
   readonly receiver: Receiver;
@@ -51,7 +52,7 @@ export const WEBHOOKS = {
   /** Creates or replaces. Its secrets must exist, its target need not yet. @throws AppError invalid_argument, resource_exhausted */
   webhookPut: operation({
     ...CHANGES,
-    alsoNeeds: (_context, definition) => [permissionOf(definition)],
+    alsoNeeds: (_context, definition) => permissionsOf(definition),
     object: itsName,
     run: putWebhook,
   }),
@@ -120,6 +121,8 @@ async function putWebhook(
   const { db, secretKeys, namespaceId, caller } = context;
   const { name, task, secrets: names } = definition;
   checkWebhook(definition);
+  if ((definition.uniqueKey ?? definition.replyTimeoutMs) !== undefined)
+    await withRetry(db, () => requireNewServers(db));
   if (task !== undefined && (await systemJobNeeds(context, [{ task }])).length > 0)
     refuse({ field: "task", message: `task must not be one that servers run, got ${show(task)}` });
   const secrets = await withRetry(db, () => readSecrets(db, secretKeys, namespaceId, names));

@@ -47,6 +47,8 @@ export type Happening =
       readonly executions?: number | undefined;
       /** Of the step that the sender saw waiting. Another one refuses the signal. */
       readonly execution?: number | undefined;
+      /** Of a message, which has got its place already. */
+      readonly arrival?: number | undefined;
       /** Who sends it. */
       readonly by?: Pick<Caller, "name" | "roles"> | undefined;
     }

@@ -4,6 +4,7 @@ import type { JobError } from "../../engine/domain/job.ts";
 import { unpackStep, type Program } from "./program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
 import type { RunNotices, UnresolvedStep } from "./repairs/unresolved.ts";
+import type { Mailbox } from "./messages/mailbox.ts";
 
 export const STEP_STATES = [
   "pending",
@@ -240,6 +241,9 @@ export interface RunState extends Inherited, RunNotices {
     /** Overrides `RunState.isStarted`, which a live interpreted run stores as false for old servers. */
     readonly isStarted?: boolean | undefined;
   };
+  /** At most one unfinished run of its workflow has it. */
+  readonly uniqueKey?: string | undefined;
+  mailbox?: Mailbox | undefined;
   /** Of a durable function. */
   function?: FunctionState;
   delay?: RunDelay;
@@ -338,8 +342,12 @@ export function initialState(
     given,
     key,
     placeId,
+    uniqueKey,
+    mailbox,
   }: Inherited &
-    Pick<RunState, "given" | "key" | "placeId"> & { readonly delay?: RunDelay | undefined } = {},
+    Pick<RunState, "given" | "key" | "placeId" | "uniqueKey" | "mailbox"> & {
+      readonly delay?: RunDelay | undefined;
+    } = {},
 ): RunState {
   return {
     steps: LETTERS.pending.repeat(steps.length),
@@ -363,6 +371,8 @@ export function initialState(
     ...(delay !== undefined && { delay }),
     ...(given !== undefined && { given }),
     ...(key !== undefined && { key, placeId }),
+    ...(uniqueKey !== undefined && { uniqueKey }),
+    ...(mailbox !== undefined && { mailbox }),
   };
 }
 

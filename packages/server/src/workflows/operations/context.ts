@@ -8,10 +8,12 @@ import type { StepPlaces } from "../dispatch/step-places.ts";
 import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
 import type { Checkpoints } from "../dispatch/checkpoints.ts";
+import type { AddressQueues } from "../dispatch/address-queues.ts";
 
 export interface WorkflowParts {
   readonly runs: RunParts;
   readonly runInputs: InputCheck;
+  readonly addressQueues: AddressQueues;
   readonly runStarts: RunStarts;
   readonly checkpoints: Checkpoints;
   readonly largeHistories: LargeHistories;

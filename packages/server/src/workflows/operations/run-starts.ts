@@ -190,7 +190,7 @@ function keyedRun(
   input: string,
 ): KeyedRun {
   const { namespaceId } = context;
-  const { correlationId, tags, debounce } = request;
+  const { correlationId, tags, debounce, uniqueKey } = request;
   // Its interpreter reads the input before the run starts.
   if (debounce !== undefined && compiled?.dialect !== undefined) {
     refuse({ field: "debounce", message: "debounce is not supported for Conductor's workflows" });
@@ -201,12 +201,13 @@ function keyedRun(
   const inherited = { traceParent, jobDefaults, depth, given: request.given };
   const id = newJobId(Date.now());
   // No caller can give this key.
-  const idempotencyKey = request.idempotencyKey ?? (debounce && `\n${id}`);
+  const idempotencyKey = request.idempotencyKey ?? ((debounce ?? uniqueKey) && `\n${id}`);
   const delay = delayOf(request);
   const given = {
     input,
     correlationId,
     tags,
+    uniqueKey,
     limit,
     ...(delay && { delay: delayLeft(delay, request) }),
   };
@@ -222,6 +223,7 @@ function keyedRun(
         // Stored fingerprints of runs without a delay stay valid.
         ...(delay === undefined ? [] : [delay]),
         ...(debounce === undefined ? [] : [debounce.key, debounce.maxDelayMs]),
+        ...(uniqueKey === undefined ? [] : [{ uniqueKey }]),
       ],
       request.input,
     );

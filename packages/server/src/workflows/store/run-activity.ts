@@ -15,6 +15,8 @@ export async function runActivity(db: Db, hasAllJobs: boolean): Promise<Activity
     with work as (
       select run_id as id, due_at from baton.timer
       union all
+      select run_id, due_at from baton.run_outgoing where due_at <= baton.clock()
+      union all
       select run_id, run_at from baton.job where run_id is not null and state = 'scheduled'
       union all
       select coalesce(run_id, id), '-infinity' from baton.job

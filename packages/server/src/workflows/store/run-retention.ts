@@ -71,6 +71,9 @@ const TABLES_OF_RUNS = {
   run_value: sql`baton.run_value`,
   run_command: sql`baton.run_command`,
   run_entry: sql`baton.run_entry`,
+  run_key: sql`baton.run_key`,
+  run_message: sql`baton.run_message`,
+  run_published: sql`baton.run_published`,
   function_record: sql`baton.function_record`,
 };
 
@@ -99,6 +102,11 @@ export async function orphanPrune(
  *
  * @returns how many records, of at most `limit`
  */
-export function recordPrune(db: Db, beforeMs: number, limit: number): Promise<number> {
-  return orphanPrune(db, "function_record", limit, sql`run_id < ${jobIdBefore(beforeMs)}::uuid`);
+export function recordPrune(
+  db: Db,
+  beforeMs: number,
+  limit: number,
+  table: keyof typeof TABLES_OF_RUNS = "function_record",
+): Promise<number> {
+  return orphanPrune(db, table, limit, sql`run_id < ${jobIdBefore(beforeMs)}::uuid`);
 }

@@ -85,6 +85,19 @@ export function runLock(tx: Db, ids: readonly string[]): Promise<readonly RunRow
   );
 }
 
+/** Like {@link runLock}. @param id an expression whose text never varies */
+export async function runLockOne(
+  tx: Db,
+  namespaceId: number,
+  id: Statement,
+): Promise<RunRow | undefined> {
+  const [row] = await tx.query<RunRow>(
+    sql`select ${columns} from baton.run where id = ${id} and namespace_id = ${namespaceId} for no key update`,
+    "run_lock_one",
+  );
+  return row;
+}
+
 /** A live run as it is, without locking it. */
 export async function runRead(db: Db, id: string): Promise<RunRow | undefined> {
   const [row] = await db.query<RunRow>(sql`select ${columns} from baton.run where id = ${id}`);

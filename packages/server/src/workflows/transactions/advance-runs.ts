@@ -22,6 +22,7 @@ import { batchBudget, decideRun } from "./decide-run.ts";
 import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
+import { closeMailbox } from "./messages/settle-messages.ts";
 
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */
 export async function startRuns(
@@ -197,7 +198,9 @@ export async function breakRuns(
     const nothing = { jobs: [], timers: [], values: [], changes: [], awaited: [] };
     const children: Children = { started: [], adopted: [], timers: [] };
     await startFollower(tx, parts, row, program, end, children);
+    const effects = state.mailbox && (await closeMailbox(tx, parts, { row, state, children, end }));
     broken.push({
+      effects,
       row,
       program,
       decided: [{ ...nothing, stopped }],

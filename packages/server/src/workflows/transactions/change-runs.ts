@@ -51,6 +51,7 @@ import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
+import { reclaimUniqueKey } from "./messages/unique-keys.ts";
 
 /** The run that a caller changes. */
 export interface ChangedRun {
@@ -183,6 +184,7 @@ async function admitRepair(
       throw new RefusedChange(
         `Run ${runId} is superseded: its parent ${row.parent_id}, or a run above it, has repeated or skipped its work. To do that work again, rerun a step or restart the run.`,
       );
+    await reclaimUniqueKey(tx, row);
     if (wasOver) await requireOwnRoom(tx, parts, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
@@ -299,7 +301,8 @@ async function reopenParent(
     );
   } catch (error) {
     const isGoneOrFull =
-      error instanceof AppError && ["run_not_found", "run_limit_reached"].includes(error.code);
+      error instanceof AppError &&
+      ["run_not_found", "run_limit_reached", "unique_conflict"].includes(error.code);
     if (error instanceof RefusedChange || isGoneOrFull) return NO_EFFECTS;
     throw error;
   }
@@ -369,6 +372,7 @@ export function restartRun(
       { tx, programs: parts.programs, row, by },
       given !== undefined || isLatest,
     ).catch((error: unknown) => unlessRefused(error, runId));
+    await reclaimUniqueKey(tx, row);
     const before = { ...row, input: await store.runInput(tx, row) };
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     const { program_id: programId } = latest ?? row;
@@ -477,6 +481,11 @@ export function resumeRun(run: ChangedRun, by: string): Promise<Effects> {
   });
 }
 
+export function runFinished(runId: string, state: store.EndedRun["outcome"]): AppError {
+  const message = `Run ${runId} has already finished: it has ${wordOf(state)}.`;
+  return new AppError("run_finished", message, { runId, state });
+}
+
 export function runNotFound(runId: string): AppError {
   return new AppError("run_not_found", `Run ${runId} not found.`, { runId });
 }
@@ -485,14 +494,7 @@ export function runNotFound(runId: string): AppError {
 function lockLive(tx: Db, run: ChangedRun): Promise<store.RunRow> {
   const { runId } = run;
   return lockRun(tx, run, (state) => {
-    throw new AppError(
-      "run_finished",
-      `Run ${runId} has already finished: it has ${wordOf(state)}.`,
-      {
-        runId,
-        state,
-      },
-    );
+    throw runFinished(runId, state);
   });
 }
 

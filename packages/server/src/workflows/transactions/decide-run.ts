@@ -1,11 +1,13 @@
 /** Decides about one locked run, within its share of a budget. */
 import { RUN_STATE_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import { writeState } from "../domain/run-state.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
 import { RUN_BUDGET_MIN, type LockedRun } from "./deciders/decider.ts";
 import type { BatchBudget, DecidedRun, RunParts } from "./run-parts.ts";
+import { closeMailbox } from "./messages/settle-messages.ts";
 
 /** What the runs of one transaction share. */
 export function batchBudget(): BatchBudget {
@@ -31,6 +33,13 @@ export async function decideRun(
   batch.characters -= given.characters - budget.characters;
   batch.changes -= given.changes - budget.changes;
   batch.ms -= given.ms - budget.ms;
+  if (decided.end !== undefined && decided.state.mailbox !== undefined)
+    Object.assign(decided, {
+      effects: mergeEffects([
+        decided.effects ?? NO_EFFECTS,
+        await closeMailbox(tx, parts, decided),
+      ]),
+    });
   const stateText = writeState(decided.state);
   if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
     throw new Error(`the state of a run must be at most ${RUN_STATE_CHARACTERS_MAX} characters`);

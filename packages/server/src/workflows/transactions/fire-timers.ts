@@ -67,7 +67,8 @@ async function fire(tx: Transaction, parts: RunParts, rows: readonly RunRow[]): 
   const passed = await passLimits(tx, parts.owners, rows, isWoken);
   const effects = [await advanceRuns(tx, parts, passed, happeningsOf)];
   for (const row of passed) {
-    const mayHand = row.state.signals !== undefined && row.state.forks !== undefined;
+    const mayHand =
+      (row.state.signals ?? row.state.mailbox) !== undefined && row.state.forks !== undefined;
     const isWokenByItem = happeningsOf(row).some(({ kind }) => kind === "woken");
     if (mayHand && isWokenByItem) effects.push(await handSignals(tx, parts, row.id));
   }

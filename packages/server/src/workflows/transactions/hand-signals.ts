@@ -7,10 +7,12 @@ import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import { runningStep, StepStates } from "../domain/run-state.ts";
+import { mailboxSet, messagesUnread } from "../store/run-message.ts";
 import { signalWaitDelete, signalWaitFirst } from "../store/run-tree.ts";
 import { runLock, type RunRow } from "../store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import type { RunParts } from "./run-parts.ts";
+import { takeMessage } from "./messages/read-messages.ts";
 
 /** Hands the buffered signals of a locked run to the items that wait for them. */
 export async function handSignals(
@@ -31,7 +33,32 @@ export async function handSignals(
       handed.push({ kind: "handed", signal });
     }
   }
+  for (const owner of owners) effects.push(...(await handMessages(tx, parts, owner)));
   return mergeEffects([...effects, await advanceRuns(tx, parts, owners, () => handed)]);
+}
+
+/** The same for its messages. @param owner its state is changed */
+async function handMessages(
+  tx: Transaction,
+  parts: RunParts,
+  owner: RunRow,
+): Promise<readonly Effects[]> {
+  const { id, state } = owner;
+  if (!state.mailbox?.count) return [];
+  const effects: Effects[] = [];
+  for (const signal of (await messagesUnread(tx, id)).names) {
+    for (;;) {
+      const item = await lockWaitingItem(tx, id, signal);
+      const taken = item && (await takeMessage(tx, owner, state, signal));
+      if (item === undefined || taken === undefined) break;
+      const { payload } = taken;
+      effects.push(
+        await advanceRuns(tx, parts, [item], () => [{ kind: "signalled", signal, payload }]),
+      );
+    }
+  }
+  if (effects.length > 0) await mailboxSet(tx, owner, state.mailbox);
+  return effects;
 }
 
 /** The item of a run that has waited longest for a signal. */

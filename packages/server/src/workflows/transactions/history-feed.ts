@@ -73,7 +73,7 @@ export class Follower {
 
   /** Waits for the next revision, unless the function has something to react to. */
   async news(waitMsMax: number): Promise<void> {
-    if (this.#hasGivenUp || this.#records.some(({ state }) => state !== "waiting")) return;
+    if (this.#hasGivenUp || this.#records.some(isNews)) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(resolve, waitMsMax);
     this.#wake = resolve;
@@ -90,4 +90,9 @@ export class Follower {
     }));
     return { revision: this.#revision, records, hasMore: false };
   }
+}
+
+/** A function does not wait for its replies and published values. */
+function isNews({ kind, state }: NewRecord): boolean {
+  return state !== (kind === "reply" || kind === "publish" ? "succeeded" : "waiting");
 }

@@ -63,7 +63,7 @@ export interface RunParts extends Translations {
 }
 
 /** A run that starts. */
-export interface RunStart extends Inherited, Pick<RunState, "given"> {
+export interface RunStart extends Inherited, Pick<RunState, "given" | "uniqueKey"> {
   readonly id: string;
   readonly namespaceId: number;
   readonly programId: number;
@@ -111,6 +111,8 @@ export interface DecidedRun {
   /** Of a retry, for its dry run. Absent: its decider cannot tell. */
   readonly plan?: readonly PlannedStep[] | undefined;
   readonly row: RunRow;
+  /** Of what the decision has written about messages. */
+  readonly effects?: Effects | undefined;
   readonly program: Program;
   readonly decided: readonly Writes[];
   readonly children: Children;

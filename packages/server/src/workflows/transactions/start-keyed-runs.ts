@@ -26,6 +26,7 @@ import { startRuns } from "./advance-runs.ts";
 import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
+import { claimUniqueKeys } from "./messages/unique-keys.ts";
 
 export interface RunKeys {
   readonly idempotency:
@@ -61,7 +62,10 @@ export interface SingleStart extends KeyedRun {
 
 /** Whether a run can share a transaction with those of other calls: its keys need no decision about other runs' states. */
 export function isBatchable({ start, keys }: KeyedRun): boolean {
-  return (start.limit ?? keys.debounce) === undefined && keys.idempotency?.isFreedAtEnd !== true;
+  return (
+    (start.limit ?? start.uniqueKey ?? keys.debounce) === undefined &&
+    keys.idempotency?.isFreedAtEnd !== true
+  );
 }
 
 /**
@@ -84,8 +88,9 @@ export function startKeyedRuns(
       return answer;
     });
     const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
+    const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);
     const started = claimed.map((answer) => {
-      const runId = replaced.holderIds.get(answer.runId);
+      const runId = replaced.holderIds.get(answer.runId) ?? holderIds.get(answer.runId);
       return runId === undefined ? answer : { runId, isDuplicate: true };
     });
     const delayed = runs.map(({ start, keys }) => ({
@@ -163,6 +168,26 @@ async function replaceWaiting(
     tx,
     debounced.filter(({ start }) => !present.has(start.id)),
   );
+}
+
+/** Claims the unique keys of the runs that are new. The idempotency key of one that finds a holder then leads to that holder. */
+async function uniqueHolders(
+  tx: Transaction,
+  runs: readonly KeyedRun[],
+  answers: readonly StartedRun[],
+  isRepeat: boolean,
+): Promise<ReadonlyMap<string, string>> {
+  if (runs.every(({ start }) => start.uniqueKey === undefined)) return new Map();
+  const starts = (await newRuns(tx, runs, answers, isRepeat)).map(({ start }) => start);
+  const holderIds = await claimUniqueKeys(tx, starts);
+  for (const { start, keys } of runs) {
+    const jobId = holderIds.get(start.id);
+    if (jobId === undefined || keys.idempotency === undefined) continue;
+    const claim = { ...keys.idempotency, key: storedKey(keys.idempotency.key), jobId };
+    await idempotencyRelease(tx, start.namespaceId, [{ key: claim.key, jobId: start.id }]);
+    await idempotencyClaim(tx, start.namespaceId, [claim], claim.keepMs);
+  }
+  return holderIds;
 }
 
 /** Jobs have keys of their own. */

@@ -114,6 +114,7 @@ export async function writeRuns(
     inserted,
     stopped,
     settled,
+    ...runs.flatMap(({ effects }) => effects ?? []),
     {
       timerInMs: hasNext ? 0 : Number.isFinite(timerInMs) ? Math.max(0, timerInMs) : undefined,
       changedJobIds: runs.map((run) => run.row.id),

@@ -12,6 +12,7 @@ import { STREAM_CASES } from "./streams.ts";
 import { WEBHOOK_CASES } from "./webhooks.ts";
 import { WORKER_CASES } from "./workers.ts";
 import { WORKFLOW_CASES } from "./workflows.ts";
+import { MESSAGE_CASES } from "./messages.ts";
 
 export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   jobs: JOB_CASES,
@@ -35,6 +36,7 @@ export const CASES: Readonly<Record<OperationName, Case>> = {
   ...STREAM_CASES,
   ...WEBHOOK_CASES,
   ...WORKFLOW_CASES,
+  ...MESSAGE_CASES,
   ...JOURNAL_CASES,
   ...WORKER_CASES,
   ...ACCESS_CASES,

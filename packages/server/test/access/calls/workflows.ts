@@ -195,6 +195,9 @@ export const WORKFLOW_CASES = {
       rest("POST /api/v1/runs/bulk", {
         body: { runs: [{ workflow: "w", input: marker("request") }] },
       }),
+      rpc(RunServiceService.startUnique, () =>
+        StartRunsRequest.fromPartial({ runs: [{ workflow: "w" }] }),
+      ),
       rpc(RunServiceService.startMany, () =>
         StartRunsRequest.fromPartial({ runs: [{ workflow: "w" }] }),
       ),

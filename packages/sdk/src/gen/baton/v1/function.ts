@@ -16,7 +16,10 @@ export interface StepRecord {
   atMs: number;
   /** Identifies the step within its run. At most 200 characters. */
   name: string;
-  /** step, task, workflow, sleep, signal, approval, race, now, random, uuid, failure. Only from the server: stop. */
+  /**
+   * step, task, workflow, sleep, signal, approval, race, now, random, uuid, failure, reply, publish, send, ask, join.
+   * Only from the server: stop.
+   */
   kind: string;
   /** running, waiting, succeeded, failed, cancelled. Only from the server: due, skipped, reset. */
   state: string;
@@ -50,7 +53,7 @@ export interface StepRecord {
   isCleanUp?:
     | boolean
     | undefined;
-  /** Of a received signal: its place among the signals of the run. Set by the server. */
+  /** Of a received signal: its place among the signals of the run, set by the server. Of a reply: that of its message. */
   arrival?:
     | number
     | undefined;
@@ -70,7 +73,7 @@ export interface NewStepRecord {
   fillsSecrets: boolean;
   /** Signals that the function has received and not read, as by the losers of a race. They go back to the run's buffer. */
   returned: ReturnedSignal[];
-  /** For the handler of a task. At most 300 characters. */
+  /** For the handler of a task, or the default id of a message. At most 300 characters. */
   idempotencyKey?:
     | string
     | undefined;
@@ -108,7 +111,7 @@ export interface Checkpoint {
   /** At most 1,000. None: only reads. */
   records: NewStepRecord[];
   /**
-   * The function only waits for the calls in these records, and its worker can spare the slot. The server may delay the
+   * The function only waits for the calls or messages in these records, and its worker can spare the slot. The server may delay the
    * acknowledgement by up to 25 ms, to include the end of a call.
    */
   awaitsCall?: boolean | undefined;

@@ -52,6 +52,16 @@ export interface Webhook {
     | undefined;
   /** Set by the server. */
   updatedBy: string;
+  /** Template of the unique key of the run to start or to signal. */
+  uniqueKey?:
+    | string
+    | undefined;
+  /** JSON: template of the input of the run that a signal starts if its unique key has no unfinished one. */
+  startInput?:
+    | Buffer
+    | undefined;
+  /** Waits this long for the run's reply to the signal, which is then the body of the response. */
+  replyTimeoutMs?: number | undefined;
 }
 
 export interface ListWebhooksRequest {
@@ -125,6 +135,9 @@ function createBaseWebhook(): Webhook {
     url: "",
     updatedAt: undefined,
     updatedBy: "",
+    uniqueKey: undefined,
+    startInput: undefined,
+    replyTimeoutMs: undefined,
   };
 }
 
@@ -174,6 +187,15 @@ export const Webhook: MessageFns<Webhook> = {
     }
     if (message.updatedBy !== "") {
       writer.uint32(122).string(message.updatedBy);
+    }
+    if (message.uniqueKey !== undefined) {
+      writer.uint32(130).string(message.uniqueKey);
+    }
+    if (message.startInput !== undefined) {
+      writer.uint32(138).bytes(message.startInput);
+    }
+    if (message.replyTimeoutMs !== undefined) {
+      writer.uint32(144).int32(message.replyTimeoutMs);
     }
     return writer;
   },
@@ -311,6 +333,30 @@ export const Webhook: MessageFns<Webhook> = {
             message.updatedBy = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.uniqueKey = reader.string();
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.startInput = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.replyTimeoutMs = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -343,6 +389,9 @@ export const Webhook: MessageFns<Webhook> = {
     message.url = object.url ?? "";
     message.updatedAt = object.updatedAt ?? undefined;
     message.updatedBy = object.updatedBy ?? "";
+    message.uniqueKey = object.uniqueKey ?? undefined;
+    message.startInput = object.startInput ?? undefined;
+    message.replyTimeoutMs = object.replyTimeoutMs ?? undefined;
     return message;
   },
 };

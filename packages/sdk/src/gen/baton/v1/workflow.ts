@@ -98,7 +98,11 @@ export interface StartRunRequest {
     | number
     | undefined;
   /** As for jobs; each workflow has its own keys. Not together with delay_ms or run_at. */
-  debounce: Debounce | undefined;
+  debounce:
+    | Debounce
+    | undefined;
+  /** If an unfinished run of the workflow has this key, that run is returned. Not together with debounce. */
+  uniqueKey?: string | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -741,6 +745,61 @@ export interface RunChange {
   refusal?: string | undefined;
 }
 
+/** Either run_id, or workflow and key. */
+export interface RunAddress {
+  runId: string;
+  workflow: string;
+  /** The unique key. */
+  key: string;
+  /** Input and options of the run that starts if the key has no unfinished one. Its workflow is ignored. */
+  start: StartRunRequest | undefined;
+}
+
+export interface SendMessageRequest {
+  to: RunAddress | undefined;
+  name: string;
+  /** JSON. Default: null. */
+  payload: Buffer;
+  /** An address takes one message of each id. Default: a new one. */
+  id: string;
+  /** For Ask: 0 to 60,000. Default: 30,000. */
+  waitMs?: number | undefined;
+}
+
+export interface SendMessageResponse {
+  runId: string;
+  /** The message has started a run. */
+  isStarted: boolean;
+}
+
+export interface AskResponse {
+  runId: string;
+  /** False: wait_ms is over. */
+  isReplied: boolean;
+  /** JSON. */
+  reply: Buffer;
+}
+
+export interface GetStateRequest {
+  /** A key stands for its latest run, also if that has ended. */
+  to:
+    | RunAddress
+    | undefined;
+  /** Default: all. */
+  name?: string | undefined;
+}
+
+export interface PublishedState {
+  runId: string;
+  values: PublishedValue[];
+}
+
+export interface PublishedValue {
+  name: string;
+  /** JSON. */
+  value: Buffer;
+}
+
 function createBaseWorkflow(): Workflow {
   return { name: "", version: 0, createdAt: undefined, definition: "" };
 }
@@ -1185,6 +1244,7 @@ function createBaseStartRunRequest(): StartRunRequest {
     runAt: undefined,
     waitedMs: undefined,
     debounce: undefined,
+    uniqueKey: undefined,
   };
 }
 
@@ -1231,6 +1291,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.debounce !== undefined) {
       Debounce.encode(message.debounce, writer.uint32(114).fork()).join();
+    }
+    if (message.uniqueKey !== undefined) {
+      writer.uint32(122).string(message.uniqueKey);
     }
     return writer;
   },
@@ -1360,6 +1423,14 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.debounce = Debounce.decode(reader, reader.uint32());
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.uniqueKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1395,6 +1466,7 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     message.debounce = (object.debounce !== undefined && object.debounce !== null)
       ? Debounce.fromPartial(object.debounce)
       : undefined;
+    message.uniqueKey = object.uniqueKey ?? undefined;
     return message;
   },
 };
@@ -7372,6 +7444,549 @@ export const RunChange: MessageFns<RunChange> = {
   },
 };
 
+function createBaseRunAddress(): RunAddress {
+  return { runId: "", workflow: "", key: "", start: undefined };
+}
+
+export const RunAddress: MessageFns<RunAddress> = {
+  encode(message: RunAddress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.workflow !== "") {
+      writer.uint32(18).string(message.workflow);
+    }
+    if (message.key !== "") {
+      writer.uint32(26).string(message.key);
+    }
+    if (message.start !== undefined) {
+      StartRunRequest.encode(message.start, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunAddress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunAddress();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.start = StartRunRequest.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunAddress>, I>>(base?: I): RunAddress {
+    return RunAddress.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunAddress>, I>>(object: I): RunAddress {
+    const message = createBaseRunAddress();
+    message.runId = object.runId ?? "";
+    message.workflow = object.workflow ?? "";
+    message.key = object.key ?? "";
+    message.start = (object.start !== undefined && object.start !== null)
+      ? StartRunRequest.fromPartial(object.start)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSendMessageRequest(): SendMessageRequest {
+  return { to: undefined, name: "", payload: Buffer.alloc(0), id: "", waitMs: undefined };
+}
+
+export const SendMessageRequest: MessageFns<SendMessageRequest> = {
+  encode(message: SendMessageRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.to !== undefined) {
+      RunAddress.encode(message.to, writer.uint32(10).fork()).join();
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.payload.length !== 0) {
+      writer.uint32(26).bytes(message.payload);
+    }
+    if (message.id !== "") {
+      writer.uint32(34).string(message.id);
+    }
+    if (message.waitMs !== undefined) {
+      writer.uint32(40).int32(message.waitMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SendMessageRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSendMessageRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.to = RunAddress.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.payload = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.waitMs = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SendMessageRequest>, I>>(base?: I): SendMessageRequest {
+    return SendMessageRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SendMessageRequest>, I>>(object: I): SendMessageRequest {
+    const message = createBaseSendMessageRequest();
+    message.to = (object.to !== undefined && object.to !== null) ? RunAddress.fromPartial(object.to) : undefined;
+    message.name = object.name ?? "";
+    message.payload = object.payload ?? Buffer.alloc(0);
+    message.id = object.id ?? "";
+    message.waitMs = object.waitMs ?? undefined;
+    return message;
+  },
+};
+
+function createBaseSendMessageResponse(): SendMessageResponse {
+  return { runId: "", isStarted: false };
+}
+
+export const SendMessageResponse: MessageFns<SendMessageResponse> = {
+  encode(message: SendMessageResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.isStarted !== false) {
+      writer.uint32(16).bool(message.isStarted);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SendMessageResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSendMessageResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isStarted = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SendMessageResponse>, I>>(base?: I): SendMessageResponse {
+    return SendMessageResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SendMessageResponse>, I>>(object: I): SendMessageResponse {
+    const message = createBaseSendMessageResponse();
+    message.runId = object.runId ?? "";
+    message.isStarted = object.isStarted ?? false;
+    return message;
+  },
+};
+
+function createBaseAskResponse(): AskResponse {
+  return { runId: "", isReplied: false, reply: Buffer.alloc(0) };
+}
+
+export const AskResponse: MessageFns<AskResponse> = {
+  encode(message: AskResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.isReplied !== false) {
+      writer.uint32(16).bool(message.isReplied);
+    }
+    if (message.reply.length !== 0) {
+      writer.uint32(26).bytes(message.reply);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AskResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAskResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isReplied = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reply = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AskResponse>, I>>(base?: I): AskResponse {
+    return AskResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AskResponse>, I>>(object: I): AskResponse {
+    const message = createBaseAskResponse();
+    message.runId = object.runId ?? "";
+    message.isReplied = object.isReplied ?? false;
+    message.reply = object.reply ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseGetStateRequest(): GetStateRequest {
+  return { to: undefined, name: undefined };
+}
+
+export const GetStateRequest: MessageFns<GetStateRequest> = {
+  encode(message: GetStateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.to !== undefined) {
+      RunAddress.encode(message.to, writer.uint32(10).fork()).join();
+    }
+    if (message.name !== undefined) {
+      writer.uint32(18).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetStateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetStateRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.to = RunAddress.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetStateRequest>, I>>(base?: I): GetStateRequest {
+    return GetStateRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetStateRequest>, I>>(object: I): GetStateRequest {
+    const message = createBaseGetStateRequest();
+    message.to = (object.to !== undefined && object.to !== null) ? RunAddress.fromPartial(object.to) : undefined;
+    message.name = object.name ?? undefined;
+    return message;
+  },
+};
+
+function createBasePublishedState(): PublishedState {
+  return { runId: "", values: [] };
+}
+
+export const PublishedState: MessageFns<PublishedState> = {
+  encode(message: PublishedState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    for (const v of message.values) {
+      PublishedValue.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PublishedState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePublishedState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.values.push(PublishedValue.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PublishedState>, I>>(base?: I): PublishedState {
+    return PublishedState.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PublishedState>, I>>(object: I): PublishedState {
+    const message = createBasePublishedState();
+    message.runId = object.runId ?? "";
+    message.values = object.values?.map((e) => PublishedValue.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBasePublishedValue(): PublishedValue {
+  return { name: "", value: Buffer.alloc(0) };
+}
+
+export const PublishedValue: MessageFns<PublishedValue> = {
+  encode(message: PublishedValue, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.value.length !== 0) {
+      writer.uint32(18).bytes(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PublishedValue {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePublishedValue();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PublishedValue>, I>>(base?: I): PublishedValue {
+    return PublishedValue.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PublishedValue>, I>>(object: I): PublishedValue {
+    const message = createBasePublishedValue();
+    message.name = object.name ?? "";
+    message.value = object.value ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
 export type WorkflowServiceDefinition = typeof WorkflowServiceDefinition;
 export const WorkflowServiceDefinition = {
   name: "WorkflowService",
@@ -7566,6 +8181,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+    startUnique: {
+      name: "StartUnique",
+      requestType: StartRunsRequest as typeof StartRunsRequest,
+      requestStream: false,
+      responseType: StartRunsResponse as typeof StartRunsResponse,
+      responseStream: false,
+      options: {},
+    },
     /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
     startEach: {
       name: "StartEach",
@@ -7661,6 +8285,33 @@ export const RunServiceDefinition = {
       requestType: SignalRunRequest as typeof SignalRunRequest,
       requestStream: false,
       responseType: SignalRunResponse as typeof SignalRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Gives a message to a run, and starts that run if need be. Answers after the commit. */
+    send: {
+      name: "Send",
+      requestType: SendMessageRequest as typeof SendMessageRequest,
+      requestStream: false,
+      responseType: SendMessageResponse as typeof SendMessageResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Also waits for the reply. Repeat it with the same id to wait on. */
+    ask: {
+      name: "Ask",
+      requestType: SendMessageRequest as typeof SendMessageRequest,
+      requestStream: false,
+      responseType: AskResponse as typeof AskResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The values that a run has published. */
+    getState: {
+      name: "GetState",
+      requestType: GetStateRequest as typeof GetStateRequest,
+      requestStream: false,
+      responseType: PublishedState as typeof PublishedState,
       responseStream: false,
       options: {},
     },
@@ -7806,6 +8457,16 @@ export const RunServiceService = {
     responseSerialize: (value: StartRunsResponse): Buffer => Buffer.from(StartRunsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartRunsResponse => StartRunsResponse.decode(value),
   },
+  /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+  startUnique: {
+    path: "/baton.v1.RunService/StartUnique" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StartRunsRequest): Buffer => Buffer.from(StartRunsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StartRunsRequest => StartRunsRequest.decode(value),
+    responseSerialize: (value: StartRunsResponse): Buffer => Buffer.from(StartRunsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StartRunsResponse => StartRunsResponse.decode(value),
+  },
   /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
   startEach: {
     path: "/baton.v1.RunService/StartEach" as const,
@@ -7914,6 +8575,36 @@ export const RunServiceService = {
     requestDeserialize: (value: Buffer): SignalRunRequest => SignalRunRequest.decode(value),
     responseSerialize: (value: SignalRunResponse): Buffer => Buffer.from(SignalRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SignalRunResponse => SignalRunResponse.decode(value),
+  },
+  /** Gives a message to a run, and starts that run if need be. Answers after the commit. */
+  send: {
+    path: "/baton.v1.RunService/Send" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SendMessageRequest): Buffer => Buffer.from(SendMessageRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SendMessageRequest => SendMessageRequest.decode(value),
+    responseSerialize: (value: SendMessageResponse): Buffer => Buffer.from(SendMessageResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SendMessageResponse => SendMessageResponse.decode(value),
+  },
+  /** Also waits for the reply. Repeat it with the same id to wait on. */
+  ask: {
+    path: "/baton.v1.RunService/Ask" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SendMessageRequest): Buffer => Buffer.from(SendMessageRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SendMessageRequest => SendMessageRequest.decode(value),
+    responseSerialize: (value: AskResponse): Buffer => Buffer.from(AskResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AskResponse => AskResponse.decode(value),
+  },
+  /** The values that a run has published. */
+  getState: {
+    path: "/baton.v1.RunService/GetState" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetStateRequest): Buffer => Buffer.from(GetStateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetStateRequest => GetStateRequest.decode(value),
+    responseSerialize: (value: PublishedState): Buffer => Buffer.from(PublishedState.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PublishedState => PublishedState.decode(value),
   },
   /** Runs failed and cancelled steps again, and those behind them. */
   retry: {
@@ -8057,6 +8748,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   start: handleUnaryCall<StartRunRequest, StartRunResponse>;
   /** Starts 1 to 1,000 runs, all or none. */
   startMany: handleUnaryCall<StartRunsRequest, StartRunsResponse>;
+  /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+  startUnique: handleUnaryCall<StartRunsRequest, StartRunsResponse>;
   /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
   startEach: handleUnaryCall<StartEachRequest, StartEachResponse>;
   /** The lost answer of a Start or StartMany; see JobService.Recover. */
@@ -8078,6 +8771,12 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   cancel: handleUnaryCall<CancelRunRequest, CancelRunResponse>;
   /** Tells a run something that one of its steps waits for, now or later. */
   signal: handleUnaryCall<SignalRunRequest, SignalRunResponse>;
+  /** Gives a message to a run, and starts that run if need be. Answers after the commit. */
+  send: handleUnaryCall<SendMessageRequest, SendMessageResponse>;
+  /** Also waits for the reply. Repeat it with the same id to wait on. */
+  ask: handleUnaryCall<SendMessageRequest, AskResponse>;
+  /** The values that a run has published. */
+  getState: handleUnaryCall<GetStateRequest, PublishedState>;
   /** Runs failed and cancelled steps again, and those behind them. */
   retry: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
   /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
@@ -8134,6 +8833,22 @@ export interface RunServiceClient extends Client {
     callback: (error: ServiceError | null, response: StartRunsResponse) => void,
   ): ClientUnaryCall;
   startMany(
+    request: StartRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StartRunsResponse) => void,
+  ): ClientUnaryCall;
+  /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+  startUnique(
+    request: StartRunsRequest,
+    callback: (error: ServiceError | null, response: StartRunsResponse) => void,
+  ): ClientUnaryCall;
+  startUnique(
+    request: StartRunsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StartRunsResponse) => void,
+  ): ClientUnaryCall;
+  startUnique(
     request: StartRunsRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,
@@ -8297,6 +9012,54 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SignalRunResponse) => void,
+  ): ClientUnaryCall;
+  /** Gives a message to a run, and starts that run if need be. Answers after the commit. */
+  send(
+    request: SendMessageRequest,
+    callback: (error: ServiceError | null, response: SendMessageResponse) => void,
+  ): ClientUnaryCall;
+  send(
+    request: SendMessageRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SendMessageResponse) => void,
+  ): ClientUnaryCall;
+  send(
+    request: SendMessageRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SendMessageResponse) => void,
+  ): ClientUnaryCall;
+  /** Also waits for the reply. Repeat it with the same id to wait on. */
+  ask(
+    request: SendMessageRequest,
+    callback: (error: ServiceError | null, response: AskResponse) => void,
+  ): ClientUnaryCall;
+  ask(
+    request: SendMessageRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AskResponse) => void,
+  ): ClientUnaryCall;
+  ask(
+    request: SendMessageRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AskResponse) => void,
+  ): ClientUnaryCall;
+  /** The values that a run has published. */
+  getState(
+    request: GetStateRequest,
+    callback: (error: ServiceError | null, response: PublishedState) => void,
+  ): ClientUnaryCall;
+  getState(
+    request: GetStateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PublishedState) => void,
+  ): ClientUnaryCall;
+  getState(
+    request: GetStateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PublishedState) => void,
   ): ClientUnaryCall;
   /** Runs failed and cancelled steps again, and those behind them. */
   retry(

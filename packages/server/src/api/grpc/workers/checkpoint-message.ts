@@ -82,6 +82,7 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     isInDoubt: record.isInDoubt || undefined,
     isAdded: record.isAdded || undefined,
     isCleanUp: record.isCleanUp || undefined,
+    arrival: record.kind === "reply" ? record.arrival : undefined,
     dueMs: record.dueMs && Math.min(Math.max(0, record.dueMs), DUE_MS_MAX),
   };
 }

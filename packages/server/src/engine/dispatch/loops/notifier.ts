@@ -17,6 +17,8 @@ const WakeUp = z.object({
   lanes: z.array(z.number()).optional(),
   /** Running attempts that should stop: job, attempt, worker, message. */
   stops: z.array(z.tuple([z.string(), z.number(), z.number(), z.string()])).optional(),
+  /** See `Effects`. */
+  hints: z.array(z.string()).optional(),
   /** A limit of jobs was defined or deleted. */
   isLimitChanged: z.boolean().optional(),
   /** A pause began or ended. */
@@ -45,6 +47,7 @@ export class Notifier {
   #lanes = new Set<number>();
   #stops: [string, number, number, string][] = [];
   #tasks = new Map<string, [number, string]>();
+  #hints = new Set<string>();
   #isLimitChanged = false;
   #isHoldChanged = false;
   #timer: NodeJS.Timeout | undefined;
@@ -62,6 +65,12 @@ export class Notifier {
   stop(jobId: string, attempt: number, workerId: number, message: string): void {
     if (!this.#options.hasOthers()) return;
     this.#stops.push([jobId, attempt, workerId, message.slice(0, STOP_MESSAGE_CHARACTERS)]);
+    this.#schedule();
+  }
+
+  hints(hints: readonly string[]): void {
+    if (!this.#options.hasOthers()) return;
+    for (const hint of hints) this.#hints.add(hint);
     this.#schedule();
   }
 
@@ -100,11 +109,13 @@ export class Notifier {
       ...chunks([...this.#lanes], LANES_PER_MESSAGE).map((lanes) => ({ server, lanes })),
       ...chunks(this.#stops, STOPS_PER_MESSAGE).map((stops) => ({ server, stops })),
       ...chunks([...this.#tasks.values()], TASKS_PER_MESSAGE).map((tasks) => ({ server, tasks })),
+      ...chunks([...this.#hints], HINTS_PER_MESSAGE).map((hints) => ({ server, hints })),
       ...(this.#isLimitChanged ? [{ server, isLimitChanged: true }] : []),
       ...(this.#isHoldChanged ? [{ server, isHoldChanged: true }] : []),
     ];
     this.#lanes = new Set();
     this.#stops = [];
+    this.#hints = new Set();
     this.#tasks = new Map();
     this.#isLimitChanged = false;
     this.#isHoldChanged = false;
@@ -116,6 +127,7 @@ export class Notifier {
 const LANES_PER_MESSAGE = Math.floor(PAYLOAD_BYTES_MAX / 11);
 const STOP_MESSAGE_CHARACTERS = 80;
 const STOPS_PER_MESSAGE = Math.floor(PAYLOAD_BYTES_MAX / (80 + STOP_MESSAGE_CHARACTERS * 6));
+const HINTS_PER_MESSAGE = Math.floor(PAYLOAD_BYTES_MAX / 63);
 const TASKS_PER_MESSAGE = Math.floor(PAYLOAD_BYTES_MAX / 145);
 
 function chunks<Item>(items: readonly Item[], size: number): Item[][] {

@@ -113,7 +113,10 @@ function returned(run: FunctionDraft, given: unknown): void {
     return abort(run, { ...state.ending, error: told || error });
   } else if (kind === "returned") {
     const output = JSON.stringify(value);
-    return close(run, { state: "succeeded", output, error: undefined }, isUnsettled);
+    close(run, { state: "succeeded", output, error: undefined }, isUnsettled);
+    if (state.mailbox !== undefined && Array.isArray(unread))
+      run.closing = { isKept: true, unread: unread.map(String) };
+    return;
   } else if (kind === "continued") {
     const closing = { isKept: true, unread: Array.isArray(unread) ? unread.map(String) : [] };
     const isClean = !isUnsettled && own.isRepaired !== true && closing.unread.length === 0;

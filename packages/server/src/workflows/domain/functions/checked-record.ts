@@ -1,6 +1,7 @@
 /** A record from a worker, as the decider gets it. */
 import type { JobTarget } from "../../../engine/domain/job-target.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
+import type { Outgoing } from "../messages/message.ts";
 
 export interface CheckedRecord {
   readonly record: NewRecord;
@@ -27,6 +28,7 @@ export interface WakeUp {
 
 /** What the server does for a step that waits. */
 export interface Request extends Pick<RecordHead, "target" | "approvers" | "title" | "details"> {
+  readonly outgoing?: Outgoing | undefined;
   readonly job?: JobTarget | undefined;
   readonly delayMs?: number | undefined;
   readonly run?:

@@ -1,4 +1,5 @@
 /** What workers send about a durable function, and how it is checked. */
+import { AppError } from "../../../base/errors.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { isPermitted, type Caller } from "../../../base/scope.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
@@ -12,6 +13,7 @@ import { jobOf } from "../step-job.ts";
 import { StepProblem } from "../step-problem.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
 import { isOvertaken, type StepRecord } from "./history.ts";
+import { readOutgoing } from "../messages/outgoing-request.ts";
 
 export interface SentRecord extends Omit<CheckedRecord, "request"> {
   /** Of a record that waits: a step of a definition. */
@@ -40,7 +42,12 @@ export interface CheckpointAck extends AttemptRef, HistoryPage {
 }
 
 /** Whether a record only has to be appended: it needs no decision. */
-export function isPlain({ record: { state }, returned = [], warning }: CheckedRecord): boolean {
+export function isPlain({
+  record: { kind, state },
+  returned = [],
+  warning,
+}: CheckedRecord): boolean {
+  if (kind === "reply" || kind === "publish") return false;
   return state !== "waiting" && state !== "cancelled" && returned.length === 0 && !warning;
 }
 
@@ -75,7 +82,7 @@ export function checkRecord(
     const request = requestOf(sent, caller, payloadBytesMax);
     return { record, request, returned, idempotencyKey, warning };
   } catch (error) {
-    if (!(error instanceof StepProblem)) throw error;
+    if (!(error instanceof StepProblem || error instanceof AppError)) throw error;
     return {
       record: { ...record, state: "failed", error: { code: error.code, message: error.message } },
       returned,
@@ -85,6 +92,8 @@ export function checkRecord(
 
 function requestOf(sent: SentRecord, caller: Caller, payloadBytesMax: number): Request {
   const { kind } = sent.record;
+  if (kind === "send" || kind === "ask" || kind === "join")
+    return readOutgoing(kind, sent, caller, payloadBytesMax);
   const { step, problems } = readLoneStep(sent.request);
   refuse(problems[0]);
   const { task, workflow, wait, approval } = step;

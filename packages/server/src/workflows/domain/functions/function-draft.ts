@@ -6,6 +6,7 @@ import type { PlannedStep } from "../repairs/retry-plan.ts";
 import type { RunState } from "../run-state.ts";
 import type { FunctionState } from "./function-state.ts";
 import type { NewRecord, RecordedStep, StepRecord } from "./history.ts";
+import type { Outgoing } from "../messages/message.ts";
 
 export interface FunctionFacts extends Pick<
   RunFacts,
@@ -52,6 +53,12 @@ export class FunctionDraft {
   readonly stopped: number[] = [];
   /** Places whose timers are of no use any more. */
   readonly expired: number[] = [];
+  /** Steps that send to, ask or join other runs. */
+  readonly outgoing: (readonly [id: string, request: Outgoing])[] = [];
+  /** Messages may be among the buffered signals, or in `held`. */
+  hasReturnedSignals = false;
+  /** The arrivals of the signals that stay with their waits in a repair. */
+  held: readonly number[] = [];
   end: RunEnd | undefined;
   /** The run had ended so before, and was only reopened for an unresolved step. */
   isEndedAgain = false;

@@ -94,6 +94,8 @@ export interface Wait extends Pick<
   | "details"
 > {
   readonly sinceMs: number;
+  /** Of a step that sends to, asks or joins another run. */
+  readonly outgoingId?: string | undefined;
   /** It continues an earlier job or child run. */
   readonly isAgain?: boolean | undefined;
   /** Its job or child run. */

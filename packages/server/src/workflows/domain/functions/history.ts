@@ -25,6 +25,11 @@ export const WORKER_KINDS = [
   "random",
   "uuid",
   "failure",
+  "reply",
+  "publish",
+  "send",
+  "ask",
+  "join",
 ] as const;
 export type RecordKind = (typeof WORKER_KINDS)[number] | "stop";
 

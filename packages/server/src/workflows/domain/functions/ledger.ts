@@ -32,6 +32,10 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const records = [...stored, ...added];
   const steps = stepsOf(records);
   const unresolved = unresolvedIn(run, records, steps, closing.isKept);
+  returnSignals(
+    run,
+    (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []),
+  );
   if (end === undefined) {
     const earlier = unresolved.map((one) => {
       return { ...one, step: `${one.step} (generation ${run.generation})`, canUndo: false };
@@ -43,10 +47,7 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
     )
       warn(state, "More steps of earlier generations are unresolved than the run can list.");
     own.carried = state.unresolved;
-    return returnSignals(
-      run,
-      (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []),
-    );
+    return;
   }
   setUnresolved(state, [...unresolved, ...(own.carried ?? [])]);
   const { state: outcome, error } = causeOf(run, end, steps.get(FAILURE));

@@ -75,7 +75,7 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
     else resetSteps(run, steps, undefined);
   } catch (error) {
     if (!(error instanceof RefusedChange)) throw error;
-    [run.records.length, run.state.signals] = [0, signals];
+    [run.records.length, run.state.signals, run.held] = [0, signals, []];
     abort(
       run,
       ending ?? { state: "failed", error: { code: "change_refused", message: error.message } },

@@ -59,7 +59,7 @@ export function resetSteps(
       run.own.decisions &&= run.own.decisions.filter(({ name }) => name !== step.name);
     if (isDecided && rerun === undefined) keepDecision(run, step);
     const isKept = isDecided || (step.output !== undefined && !isNewKey);
-    const hasKey = step.kind === "step" || step.kind === "task";
+    const hasKey = ["step", "task", "send", "ask"].includes(step.kind);
     const round = (step.round ?? 0) + (isNewKey ? 1 : 0);
     run.plan.push({
       ...{ step: step.name, action: isKept && !hasKey ? "redeliver" : "run", isNewKey },
@@ -185,7 +185,8 @@ export function reset(
   place?: string,
 ): void {
   const { name, kind, state, isUndoable, compensates, round = 0 } = step;
-  const isAction = ["step", "task", "workflow"].includes(kind) && !compensates && !isMarker(name);
+  const isAction =
+    ["step", "task", "workflow", "send", "ask"].includes(kind) && !compensates && !isMarker(name);
   const hasEffect = isAction && !isNewKey && (state === "succeeded" || isInDoubt(step));
   run.tell({
     ...{ name, kind, state: "reset", round: isNewKey ? round + 1 : round },

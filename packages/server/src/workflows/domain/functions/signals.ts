@@ -4,9 +4,15 @@ import { buffer, bufferOf, handed } from "../decider/wait.ts";
 import type { ReceivedSignal } from "./checked-record.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { RecordedStep } from "./history.ts";
+import type { RunState } from "../run-state.ts";
 
-export function nextArrival({ own, facts }: FunctionDraft): number {
-  return (own.lastArrival = Math.max(facts.nowMs, (own.lastArrival ?? 0) + 1));
+export function nextArrival({ own, state, facts }: FunctionDraft): number {
+  return (own.lastArrival = arrivalAt(state, facts.nowMs));
+}
+
+/** Of the next signal or message. */
+export function arrivalAt({ function: own, mailbox }: Partial<RunState>, nowMs: number): number {
+  return Math.max(nowMs, (own?.lastArrival ?? 0) + 1, (mailbox?.lastArrival ?? 0) + 1);
 }
 
 /** Of the buffered signals of a name. Servers of schema 0121 buffer and take signals without them. */
@@ -39,6 +45,7 @@ export function handSignal(run: FunctionDraft, step: number, name: string): void
 /** It was accepted once, so the limits of the buffer do not apply. */
 export function giveBack(run: FunctionDraft, { name, payload, arrival = 0 }: ReceivedSignal): void {
   const { state } = run;
+  run.hasReturnedSignals = true;
   const arrivals = arrivalsOf(run, name);
   if (arrival > 0 && arrivals.includes(arrival)) return;
   const index = arrivals.filter((other) => other > 0 && other < arrival).length;
@@ -65,26 +72,30 @@ export function restoreSignals(
   rerun: RecordedStep | undefined,
 ): void {
   const losers = unnumberedLosers(run, steps);
-  const held = new Map<number | undefined, string>();
-  for (const { arrival, target = "", returned = [] } of steps.filter(
-    (one) => !discarded.has(one),
-  )) {
+  const held = new Set<number>();
+  for (const { arrival, kind, returned = [] } of steps.filter((one) => !discarded.has(one))) {
     for (const one of returned) held.delete(one);
-    if (arrival) held.set(arrival, target);
+    if (arrival && kind === "signal") held.add(arrival);
   }
   returnSignals(
     run,
     [...discarded].filter((step) => step !== rerun && !losers.has(step)),
   );
-  for (const name of new Set(held.values())) {
+  dropSignals(run, held);
+  [run.held, run.hasReturnedSignals] = [[...held], true];
+}
+
+/** Takes the signals with these arrivals out of the buffer. */
+export function dropSignals(run: FunctionDraft, dropped: ReadonlySet<number | undefined>): void {
+  for (const name of Object.keys(run.state.signals)) {
     const arrivals = arrivalsOf(run, name);
-    const payloads = bufferOf(run.state, name).filter((_, index) => !held.has(arrivals[index]));
+    const payloads = bufferOf(run.state, name).filter((_, index) => !dropped.has(arrivals[index]));
     if (payloads.length === arrivals.length) continue;
     run.state.signals = { ...run.state.signals, [name]: payloads };
     setArrivals(
       run,
       name,
-      arrivals.filter((one) => !held.has(one)),
+      arrivals.filter((one) => !dropped.has(one)),
     );
   }
 }

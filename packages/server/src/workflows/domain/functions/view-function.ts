@@ -27,6 +27,11 @@ const KINDS: Readonly<Record<RecordKind, StepKind | undefined>> = {
   now: "pass",
   random: "pass",
   uuid: "pass",
+  reply: "pass",
+  publish: "pass",
+  send: "wait",
+  ask: "wait",
+  join: "wait",
   stop: undefined,
   failure: undefined,
 };

@@ -18,6 +18,7 @@ import {
 } from "./function-state.ts";
 import { compensationOf, type RecordedStep, type RecordHead } from "./history.ts";
 import { arrivalsOf, giveBack, handSignal, keepSignal, nextArrival } from "./signals.ts";
+import { published } from "./publish.ts";
 
 type Signalled = Extract<Happening, { readonly kind: "signalled" }>;
 
@@ -30,7 +31,7 @@ export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord
     if (place !== undefined) {
       if (record.state === "cancelled") run.cancelWait(place);
     } else if (request === undefined) {
-      run.append(record);
+      run.append(record.kind === "publish" ? published(run, record) : record);
     } else if (places.size >= WAITS_MAX) {
       const message = `A function can wait for at most ${WAITS_MAX} steps at a time.`;
       run.append({ ...record, state: "failed", error: { code: "resource_exhausted", message } });
@@ -51,7 +52,7 @@ function openWait(
 ): number {
   const { own, state, facts } = run;
   const { name, kind, attempts, isUndoable, compensates } = record;
-  const { job, delayMs, run: child, forMs, untilMs, ...shown } = request;
+  const { job, delayMs, run: child, outgoing, forMs, untilMs, ...shown } = request;
   const isCleanUp = state.ending !== undefined || compensates !== undefined || record.isCleanUp;
   const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
   const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : facts.nowMs + forMs);
@@ -62,6 +63,8 @@ function openWait(
   };
   const workId = earlierId ?? (job === undefined ? undefined : facts.newId());
   run.forgetWork(name);
+  const outgoingId = outgoing && facts.newId();
+  if (outgoing && outgoingId) run.outgoing.push([outgoingId, outgoing]);
   own.waits[step] = {
     name,
     kind,
@@ -72,6 +75,7 @@ function openWait(
     workId,
     isAgain: earlierId !== undefined || undefined,
     sinceMs: facts.nowMs,
+    outgoingId,
     ...shown,
   };
   run.append({ ...record, ...shown, dueMs, workId, key });
@@ -128,7 +132,8 @@ function waitOver(run: FunctionDraft, step: number): void {
   if (wait?.dueMs === undefined || wait.dueMs > run.facts.nowMs + 1) return;
   if (wait.kind === "step") return run.settle(step, { state: "due" });
   if (wait.kind === "sleep") return run.settle(step, { state: "succeeded" });
-  const awaited = wait.kind === "signal" ? `signal ${JSON.stringify(wait.target)}` : "the approval";
+  const other = wait.kind === "approval" ? "the approval" : "the other run";
+  const awaited = wait.kind === "signal" ? `signal ${JSON.stringify(wait.target)}` : other;
   const error = { code: "signal_timed_out", message: `Timed out waiting for ${awaited}.` };
   run.settle(step, { state: "failed", error });
 }
@@ -163,7 +168,11 @@ export function signalled(run: FunctionDraft, happening: Signalled): void {
   run.settle(
     step,
     error === undefined
-      ? { state: "succeeded", output: JSON.stringify(payload), arrival: nextArrival(run) }
+      ? {
+          state: "succeeded",
+          output: JSON.stringify(payload),
+          arrival: happening.arrival ?? nextArrival(run),
+        }
       : { state: "failed", error },
   );
 }

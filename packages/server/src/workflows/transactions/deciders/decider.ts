@@ -52,6 +52,8 @@ export interface Decider extends StepReader {
   readonly isResetWithParent: boolean;
   /** It records all in a journal, so it also hears of a pause, and of a child whose retry has failed at once. */
   readonly hasJournal: boolean;
+  /** To messages. */
+  readonly canReply?: true;
 }
 
 /** What views, guards and approvals ask about the steps of a run. */

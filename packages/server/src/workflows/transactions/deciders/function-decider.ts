@@ -29,6 +29,7 @@ import {
   SELF,
 } from "../../store/function-record.ts";
 import { runCommandInsert } from "../../store/run-command.ts";
+import { outgoingInsert } from "../../store/run-outgoing.ts";
 import { runDescendantsForget, runsEndedWith } from "../../store/run-tree.ts";
 import {
   runEndRead,
@@ -40,6 +41,8 @@ import {
 } from "../../store/run.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../../store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
+import { offerMessages } from "../messages/read-messages.ts";
+import { settleMessages } from "../messages/settle-messages.ts";
 import type { Children, RunParts } from "../run-parts.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
@@ -48,6 +51,7 @@ export const FUNCTION_DECIDER: Decider = {
   ...FUNCTION_STEPS,
   isResetWithParent: false,
   hasJournal: false,
+  canReply: true,
   reopensParent: () => false,
 
   async decide(tx, parts, { row, program }, happenings) {
@@ -69,7 +73,11 @@ export const FUNCTION_DECIDER: Decider = {
       },
     );
     const children: Children = { started: [], adopted: [], timers: [] };
-    for (const happening of happenings) takeHappening(run, happening);
+    for (const happening of happenings) {
+      if (run.state.mailbox?.count && happening.kind === "checkpointed")
+        await offerMessages(tx, row, run, happening.records);
+      takeHappening(run, happening);
+    }
     if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
     if (isDue(run)) {
       const input = run.anew?.input;
@@ -81,12 +89,17 @@ export const FUNCTION_DECIDER: Decider = {
     }
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
+    let effects = run.state.mailbox && (await settleMessages(tx, row, run));
+    for (const [id, request] of run.outgoing) {
+      await outgoingInsert(tx.unawaited(), row, id, request);
+      effects = { ...effects, dueInMs: 0 };
+    }
     const { state, end, jobs, timers, stopped, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
     if (end !== undefined && !run.isEndedAgain)
       await startFollower(tx, parts, row, program, end, children);
     const decided = [{ jobs, timers, stopped, values: [], changes: [], awaited: [] }];
-    return { row, program, decided, children, records, state, end, plan };
+    return { row, program, decided, children, records, state, end, plan, effects };
   },
 
   async breakOff(tx, parts, locked, error) {

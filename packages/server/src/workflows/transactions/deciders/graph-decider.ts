@@ -8,6 +8,7 @@ import { packStep } from "../../domain/program.ts";
 import { readState } from "../../domain/run-state.ts";
 import { runValueSave } from "../../store/run-value.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
+import { messageForGraph } from "../messages/read-messages.ts";
 import { ValueReader } from "../read-values.ts";
 import type { Children, DecidedRun, RunParts, Writes } from "../run-parts.ts";
 import { RUN_BUDGET_MIN, type Decider } from "./decider.ts";
@@ -53,6 +54,8 @@ export const GRAPH_DECIDER: Decider = {
       budget.ms -= tookMs;
       next =
         answer.runs.length === 0 ? [] : await startChildren(tx, parts, row, answer.runs, children);
+      if (next.length === 0 && end === undefined && state.mailbox?.count)
+        next = await messageForGraph(tx, row, program, state);
       if (next.length === 0 || answer.values.length === 0) {
         decided.push(answer);
         continue;

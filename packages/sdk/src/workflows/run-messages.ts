@@ -1,0 +1,158 @@
+/** The part of the client that is about messages and published state. Each message has an id, so a lost response is safe to repeat. */
+import { randomUUID } from "node:crypto";
+
+import { BatonError } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
+import { withTimeout } from "../base/timeout.ts";
+import type * as wire from "../gen/baton/v1/workflow.ts";
+import { parseTrusted } from "../jobs/from-wire.ts";
+import { readWaitOptions, type ResultOptions } from "../jobs/job-handle.ts";
+import { refuseTransaction } from "../outbox/misplaced.ts";
+import { entryOfMessage } from "../outbox/new-entry.ts";
+import {
+  hasTransaction,
+  writeEntry,
+  type InTransaction,
+  type OutboxHandle,
+} from "../outbox/transaction.ts";
+import { checkMessage, checkText } from "../transport/check-message.ts";
+import type { Services } from "../transport/services.ts";
+import { callUnary, type CallLimits } from "../transport/unary.ts";
+import {
+  checkRunMessage,
+  readKeyAddress,
+  type KeyAddress,
+  type KeyedStart,
+  type RunAddress,
+  type RunMessage,
+  type SentMessage,
+} from "./run-address.ts";
+
+export interface RunMessages {
+  /** Writes a message to the outbox in your transaction. A relay sends it after the commit. */
+  send(to: RunAddress, message: RunMessage, options: InTransaction): Promise<OutboxHandle>;
+  /**
+   * Gives a message to a run, which buffers it until a step reads it. Resolves after the commit.
+   *
+   * @throws BatonError run_not_found, run_finished, resource_exhausted while the buffer is full; those of a start
+   */
+  send(to: RunAddress, message: RunMessage): Promise<SentMessage>;
+  /**
+   * Sends a message to a function, and waits for its reply. A repeat with the same id gets the same reply.
+   *
+   * @throws BatonError no_reply; deadline_exceeded after `timeoutMs`, with `details.messageId` (the message stays); those of `send`
+   */
+  ask<Reply = unknown>(
+    to: RunAddress,
+    message: RunMessage,
+    options?: ResultOptions,
+  ): Promise<Reply>;
+  /** What a run has published under this name. A key stands for its latest run. @throws BatonError run_not_found */
+  state<Value = unknown>(to: RunAddress, name: string): Promise<Value | undefined>;
+}
+
+interface Starts {
+  readonly startRequest: (
+    workflow: KeyAddress["workflow"],
+    input: unknown,
+    options: Omit<KeyedStart, "input">,
+  ) => Promise<wire.StartRunRequest>;
+  /** Gives the server the workflow when it does not know it yet. */
+  readonly withWorkflow: <Answer>(
+    workflow: KeyAddress["workflow"],
+    send: () => Promise<Answer>,
+  ) => Promise<Answer>;
+}
+
+/** Of one call. A server notices no earlier that its caller has left. */
+const WAIT_MS = 10_000;
+
+export function makeRunMessages(
+  services: Services,
+  limits: CallLimits,
+  { startRequest, withWorkflow }: Starts,
+): RunMessages {
+  const { runs, parseJson } = services;
+  const repeated = { ...limits, repeat: "idempotent" } as const;
+  const requestOf = async (
+    to: RunAddress,
+    message: RunMessage,
+  ): Promise<wire.SendMessageRequest> => {
+    checkRunMessage(message);
+    const { name, payload = null, id = randomUUID() } = message;
+    const request = {
+      to: addressOf(to),
+      name,
+      id,
+      payload: Buffer.from(jsonText("payload", payload)),
+    };
+    if (typeof to !== "string" && to.start !== undefined) {
+      const { input, ...options } = to.start;
+      request.to.start = await startRequest(to.workflow, input, options);
+    }
+    checkMessage(request);
+    return request;
+  };
+  function send(to: RunAddress, message: RunMessage, options: InTransaction): Promise<OutboxHandle>;
+  function send(to: RunAddress, message: RunMessage): Promise<SentMessage>;
+  async function send(
+    to: RunAddress,
+    message: RunMessage,
+    options?: InTransaction,
+  ): Promise<SentMessage | OutboxHandle> {
+    const request = await requestOf(to, message);
+    if (hasTransaction(options))
+      return writeEntry(options.tx, entryOfMessage(request, services.connection.namespace));
+    refuseTransaction("send", options);
+    return withWorkflow(workflowOf(to), () => callUnary(services, runs.send, request, repeated));
+  }
+  return {
+    send,
+    ask: async <Reply>(to: RunAddress, message: RunMessage, options: ResultOptions = {}) => {
+      refuseTransaction("ask", options);
+      const wait = readWaitOptions(options);
+      const request = { ...(await requestOf(to, message)), waitMs: WAIT_MS };
+      const answer = await withTimeout(wait, async (signal) => {
+        const call = { ...repeated, signal, timeoutMs: limits.timeoutMs + WAIT_MS };
+        try {
+          for (;;) {
+            const asked = await withWorkflow(workflowOf(to), () =>
+              callUnary(services, runs.ask, request, call),
+            );
+            if (asked.isReplied) return asked;
+          }
+        } catch (error) {
+          if (signal.aborted) return undefined;
+          throw error;
+        }
+      });
+      if (answer !== undefined) return parseTrusted<Reply>(answer.reply, "reply", parseJson);
+      throw new BatonError(
+        "deadline_exceeded",
+        `no reply to ${request.name} within ${wait.timeoutMs} ms; the run may still handle it, so ask again with the id ${request.id}`,
+        { messageId: request.id, timeoutMs: wait.timeoutMs },
+      );
+    },
+    state: async <Value>(to: RunAddress, name: string) => {
+      checkText("name", name);
+      const request = { to: addressOf(to), name };
+      checkMessage(request);
+      const { values } = await callUnary(services, runs.getState, request, {
+        ...limits,
+        repeat: "safe",
+      });
+      const found = values.find((one) => one.name === name);
+      return found && parseTrusted<Value>(found.value, "state", parseJson);
+    },
+  };
+}
+
+/** Without its start. @throws BatonError invalid_argument */
+export function addressOf(to: RunAddress): wire.RunAddress {
+  const given = typeof to === "string" ? { runId: to } : readKeyAddress(to);
+  return { runId: "", workflow: "", key: "", start: undefined, ...given };
+}
+
+function workflowOf(to: RunAddress): KeyAddress["workflow"] {
+  return typeof to === "string" ? "" : to.workflow;
+}

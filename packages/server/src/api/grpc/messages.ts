@@ -1,0 +1,28 @@
+/** From the requests about messages to their values. */
+import type { RunAddress, SendMessageRequest } from "@baton/sdk/contract";
+import { RUN_OPTIONS } from "@baton/sdk/internal";
+
+import { checkJsonText, parseJsonText } from "../../base/json/json-text.ts";
+import { oneAddress, type Address, type Message } from "../../workflows/domain/messages/message.ts";
+import { readOptions } from "../read-options.ts";
+import { presentText, requireJson } from "./present.ts";
+
+export function messageOf(
+  { to, name, payload, id }: SendMessageRequest,
+  bytesMax: number,
+): Message {
+  const text =
+    payload.length === 0
+      ? "null"
+      : requireJson(parseJsonText(payload, { bytesMax }), "payload").text;
+  return { to: addressOf(to, bytesMax), name, payload: text, id: presentText(id) };
+}
+
+export function addressOf(to: RunAddress | undefined, bytesMax: number): Address {
+  const start = to?.start && {
+    ...readOptions(RUN_OPTIONS, to.start, "message"),
+    input: requireJson(checkJsonText(to.start.input || "null", { bytesMax }), "input").text,
+    traceParent: presentText(to.start.traceParent),
+  };
+  return oneAddress({ ...to, start });
+}

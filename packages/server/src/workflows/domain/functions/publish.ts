@@ -1,0 +1,25 @@
+/** Bounds the state that a function publishes. */
+import { EMPTY_MAILBOX } from "../messages/mailbox.ts";
+import type { FunctionDraft } from "./function-draft.ts";
+import type { NewRecord } from "./history.ts";
+
+/** Each decision writes the names, and one response has all values. */
+const NAMES_MAX = 100;
+const BYTES_MAX = 2 * 1024 * 1024;
+
+/** @param record without an output, it deletes its value @returns the record to append */
+export function published({ state, facts }: FunctionDraft, record: NewRecord): NewRecord {
+  const { target = "", output } = record;
+  if (record.state !== "succeeded") return record;
+  const sizes = new Map(state.mailbox?.published);
+  if (output === undefined) sizes.delete(target);
+  else sizes.set(target, Buffer.byteLength(output));
+  const bytesMax = Math.max(BYTES_MAX, facts.payloadBytesMax);
+  if (sizes.size > NAMES_MAX || sizes.values().reduce((a, b) => a + b, 0) > bytesMax) {
+    const message = `A run can publish at most ${NAMES_MAX} values with ${bytesMax} bytes together.`;
+    const error = { code: "resource_exhausted", message };
+    return { ...record, state: "failed", output: undefined, error };
+  }
+  state.mailbox = { ...EMPTY_MAILBOX, ...state.mailbox, published: [...sizes] };
+  return record;
+}

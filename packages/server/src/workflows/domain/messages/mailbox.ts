@@ -1,0 +1,23 @@
+/** What the state of a run says about its messages. A run that uses none has no mailbox, and pays no statement for them. */
+
+export interface Mailbox {
+  /** Of the unread messages. */
+  readonly count: number;
+  readonly bytes: number;
+  readonly lastArrival?: number;
+  /** A function has asked or joined the run. */
+  readonly isAwaited?: boolean;
+  /** The sizes of its published values. */
+  readonly published?: readonly (readonly [name: string, bytes: number])[];
+}
+
+export const EMPTY_MAILBOX: Mailbox = { count: 0, bytes: 0 };
+
+/** Of the unread messages of a run. */
+export const MAILBOX_COUNT_MAX = 10_000;
+export const MAILBOX_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The hint for those who wait for one reply; without `arrival`, for any reply of the run. */
+export function replyHint(runId: string, arrival?: number): string {
+  return `${runId} ${arrival ?? "all"}`;
+}

@@ -1,0 +1,141 @@
+/** Messages and their addresses. docs/messages.md is the specification. */
+import { hash } from "node:crypto";
+
+import type { OptionValues, RUN_OPTIONS } from "@baton/sdk/internal";
+
+import { AppError } from "../../../base/errors.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { checkText, checkWorkName, show, type SpecProblem } from "../../../base/names.ts";
+import { refuse } from "../../../base/pages.ts";
+import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
+
+/** The id of a run, or its unique key. */
+export type Address = string | KeyAddress;
+
+export interface KeyAddress {
+  readonly workflow: string;
+  readonly key: string;
+  /** Starts a run if the key has no unfinished one. */
+  readonly start?: KeyedStart | undefined;
+}
+
+export interface KeyedStart extends Omit<OptionValues<typeof RUN_OPTIONS>, "runAt"> {
+  /** JSON text. */
+  readonly input: string;
+  /** Text once it has been stored. */
+  readonly runAt?: Date | string | undefined;
+  readonly traceParent?: string | undefined;
+}
+
+export interface Message {
+  readonly to: Address;
+  readonly name: string;
+  /** JSON text. */
+  readonly payload: string;
+  /** An address takes one message of each id. @default a new one */
+  readonly id?: string | undefined;
+}
+
+export interface Sent {
+  readonly runId: string;
+  readonly isStarted: boolean;
+}
+
+export interface AskOptions {
+  readonly waitMs?: number | undefined;
+  /** Ends the wait. */
+  readonly signal?: AbortSignal | undefined;
+  /** Of a receipt to commit with the message. */
+  readonly requestId?: string | undefined;
+  /** Only waits for the reply to an earlier message with this id. */
+  readonly isSent?: boolean | undefined;
+}
+
+/** How long one call waits for a reply: below the idle timeouts of load balancers. */
+export const ASK_WAIT_MS = { default: 30_000, max: 60_000 };
+
+export interface Asked {
+  readonly runId: string;
+  readonly isReplied: boolean;
+  /** JSON text. */
+  readonly reply?: string | undefined;
+}
+
+/** What a step of a function wants from another run. */
+export type Outgoing =
+  | ({ readonly kind: "send" | "ask"; readonly id: string } & Message)
+  | { readonly kind: "join"; readonly to: Address };
+
+/** The idempotency key of a step fits. */
+const ID_CHARACTERS_MAX = 300;
+
+export function keyHashOf(namespaceId: number, { workflow, key }: KeyAddress): string {
+  return hash("sha256", JSON.stringify([namespaceId, workflow, key]), "base64");
+}
+
+/** @throws AppError invalid_argument */
+export function oneAddress({
+  runId = "",
+  workflow = "",
+  key = "",
+  start,
+}: Partial<KeyAddress> & { readonly runId?: string }): Address {
+  if (runId === "" && workflow !== "") return { workflow, key, start };
+  if (runId !== "" && workflow + key === "" && start === undefined) return runId;
+  throw new AppError("invalid_argument", "An address needs either runId, or workflow and key.");
+}
+
+export function startOf(to: Address): KeyedStart | undefined {
+  return typeof to === "string" ? undefined : to.start;
+}
+
+export function addressNotFound(to: Address): AppError {
+  if (typeof to === "string")
+    return new AppError("run_not_found", `Run ${to} not found.`, { runId: to });
+  const { workflow, key } = to;
+  const message = `No run of ${show(workflow)} has the key ${show(key)}.`;
+  return new AppError("run_not_found", message, { workflow, key });
+}
+
+/** @throws AppError invalid_argument, payload_too_large, run_not_found */
+export function checkMessage({ to, name, id, payload }: Message, bytesMax: number): void {
+  refuse(checkFilled("name", name) ?? checkFilled("id", id, ID_CHARACTERS_MAX));
+  if (name.startsWith("approval:"))
+    refuse({ field: "name", message: "A message cannot decide an approval. Use approve." });
+  checkAddress(to);
+  for (const [field, text = ""] of Object.entries({ payload, input: startOf(to)?.input })) {
+    const bytes = Buffer.byteLength(text);
+    if (bytes <= bytesMax) continue;
+    const message = `${field} must be at most ${bytesMax} bytes, got ${bytes}`;
+    throw new AppError("payload_too_large", message, { field, bytes, bytesMax });
+  }
+}
+
+/** @throws AppError invalid_argument, run_not_found */
+export function checkAddress(to: Address): void {
+  if (typeof to === "string") {
+    if (!isUuid(to)) throw addressNotFound(to);
+    return;
+  }
+  const { workflow, key, start } = to;
+  refuse(checkWorkName("workflow", workflow) ?? checkFilled("key", key));
+  if (start === undefined) return;
+  for (const field of ["idempotencyKey", "debounce", "uniqueKey"] as const)
+    if (start[field] !== undefined)
+      refuse({
+        field,
+        message: `start takes no ${field}: the key and the message's id deduplicate`,
+      });
+  const runAt = start.runAt === undefined ? undefined : new Date(start.runAt);
+  refuse(checkRunOptions({ ...start, runAt }));
+}
+
+function checkFilled(
+  field: string,
+  text: string | undefined,
+  charactersMax: number = KEY_CHARACTERS_MAX,
+): SpecProblem | undefined {
+  if (text === "") return { field, message: `${field} must not be empty` };
+  return checkText(field, text, charactersMax);
+}

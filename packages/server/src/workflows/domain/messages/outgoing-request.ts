@@ -1,0 +1,67 @@
+/** Reads the request of a step that sends to, asks or joins another run. See docs/protocol.md. */
+import { RUN_OPTIONS } from "@baton/sdk/internal";
+import { z } from "zod";
+
+import { AppError } from "../../../base/errors.ts";
+import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
+import { checkAddress, checkMessage, startOf, type Outgoing } from "./message.ts";
+
+const json = z
+  .unknown()
+  .optional()
+  .transform((value) => JSON.stringify(value ?? null));
+
+const Start = z.strictObject({
+  input: json,
+  version: z.int32().min(1).optional(),
+  correlationId: z.string().optional(),
+  tags: z.array(z.string()).optional(),
+  limit: z.strictObject({ key: z.string(), count: z.int() }).optional(),
+  whenFull: z.enum(RUN_OPTIONS.whenFull.choices).optional(),
+  delayMs: z.int().optional(),
+  runAt: z.iso.datetime({ offset: true }).optional(),
+});
+
+const Request = z.strictObject({
+  runId: z.string().optional(),
+  workflow: z.string().default(""),
+  key: z.string().default(""),
+  start: Start.optional(),
+  name: z.string().default(""),
+  payload: json,
+  id: z.string().optional(),
+  timeoutMs: z.int().min(0).max(RUN_OPTIONS.delayMs.max).optional(),
+});
+
+const PERMISSIONS: Readonly<Record<Outgoing["kind"], readonly Permission[]>> = {
+  send: ["runs:change"],
+  ask: ["runs:change", "payloads:read"],
+  join: ["runs:read", "payloads:read"],
+};
+
+/** @throws AppError invalid_argument, payload_too_large, permission_denied, run_not_found */
+export function readOutgoing(
+  kind: Outgoing["kind"],
+  sent: { readonly request?: unknown; readonly idempotencyKey?: string | undefined },
+  caller: Caller,
+  payloadBytesMax: number,
+): { readonly outgoing: Outgoing; readonly forMs: number | undefined } {
+  const { data, error } = Request.safeParse(sent.request);
+  if (data === undefined) {
+    const [{ path = [], message = "" } = {}] = error.issues;
+    throw new AppError("invalid_argument", `${path.join(".") || "request"}: ${message}`);
+  }
+  const { runId, name, payload, id = sent.idempotencyKey ?? "", timeoutMs, ...keyed } = data;
+  const to = runId ?? keyed;
+  const needed = PERMISSIONS[kind].concat(startOf(to) ? "runs:start" : []);
+  if (caller.tasks !== undefined || !needed.every((one) => isPermitted(caller, one)))
+    throw new AppError(
+      "permission_denied",
+      `The worker's identity ${JSON.stringify(caller.name)} needs ${needed.join(" and ")} without a restriction to tasks.`,
+    );
+  const outgoing = kind === "join" ? { kind, to } : { kind, to, name, payload, id };
+  if (outgoing.kind !== "join") checkMessage(outgoing, payloadBytesMax);
+  else if (startOf(to) === undefined) checkAddress(to);
+  else throw new AppError("invalid_argument", "join takes no start. Use ctx.call or ctx.send.");
+  return { outgoing, forMs: timeoutMs };
+}

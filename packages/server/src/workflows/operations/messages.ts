@@ -1,0 +1,150 @@
+/** Operations on the messages and the published state of runs. */
+import { randomUUID } from "node:crypto";
+
+import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
+import { checkText } from "../../base/names.ts";
+import { IN_NAMESPACE, operation } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
+import type { Permission } from "../../base/scope.ts";
+import { withRetry } from "../../db/retry.ts";
+import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
+import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import { replyHint } from "../domain/messages/mailbox.ts";
+import {
+  addressNotFound,
+  ASK_WAIT_MS,
+  checkAddress,
+  checkMessage,
+  keyHashOf,
+  startOf,
+  type Address,
+  type Asked,
+  type AskOptions,
+  type Message,
+  type Sent,
+} from "../domain/messages/message.ts";
+import { runIdFind } from "../store/run-key.ts";
+import { messageFind, publishedList, type MessageRow } from "../store/run-message.ts";
+import { runOutcome } from "../store/run.ts";
+import {
+  atAddress,
+  missingReply,
+  sendMessage,
+  type Delivery,
+} from "../transactions/messages/send-message.ts";
+import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
+
+const SENDS = {
+  ...CHANGES_RUN,
+  object: ({ to }: Message, ..._rest: unknown[]) => objectOf(to),
+  confirmsOnlyReplicated: true,
+} as const;
+
+export const MESSAGES = {
+  /** Answers after the commit. @param requestId of a receipt to commit with it @throws AppError as `sendMessage` and `runStart` */
+  messageSend: operation({
+    ...SENDS,
+    alsoNeeds: (_context, message) => startNeeds(message),
+    run: async (context: WorkflowContext, message: Message, requestId?: string): Promise<Sent> => {
+      const sent = await send(context, deliveryOf(context, message, false), requestId);
+      return { runId: sent.run_id, isStarted: sent.is_start };
+    },
+  }),
+  /** Also waits for the reply. A repeat with the same id waits on. @throws AppError no_reply, and as `messageSend` */
+  messageAsk: operation({
+    ...SENDS,
+    alsoNeeds: (_context, message) => ["payloads:read", ...startNeeds(message)],
+    run: ask,
+  }),
+  /** What a run has published, as JSON texts; for a key, its latest run. @param name absent: all @throws AppError run_not_found */
+  stateGet: operation({
+    ...IN_NAMESPACE,
+    permission: "payloads:read",
+    alsoNeeds: () => ["runs:read"],
+    object: (to) => objectOf(to),
+    payloads: "none",
+    run: async ({ db, namespaceId }: WorkflowContext, to: Address, name?: string) => {
+      checkAddress(to);
+      refuse(checkText("name", name, KEY_CHARACTERS_MAX));
+      return withRetry(db, async () => {
+        const runId = await runIdFind(db, namespaceId, to);
+        if (runId === undefined || !(await runOutcome(db, namespaceId, runId)))
+          throw addressNotFound(to);
+        return { runId, values: await publishedList(db, runId, name) };
+      });
+    },
+  }),
+};
+
+async function ask(
+  context: WorkflowContext,
+  given: Message,
+  options: AskOptions = {},
+): Promise<Asked> {
+  const { db, namespaceId, watchers } = context;
+  const { waitMs = ASK_WAIT_MS.default, signal, requestId, isSent } = options;
+  if (!(waitMs >= 0 && waitMs <= ASK_WAIT_MS.max))
+    refuse({ field: "waitMs", message: `waitMs must be 0 to ${ASK_WAIT_MS.max}, got ${waitMs}` });
+  const untilMs = performance.now() + waitMs;
+  const delivery = deliveryOf(context, given, true);
+  const find = () => withRetry(db, () => messageFind(db, namespaceId, delivery.to, delivery.id));
+  // First: a server that has no room for the wait must not take the message.
+  using hints = watchers.hints();
+  const listen = ({ run_id: runId, arrival }: MessageRow): boolean =>
+    hints.add([replyHint(runId), replyHint(runId, arrival)]);
+  let message = await (isSent === true ? find() : send(context, delivery, requestId, listen));
+  for (; message !== undefined; message = await find()) {
+    const { run_id: runId, reply } = message;
+    if (reply !== null) return { runId, isReplied: true, reply };
+    const error = await missingReply(db, namespaceId, message);
+    if (error !== undefined) throw error;
+    const leftMs = untilMs - performance.now();
+    if (leftMs <= 0 || signal?.aborted === true) return { runId, isReplied: false };
+    if (!listen(message)) await hints.wait(leftMs, signal);
+  }
+  throw addressNotFound(delivery.to);
+}
+
+/** @param beforeCommit is called while the run is locked, and so cannot reply */
+async function send(
+  { db, runs, announce, addressQueues }: WorkflowContext,
+  delivery: Delivery,
+  requestId: string | undefined,
+  beforeCommit?: (message: MessageRow) => void,
+): Promise<MessageRow> {
+  const { namespaceId, to, payload } = delivery;
+  const address = typeof to === "string" ? `${namespaceId} ${to}` : keyHashOf(namespaceId, to);
+  const write = async (isRepeat: boolean): Promise<MessageRow> => {
+    const { message, effects } = await atAddress(db, async (tx) => {
+      const sent = await sendMessage(tx, runs, delivery);
+      const items = [{ id: sent.message.run_id }];
+      if (requestId !== undefined)
+        await receiptInsert(tx, [{ namespaceId, requestId, items }], isRepeat);
+      beforeCommit?.(sent.message);
+      return sent;
+    });
+    announce(effects);
+    return message;
+  };
+  const bytes = payload.length + (startOf(to)?.input.length ?? 0);
+  return withRequestId(db, { namespaceId, requestId }, () =>
+    withRetry(db, (isRepeat) => addressQueues.inTurn(address, bytes, () => write(isRepeat))),
+  );
+}
+
+function deliveryOf(
+  { namespaceId, runs }: WorkflowContext,
+  message: Message,
+  isAsk: boolean,
+): Delivery {
+  checkMessage(message, runs.payloadBytesMax);
+  return { ...message, id: message.id ?? randomUUID(), namespaceId, isAsk };
+}
+
+function startNeeds({ to }: Message): readonly Permission[] {
+  return startOf(to) === undefined ? [] : ["runs:start"];
+}
+
+function objectOf(to: Address): string {
+  return typeof to === "string" ? to : `${to.workflow} ${to.key}`;
+}

@@ -1,0 +1,193 @@
+/** Statements about the messages and the published state of runs. Only a transaction that holds the run's lock changes them. */
+import { textArray } from "../../db/array-parameter.ts";
+import { sql, type Db } from "../../db/sql.ts";
+import type { Mailbox } from "../domain/messages/mailbox.ts";
+import {
+  keyHashOf,
+  startOf,
+  type Address,
+  type KeyedStart,
+  type Message,
+} from "../domain/messages/message.ts";
+import { runIdAt } from "./run-key.ts";
+import type { RunRow } from "./run.ts";
+
+export interface MessageRow {
+  readonly run_id: string;
+  readonly arrival: number;
+  readonly name: string;
+  readonly is_start: boolean;
+  readonly read_in: number | null;
+  readonly reply: string | null;
+  /** Of its run. Null: that has ended. */
+  readonly generation: number | null;
+}
+
+/** The message with this id that any run of the key has got, or the run at the address. */
+export async function messageFind(
+  db: Db,
+  namespaceId: number,
+  to: Address,
+  id: string,
+): Promise<MessageRow | undefined> {
+  const columns = sql`run_id, arrival, name, is_start, read_in, reply`;
+  const [row] = await db.query<MessageRow>(
+    sql`
+    select ${columns}, (select generation from baton.run where run.id = run_id) as generation
+      from (select ${columns} from baton.run_message
+             where key_hash = ${typeof to === "string" ? null : keyHashOf(namespaceId, to)} and id = ${id}
+            union all
+            select ${columns} from baton.run_message
+             where run_id = ${runIdAt(namespaceId, to)} and id = ${id} and namespace_id = ${namespaceId}) as message`,
+    "message_find",
+  );
+  return row;
+}
+
+export async function messageInsert(
+  tx: Db,
+  namespaceId: number,
+  { to, id, payload }: Message,
+  row: MessageRow,
+): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.run_message (run_id, arrival, namespace_id, read_in, is_start, id, key_hash, name, payload, start)
+    values (${row.run_id}, ${row.arrival}, ${namespaceId}, ${row.read_in}, ${row.is_start}, ${id},
+            ${typeof to === "string" ? null : keyHashOf(namespaceId, to)}, ${row.name}, ${payload},
+            ${row.is_start ? null : (JSON.stringify(startOf(to)) ?? null)})`,
+    "message_insert",
+  );
+}
+
+/** Leaves the revision, so that the next checkpoint of a running function still takes one statement. @returns the run as it is then */
+export async function mailboxSet(tx: Db, row: RunRow, mailbox: Mailbox): Promise<RunRow> {
+  const state = { ...row.state, mailbox };
+  await tx.query(
+    sql`update baton.run set state = ${JSON.stringify(state)}::json where id = ${row.id}`,
+    "mailbox_set",
+  );
+  return { ...row, state };
+}
+
+/** Marks the first unread message of a name as read. */
+export async function messageTake(
+  tx: Db,
+  { id, generation }: RunRow,
+  name: string,
+): Promise<{ readonly arrival: number; readonly payload: string } | undefined> {
+  const [row] = await tx.query<{ arrival: number; payload: string }>(
+    sql`
+    update baton.run_message set read_in = ${generation}
+     where run_id = ${id}
+       and arrival = (select min(arrival) from baton.run_message where run_id = ${id} and name = ${name} and read_in is null)
+    returning arrival, payload`,
+    "message_take",
+  );
+  return row;
+}
+
+/** @param readIn null: unread @returns the arrivals that are those of messages */
+export async function messageMark(
+  tx: Db,
+  runId: string,
+  arrivals: readonly number[],
+  readIn: number | null,
+): Promise<ReadonlySet<number>> {
+  const rows = await tx.query<{ arrival: number }>(sql`
+    update baton.run_message set read_in = ${readIn}
+     where run_id = ${runId} and arrival = any(${textArray(arrivals.map(String))}::text[]::bigint[])
+    returning arrival`);
+  return new Set(rows.map(({ arrival }) => arrival));
+}
+
+interface Unread extends Pick<Mailbox, "count" | "bytes"> {
+  readonly names: readonly string[];
+}
+
+export async function messagesUnread(db: Db, runId: string): Promise<Unread> {
+  const [row] = await db.query<Unread>(sql`
+    select count(*) as count, coalesce(sum(octet_length(payload)), 0) as bytes, coalesce(array_agg(distinct name), '{}') as names
+      from baton.run_message
+     where run_id = ${runId} and read_in is null`);
+  return row ?? { count: 0, bytes: 0, names: [] };
+}
+
+/** The first reply to a message stays. */
+export async function messageReply(
+  tx: Db,
+  runId: string,
+  arrival: number,
+  reply: string,
+): Promise<void> {
+  await tx.query(
+    sql`update baton.run_message set reply = ${reply} where run_id = ${runId} and arrival = ${arrival} and reply is null`,
+    "message_reply",
+  );
+}
+
+/** Of the first unread message that can start a run. One that was forwarded can only if this run has read any, so that it ends. */
+export async function messageNextStart(tx: Db, runId: string): Promise<KeyedStart | undefined> {
+  const [row] = await tx.query<{ start: KeyedStart }>(sql`
+    select start::json as start
+      from baton.run_message
+     where run_id = ${runId} and read_in is null and reply is null and start is not null
+       and (not is_forwarded or exists (select from baton.run_message where run_id = ${runId} and read_in is not null))
+     order by arrival
+     limit 1`);
+  return row?.start;
+}
+
+/** Moves the unread messages that were addressed by key. */
+export async function messageForward(tx: Db, fromId: string, toId: string): Promise<void> {
+  await tx.query(sql`
+    update baton.run_message set run_id = ${toId}, is_forwarded = true
+     where run_id = ${fromId} and read_in is null and reply is null and key_hash is not null`);
+}
+
+/** Deletes the old messages that earlier generations of endless runs have read. @returns how many of at most `limit` */
+export async function messagePrune(db: Db, beforeMs: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.run_message
+     where ctid = any(array(
+             select message.ctid
+               from baton.run
+               join baton.run_message as message on message.run_id = run.id
+              where run.generation > 1 and arrival < ${Math.floor(beforeMs)} and read_in < run.generation - 1
+              limit ${limit}))
+    returning run_id`);
+  return rows.length;
+}
+
+export async function publishedPut(
+  tx: Db,
+  runId: string,
+  name: string,
+  value: string,
+): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.run_published (run_id, name, value) values (${runId}, ${name}, ${value})
+        on conflict (run_id, name) do update set value = excluded.value`,
+    "published_put",
+  );
+}
+
+/** @param name absent: all */
+export async function publishedDelete(tx: Db, runId: string, name?: string): Promise<void> {
+  await tx.query(
+    sql`delete from baton.run_published where run_id = ${runId} and name = coalesce(${name ?? null}, name)`,
+  );
+}
+
+/** @param name absent: all */
+export function publishedList(
+  db: Db,
+  runId: string,
+  name: string | undefined,
+): Promise<readonly { readonly name: string; readonly value: string }[]> {
+  return db.query(
+    sql`select name, value from baton.run_published where run_id = ${runId} and name = coalesce(${name ?? null}, name) order by name`,
+    "published_list",
+  );
+}

@@ -1,0 +1,85 @@
+/** Statements about the steps by which functions send to, ask and join other runs. */
+import { dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
+import { sql, type Db } from "../../db/sql.ts";
+import type { Outgoing } from "../domain/messages/message.ts";
+import type { RunRow } from "./run.ts";
+
+export interface OutgoingRow {
+  readonly id: string;
+  readonly run_id: string;
+  readonly namespace_id: number;
+  readonly target_id: string | null;
+  readonly request: Outgoing;
+}
+
+export async function outgoingInsert(
+  tx: Db,
+  sender: RunRow,
+  id: string,
+  request: Outgoing,
+): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.run_outgoing (id, run_id, namespace_id, request)
+    values (${id}, ${sender.id}, ${sender.namespace_id}, ${JSON.stringify(request)})`,
+    "outgoing_insert",
+  );
+}
+
+export function outgoingNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
+  return db.query(
+    sql`
+    select id, namespace_id, ${dueIn(sql`due_at`)}
+      from baton.run_outgoing
+     where ${isAmong(sql`id`, among)}
+     order by due_at, number
+     limit ${limit}`,
+    "outgoing_next_due",
+  );
+}
+
+export async function outgoingGetDue(db: Db, id: string): Promise<OutgoingRow | undefined> {
+  const [row] = await db.query<OutgoingRow>(
+    sql`
+    select id, run_id, namespace_id, target_id, request::json as request
+      from baton.run_outgoing
+     where id = ${id} and due_at <= baton.clock()`,
+    "outgoing_get_due",
+  );
+  return row;
+}
+
+export interface Postponed {
+  readonly forMs: number;
+  readonly targetId?: string;
+  readonly arrival?: number | undefined;
+}
+
+export async function outgoingPostpone(
+  tx: Db,
+  id: string,
+  { forMs, targetId, arrival }: Postponed,
+): Promise<void> {
+  await tx.query(sql`
+    update baton.run_outgoing
+       set due_at = baton.clock() + ${forMs}::integer * interval '1 millisecond',
+           target_id = coalesce(${targetId ?? null}, target_id), arrival = coalesce(${arrival ?? null}, arrival)
+     where id = ${id}`);
+}
+
+/** Makes the steps due that wait for a locked run. @param arrival only those that wait for this reply @returns whether there are any */
+export async function outgoingWake(
+  tx: Db,
+  targetId: string,
+  arrival: number | undefined,
+): Promise<boolean> {
+  const rows = await tx.query(sql`
+    update baton.run_outgoing set due_at = baton.clock()
+     where target_id = ${targetId} ${arrival === undefined ? sql`` : sql`and arrival = ${arrival}`}
+    returning id`);
+  return rows.length > 0;
+}
+
+export async function outgoingDelete(tx: Db, id: string): Promise<void> {
+  await tx.query(sql`delete from baton.run_outgoing where id = ${id}`, "outgoing_delete");
+}

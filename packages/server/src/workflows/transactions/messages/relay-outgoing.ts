@@ -1,0 +1,136 @@
+/**
+ * Carries out the steps by which functions send to, ask and join other runs.
+ *
+ * A checkpoint only stores such a step, because it cannot lock a second run in order. Here both runs are locked, so a send commits with
+ * the end of its step, and one that was cancelled first sends nothing. A step that must wait is due again when its target answers.
+ */
+import { AppError, ERRORS } from "../../../base/errors.ts";
+import type { Among } from "../../../db/among.ts";
+import type { Database } from "../../../db/db.ts";
+import { withConflictRetry } from "../../../db/retry.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
+import type { Ended } from "../../domain/decision.ts";
+import { waitsOf } from "../../domain/functions/function-state.ts";
+import { EMPTY_MAILBOX } from "../../domain/messages/mailbox.ts";
+import { addressNotFound } from "../../domain/messages/message.ts";
+import { requireNewServers, runIdFind } from "../../store/run-key.ts";
+import { mailboxSet, messageFind } from "../../store/run-message.ts";
+import * as store from "../../store/run-outgoing.ts";
+import { runEndRead, runLock, runOutcome } from "../../store/run.ts";
+import { advanceRuns } from "../advance-runs.ts";
+import type { RunParts } from "../run-parts.ts";
+import { AddressChanged, atAddress, missingReply, sendMessage } from "./send-message.ts";
+
+/** After a retryable refusal, such as by a full buffer. */
+const RETRY_MS = 1_000;
+/** Finds the rows of steps that were cancelled or have timed out. */
+const RECHECK_MS = 3_600_000;
+
+type Progress = (Pick<Ended, "state" | "result" | "error"> | store.Postponed) & {
+  readonly effects?: Effects;
+};
+
+/** In order, each in a transaction of its own. @returns how many were due */
+export async function relayDue(
+  {
+    db,
+    runs,
+    announce,
+  }: {
+    readonly db: Database;
+    readonly runs: RunParts;
+    readonly announce: (effects: Effects) => void;
+  },
+  limit: number,
+  among: Among,
+): Promise<{ readonly count: number; readonly effects: Effects }> {
+  const due = (await store.outgoingNextDue(db, limit, among)).filter((one) => one.due_in_ms <= 0);
+  for (const { id } of due)
+    announce(await withConflictRetry(db, () => atAddress(db, (tx) => relay(tx, runs, id))));
+  return { count: due.length, effects: NO_EFFECTS };
+}
+
+async function relay(tx: Transaction, parts: RunParts, id: string): Promise<Effects> {
+  const row = await store.outgoingGetDue(tx, id);
+  if (row === undefined) return NO_EFFECTS;
+  const { run_id: runId, namespace_id: namespaceId, request } = row;
+  const targetId = row.target_id ?? (await runIdFind(tx, namespaceId, request.to));
+  const sender = (await runLock(tx, [runId, targetId ?? runId])).find((one) => one.id === runId);
+  const [step] = waitsOf(sender?.state.function).find(([, wait]) => wait.outgoingId === id) ?? [];
+  if (step === undefined) {
+    await store.outgoingDelete(tx.unawaited(), id);
+    return NO_EFFECTS;
+  }
+  const { effects = NO_EFFECTS, ...progress } = await tx
+    .savepoint((part) => carryOut(part, parts, row, targetId))
+    .catch(refused);
+  if ("forMs" in progress) {
+    await store.outgoingPostpone(tx.unawaited(), id, progress);
+    return effects;
+  }
+  await store.outgoingDelete(tx.unawaited(), id);
+  // Read again: it can have sent to itself.
+  const rows = await runLock(tx, [runId]);
+  const ended = await advanceRuns(tx, parts, rows, () => [{ kind: "ended", step, ...progress }]);
+  return mergeEffects([effects, ended]);
+}
+
+function refused(error: unknown): Progress {
+  if (!(error instanceof AppError)) throw error;
+  const { code, message } = error;
+  const isRetried = ERRORS[code].isRetryable && code !== "run_limit_reached";
+  return isRetried ? { forMs: RETRY_MS } : { state: "dead", error: { code, message } };
+}
+
+async function carryOut(
+  tx: Transaction,
+  parts: RunParts,
+  row: store.OutgoingRow,
+  targetId: string | undefined,
+): Promise<Progress> {
+  const { namespace_id: namespaceId, request } = row;
+  if (request.kind !== "send" && targetId === row.run_id)
+    throw new AppError("invalid_argument", `A run cannot ${request.kind} itself.`);
+  if (request.kind === "join") return join(tx, row, targetId);
+  const isAsk = request.kind === "ask";
+  // Its run can have been removed, and it must not be sent again then.
+  if (row.target_id !== null && !(await messageFind(tx, namespaceId, request.to, request.id)))
+    throw addressNotFound(row.target_id);
+  const { message, effects } = await sendMessage(tx, parts, { ...request, namespaceId, isAsk });
+  const result = isAsk
+    ? message.reply
+    : JSON.stringify({ runId: message.run_id, isStarted: message.is_start });
+  if (result !== null) return { state: "succeeded", result, effects };
+  const error = await missingReply(tx, namespaceId, message);
+  if (error !== undefined) throw error;
+  const waiting = await awaitRun(tx, message.run_id);
+  // Another run than the locked one can have replied since the message was read.
+  const forMs = message.run_id === targetId ? waiting.forMs : 0;
+  return { ...waiting, forMs, arrival: message.arrival, effects };
+}
+
+async function join(
+  tx: Transaction,
+  row: store.OutgoingRow,
+  targetId: string | undefined,
+): Promise<Progress> {
+  await requireNewServers(tx);
+  const outcome =
+    targetId === undefined ? undefined : await runOutcome(tx, row.namespace_id, targetId);
+  if (targetId === undefined || outcome === undefined) throw addressNotFound(row.request.to);
+  const [end] = await runEndRead(tx, [targetId]);
+  if (end === undefined) return awaitRun(tx, targetId);
+  if (end.outcome === "succeeded") return { state: "succeeded", result: end.output ?? "null" };
+  // Not its own code: compensation_failed would count as that of a child.
+  const message = `Run ${targetId} has ended (${end.outcome}): ${end.error?.message ?? ""}`;
+  return { state: "dead", error: { code: "run_failed", message } };
+}
+
+async function awaitRun(tx: Transaction, targetId: string): Promise<store.Postponed> {
+  const [target] = await runLock(tx, [targetId]);
+  if (target === undefined) throw new AddressChanged();
+  const { mailbox = EMPTY_MAILBOX } = target.state;
+  if (mailbox.isAwaited !== true) await mailboxSet(tx, target, { ...mailbox, isAwaited: true });
+  return { forMs: RECHECK_MS, targetId };
+}

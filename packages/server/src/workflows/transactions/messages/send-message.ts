@@ -1,0 +1,186 @@
+/**
+ * Gives a message to the run at an address, and starts that run if need be, in one transaction.
+ *
+ * The run's lock orders its messages, and orders each of them against its end. A repeat is looked for after that lock, or after the
+ * lock of the key if there is no run, so it finds the first message wherever that has gone.
+ */
+import { AppError } from "../../../base/errors.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import { show } from "../../../base/names.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { requireReplicated } from "../../../db/replication.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
+import { waitsOf } from "../../domain/functions/function-state.ts";
+import { arrivalAt } from "../../domain/functions/signals.ts";
+import {
+  EMPTY_MAILBOX,
+  MAILBOX_BYTES_MAX,
+  MAILBOX_COUNT_MAX,
+} from "../../domain/messages/mailbox.ts";
+import { addressNotFound, type Message } from "../../domain/messages/message.ts";
+import { requireNewServers, runIdAt, runIdFind } from "../../store/run-key.ts";
+import {
+  mailboxSet,
+  messageFind,
+  messageInsert,
+  type MessageRow,
+} from "../../store/run-message.ts";
+import { runLock, runLockOne, runOutcome, type RunRow } from "../../store/run.ts";
+import { advanceRuns } from "../advance-runs.ts";
+import { runFinished } from "../change-runs.ts";
+import { deciderOf } from "../deciders/choose-decider.ts";
+import { handSignals } from "../hand-signals.ts";
+import type { RunParts } from "../run-parts.ts";
+import { startLimitedRuns } from "../start-limited-runs.ts";
+import { claimUniqueKeys, prepareStart } from "./unique-keys.ts";
+
+export interface Delivery extends Message {
+  readonly id: string;
+  readonly namespaceId: number;
+  /** Refuses a run that cannot reply. */
+  readonly isAsk: boolean;
+}
+
+interface Delivered {
+  readonly message: MessageRow;
+  readonly effects: Effects;
+}
+
+/** Another transaction has started, ended or revived the run at an address between two statements. */
+export class AddressChanged extends Error {}
+
+const TRIES_MAX = 20;
+
+/** A transaction that begins again after {@link AddressChanged}, and so keeps the order of its locks. */
+export async function atAddress<Result>(
+  db: Database,
+  work: (tx: Transaction) => Promise<Result>,
+): Promise<Result> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    try {
+      return await db.transaction(work);
+    } catch (error) {
+      if (!(error instanceof AddressChanged)) throw error;
+    }
+  }
+  throw new AppError("unavailable", "Other calls keep changing the run of this key. Try again.");
+}
+
+/** Safe to repeat. @throws AddressChanged; AppError run_not_found, run_finished, resource_exhausted, change_refused, idempotency_conflict */
+export async function sendMessage(
+  tx: Transaction,
+  parts: RunParts,
+  delivery: Delivery,
+): Promise<Delivered> {
+  const { namespaceId, to, id, name } = delivery;
+  const [row, first] = await Promise.all([
+    runLockOne(tx, namespaceId, runIdAt(namespaceId, to)),
+    messageFind(tx, namespaceId, to, id),
+    requireNewServers(tx),
+  ]);
+  if (first !== undefined) {
+    if (first.name !== name) {
+      const message = `The message id ${show(id)} was used with another name. Use another id.`;
+      throw new AppError("idempotency_conflict", message, { runId: first.run_id });
+    }
+    await requireReplicated(tx);
+    return { message: first, effects: NO_EFFECTS };
+  }
+  if (row !== undefined) return deliver(tx, parts, row, { ...delivery, isStart: false });
+  if (typeof to === "string" || to.start === undefined) {
+    const runId = await runIdFind(tx, namespaceId, to);
+    const outcome = runId === undefined ? undefined : await runOutcome(tx, namespaceId, runId);
+    if (runId === undefined || outcome === undefined) throw addressNotFound(to);
+    throw outcome === "running" ? new AddressChanged() : runFinished(runId, outcome);
+  }
+  const run = await prepareStart(tx, parts, { ...to, namespaceId }, to.start);
+  const holders = await claimUniqueKeys(tx, [run.start]);
+  if (holders.size > 0 || (await messageFind(tx, namespaceId, to, id))) throw new AddressChanged();
+  const started = await startLimitedRuns(tx, parts, [run]);
+  const [own] = await runLock(tx, [run.start.id]);
+  if (own === undefined)
+    throw new AppError(
+      "change_refused",
+      `A run of ${show(to.workflow)} would end before it reads a message.`,
+    );
+  const { message, effects } = await deliver(tx, parts, own, { ...delivery, isStart: true });
+  return { message, effects: mergeEffects([started, effects]) };
+}
+
+async function deliver(
+  tx: Transaction,
+  parts: RunParts,
+  row: RunRow,
+  delivery: Delivery & { readonly isStart: boolean },
+): Promise<Delivered> {
+  const { namespaceId, name, payload, isAsk, isStart } = delivery;
+  const { id: runId, state, generation } = row;
+  const program = await parts.programs.get(tx, row.program_id);
+  const { canReply = false } = deciderOf(state, program);
+  if (program.dialect !== undefined)
+    throw new AppError("change_refused", "Conductor's workflows take no messages. Use a signal.");
+  if (isAsk && !canReply)
+    throw new AppError(
+      "change_refused",
+      `Cannot ask ${show(row.workflow)}: only functions reply. Use send.`,
+    );
+  const isRead = waitsOf(state.function).some(
+    ([, { kind, target }]) => kind === "signal" && target === name,
+  );
+  const arrival = arrivalAt(state, row.now_ms);
+  const message = {
+    run_id: runId,
+    arrival,
+    name,
+    generation,
+    is_start: isStart,
+    read_in: isRead ? generation : null,
+    reply: null,
+  };
+  await messageInsert(tx.unawaited(), namespaceId, delivery, message);
+  const mailbox = { ...EMPTY_MAILBOX, ...state.mailbox, lastArrival: arrival };
+  if (isRead) {
+    const signal = {
+      kind: "signalled",
+      signal: name,
+      payload: readJson(payload),
+      arrival,
+    } as const;
+    const rows = [{ ...row, state: { ...state, mailbox } }];
+    return { message, effects: await advanceRuns(tx, parts, rows, () => [signal]) };
+  }
+  mailbox.count += 1;
+  mailbox.bytes += Buffer.byteLength(payload);
+  if (mailbox.count > MAILBOX_COUNT_MAX || mailbox.bytes > MAILBOX_BYTES_MAX)
+    throw new AppError(
+      "resource_exhausted",
+      `Run ${runId} can buffer at most ${MAILBOX_COUNT_MAX} messages and ${MAILBOX_BYTES_MAX} bytes. Try again when it has read some.`,
+      { runId },
+    );
+  const buffered = await mailboxSet(tx.unawaited(), row, mailbox);
+  if (canReply || state.isStarted !== true) return { message, effects: NO_EFFECTS };
+  const woken = await advanceRuns(tx, parts, [buffered], () => [{ kind: "woken" }]);
+  const handed = state.forks === undefined ? NO_EFFECTS : await handSignals(tx, parts, runId);
+  return { message, effects: mergeEffects([woken, handed]) };
+}
+
+/** Why a message will get no reply, unless its run is repaired. @returns undefined if it has one, or still can get one */
+export async function missingReply(
+  db: Db,
+  namespaceId: number,
+  message: MessageRow,
+): Promise<AppError | undefined> {
+  const { run_id: runId, name, reply, read_in: readIn, generation } = message;
+  if (reply !== null || (generation !== null && (readIn ?? generation) === generation))
+    return undefined;
+  const state = generation === null ? await runOutcome(db, namespaceId, runId) : "running";
+  const event =
+    generation === null ? `ended (${state ?? "deleted"})` : "restarted or continued as new";
+  const isRead = readIn !== null;
+  return new AppError(
+    "no_reply",
+    `Run ${runId} has ${event} without ${isRead ? "replying to" : "reading"} the message ${show(name)}.`,
+    { runId, state, isRead },
+  );
+}

@@ -1,0 +1,113 @@
+/** What a decision about a run means for its messages: replies, published state, and the messages that its end leaves unread. */
+import { AppError } from "../../../base/errors.ts";
+import { show } from "../../../base/names.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
+import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
+import { replyHint } from "../../domain/messages/mailbox.ts";
+import { keyHashOf } from "../../domain/messages/message.ts";
+import { warn } from "../../domain/repairs/unresolved.ts";
+import { initialState, writeState, type RunState } from "../../domain/run-state.ts";
+import { keyPass } from "../../store/run-key.ts";
+import * as store from "../../store/run-message.ts";
+import { outgoingWake } from "../../store/run-outgoing.ts";
+import type { RunRow } from "../../store/run.ts";
+import type { DecidedRun, RunParts } from "../run-parts.ts";
+import { restoreMessages } from "./read-messages.ts";
+import { prepareStart } from "./unique-keys.ts";
+
+type EndedRun = Pick<DecidedRun, "row" | "state" | "children" | "end">;
+
+const UNREAD = "Unread messages at the end of the run:";
+
+/** For a function with a mailbox. Replies commit with all that was published before them. */
+export async function settleMessages(
+  tx: Transaction,
+  row: RunRow,
+  run: FunctionDraft,
+): Promise<Effects> {
+  const { state, anew } = run;
+  const unawaited = tx.unawaited();
+  if (run.hasReturnedSignals) await restoreMessages(tx, row, run);
+  const replied: number[] = [];
+  for (const { kind, state: outcome, target = "", output, arrival } of run.records) {
+    if (outcome !== "succeeded") continue;
+    if (kind === "publish")
+      await (output === undefined
+        ? store.publishedDelete(unawaited, row.id, target)
+        : store.publishedPut(unawaited, row.id, target, output));
+    if (kind !== "reply" || arrival === undefined) continue;
+    await store.messageReply(unawaited, row.id, arrival, output ?? "null");
+    replied.push(arrival);
+  }
+  if (anew !== undefined && anew.input === undefined) {
+    await store.publishedDelete(unawaited, row.id);
+    state.mailbox &&= { ...state.mailbox, published: [] };
+  }
+  return wakeAskers(tx, row.id, state, anew === undefined ? replied : [undefined]);
+}
+
+/** For a run with a mailbox that ends. One that has not succeeded keeps its messages for a retry. @param run is changed */
+export async function closeMailbox(
+  tx: Transaction,
+  parts: RunParts,
+  run: EndedRun,
+): Promise<Effects> {
+  const { row, state, end } = run;
+  state.warnings &&= state.warnings.filter((text) => !text.startsWith(UNREAD));
+  if (state.mailbox?.count) {
+    if (end?.state === "succeeded") await startSuccessor(tx, parts, run);
+    const { count, bytes, names } = await store.messagesUnread(tx, row.id);
+    state.mailbox = { ...state.mailbox, count, bytes };
+    if (count > 0)
+      warn(state, `${UNREAD} ${count}, named ${names.map((name) => show(name)).join(", ")}.`);
+  }
+  return wakeAskers(tx, row.id, state, [undefined]);
+}
+
+/** Passes the key and its messages on in the transaction of the end, so that no later message overtakes them. */
+async function startSuccessor(
+  tx: Transaction,
+  parts: RunParts,
+  { row, state, children }: EndedRun,
+): Promise<void> {
+  const given = await store.messageNextStart(tx, row.id);
+  if (given === undefined || state.uniqueKey === undefined) return;
+  const to = { namespaceId: row.namespace_id, workflow: row.workflow, key: state.uniqueKey };
+  const prepared = await prepareStart(tx, parts, to, given).catch((error: unknown) => {
+    if (!(error instanceof AppError) || error.code === "unavailable") throw error;
+    warn(state, `Cannot start a run for the unread messages: ${error.code}.`);
+  });
+  if (prepared === undefined) return;
+  const { start } = prepared;
+  const { id, correlationId, tags, limit } = start;
+  if (!(await keyPass(tx, keyHashOf(to.namespaceId, to), row.id, id))) return;
+  await store.messageForward(tx, row.id, id);
+  const { count, bytes } = await store.messagesUnread(tx, id);
+  const mailbox = { count, bytes, lastArrival: state.mailbox?.lastArrival ?? 0 };
+  const program = await parts.programs.get(tx, start.programId);
+  children.started.push({
+    ...{ ...start, correlationId, tags, parent: undefined, depth: 0 },
+    state: writeState(initialState(program, { ...start, mailbox })),
+    // Until its timer wakes it and finds room.
+    isWaiting: limit !== undefined,
+  });
+  children.timers.push({ runId: id, step: 0, what: "start" });
+}
+
+/** @param arrivals of the messages; undefined stands for all */
+async function wakeAskers(
+  tx: Transaction,
+  runId: string,
+  { mailbox }: RunState,
+  arrivals: readonly (number | undefined)[],
+): Promise<Effects> {
+  if (arrivals.length === 0) return NO_EFFECTS;
+  const woken = mailbox?.isAwaited
+    ? await Promise.all(arrivals.map((one) => outgoingWake(tx, runId, one)))
+    : [];
+  return {
+    hints: arrivals.map((one) => replyHint(runId, one)),
+    dueInMs: woken.includes(true) ? 0 : undefined,
+  };
+}
