@@ -145,6 +145,8 @@ export class StepAttempt {
 
   /** The code may go on, but nothing waits for it. */
   #timeOut(): void {
+    // The code has ended in time, and only its chunks wait for the server.
+    if (this.#chunks?.isClosed === true) return;
     const message = `the attempt took longer than ${this.#code.timeoutMs} ms`;
     this.#end({ kind: "retry", error: wireError("timed_out", message) });
     this.abort(new TimedOut("timed_out", message));

@@ -9,9 +9,11 @@ import { ChunkSource, type ChunkBatch } from "./chunk-source.ts";
 /** Small, because heartbeats wait behind a message. */
 const MESSAGE_BYTES = 1024 * 1024;
 
+/** Should its result count all the same, that must not be a success without its chunks. */
+const STALE = { code: "stale_lease", message: "this attempt can no longer write to streams" };
+
 interface Pending extends Deferred<void> {
   readonly attempt: Attempt;
-  readonly source: ChunkSource;
   readonly append: StreamAppend;
 }
 
@@ -37,7 +39,7 @@ export class AppendOutbox {
       if (attempt.phase !== "running") return void source.close();
       sequence += 1;
       const append = { jobId, attempt: number, writer, sequence, step, ...batch };
-      const pending = { attempt, source, append, ...deferred<void>() };
+      const pending = { attempt, append, ...deferred<void>() };
       this.#pending.set(writer, pending);
       this.#waiting.add(pending);
       this.#onWaiting();
@@ -71,8 +73,7 @@ export class AppendOutbox {
   acknowledge(acks: readonly StreamAck[]): void {
     for (const { writer, isStale, refusal } of acks) {
       const pending = this.#pending.get(writer);
-      if (isStale) void pending?.source.close();
-      if (pending !== undefined) this.#settle(pending, refusal);
+      if (pending !== undefined) this.#settle(pending, isStale ? STALE : refusal);
     }
   }
 

@@ -130,7 +130,10 @@ export class ChunkMask {
       this.#emit(JSON.stringify(chunk.value));
     }
     if (this.#held.length > 0)
-      this.#timer ??= setTimeout(() => this.#release(SHORT_START_CHARACTERS), HOLD_MS).unref();
+      this.#timer ??= setTimeout(() => {
+        this.#timer = undefined;
+        this.#release(SHORT_START_CHARACTERS);
+      }, HOLD_MS).unref();
   }
 }
 

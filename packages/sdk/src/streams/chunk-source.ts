@@ -60,6 +60,10 @@ export class ChunkSource {
     this.#redactor = secrets.length > 0 ? new Redactor(secrets) : undefined;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Sends a batch now. The first one voids the chunks of earlier attempts. */
   announce(): void {
     this.#isDue = true;

@@ -86,6 +86,7 @@ export class Story {
     site.root.isCutShort ||= this.#isHarmful;
     if (this.#isHarmful) this.#rollBack("rolled back");
     this.events.push(`${site.root.end?.state}`);
+    faults.push(...site.streams.faults);
     faults.push(...audit(site.entries, site.runs.map(endedOrder)));
     if (this.#plan.hasMessages)
       faults.push(...(await auditAnswers(endedOrder(site.root).beliefs, site.root)));

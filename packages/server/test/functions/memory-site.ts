@@ -17,6 +17,7 @@ import type { Entry } from "../../src/torture/effects/bank.ts";
 import * as order from "../../src/torture/effects/order-function.ts";
 import type { Draw, OrderPlan } from "../../src/torture/effects/order-plan.ts";
 import type { Ended, StartedJob } from "../../src/workflows/domain/decision.ts";
+import { StreamJudge } from "../streams/stream-judge.ts";
 import { BYTES_MAX, MemoryRun, type World } from "./memory-server.ts";
 
 const TURN_MS = 10;
@@ -29,6 +30,7 @@ export type Sdks = readonly [Define, Define];
 export class MemorySite implements World {
   readonly runs: MemoryRun[] = [];
   readonly entries: Entry[] = [];
+  readonly streams = new StreamJudge();
   readonly root: MemoryRun;
   nowMs = 0;
   hasOutage = true;
@@ -131,10 +133,14 @@ export class MemorySite implements World {
       return order.transfer(worker.teller, input, { idempotencyKey, signal });
     if (this.plan.isStrict && run.state.ending !== undefined)
       this.entries.push({ kind: "stopped", scope: `${run.id} ${run.generation}` });
+    const scope = `${run.id} ${input.generation}`;
+    const isFenced = () => run.state.function?.job?.id === id;
     const activation: Activation = {
+      ...this.streams.host(scope, () => worker.teller.delay().then(isFenced)),
       ...{ runId: run.id, worker, logger: log, registered: undefined, resultBytesMax: BYTES_MAX },
       ...{ isDraining: () => false, hasLease: () => worker.isAlive, wake: quiet },
       checkpoint: async (revision, records) => {
+        if (worker.isAlive && isFenced()) this.streams.audit(scope, records);
         await worker.teller.delay();
         if (this.#draw(10) === 9) run.checkpoint(id, revision, records, signal.aborted);
         const ack = run.checkpoint(id, revision, records, signal.aborted);
@@ -163,7 +169,11 @@ export class MemorySite implements World {
       name: "f",
       ...{ strict: plan.isStrict, renamed: plan.renamed },
       run: (input: order.OrderInput, ctx) =>
-        order.runOrder(ctx.run.id === this.root.id ? { ...input, plan } : input, ctx, teller),
+        order.runOrder(
+          ctx.run.id === this.root.id ? { ...input, plan } : input,
+          this.streams.writing(ctx, life),
+          teller,
+        ),
     });
     return Object.assign(life, { teller, task: extrasOf(made).function?.task });
   }

@@ -218,6 +218,7 @@ function fullOperations(): Operations {
         },
       ],
     }),
+    streamList: async () => [{ name: "out", position: 1, bytes: 2 }],
     webhookList: async () => [WEBHOOK],
     webhookGet: async () => ({ ...WEBHOOK, input: '{"a":"${body}"}' }),
     webhookDeliveryList: async () => ({

@@ -121,9 +121,7 @@ export const RunStep = resource(
         description: "The size of such an output that is too large. getStep returns it.",
       }),
     ),
-    progress: optional(
-      jsonText("Of a step of a function: what its latest attempt has last reported."),
-    ),
+    progress: jsonText("Of a step of a function: what its latest attempt has last reported."),
     iteration: optional(Type.Integer()),
     approvers: optional(StepApprovers),
     ...requestFields,
