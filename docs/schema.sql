@@ -1115,6 +1115,40 @@ create table baton.signal_wait (
   constraint signal_wait_pkey PRIMARY KEY (owner_id, signal_hash, number)
 );
 
+create table baton.stream (
+  owner_id uuid not null,
+  "position" bigint default 0 not null,
+  bytes bigint default 0 not null,
+  name text collate "C" not null,
+  constraint stream_pkey PRIMARY KEY (owner_id, name)
+) with (fillfactor=50);
+
+create table baton.stream_entry (
+  owner_id uuid not null,
+  "position" bigint not null,
+  reset_from bigint,
+  name text collate "C" not null,
+  source text not null,
+  chunks text,
+  constraint stream_entry_pkey PRIMARY KEY (owner_id, name, "position"),
+  constraint chunks_or_reset CHECK ((chunks IS NULL) <> (reset_from IS NULL))
+);
+
+create table baton.stream_writer (
+  owner_id uuid not null,
+  job_id uuid not null,
+  number bigint not null,
+  attempt integer not null,
+  generation integer not null,
+  continuation integer default 1 not null,
+  sequence integer default 0 not null,
+  source text collate "C" not null,
+  first_positions jsonb default '{}'::jsonb not null,
+  progress text,
+  constraint stream_writer_pkey PRIMARY KEY (owner_id, generation, source)
+) with (fillfactor=50);
+CREATE UNIQUE INDEX stream_writer_fence ON baton.stream_writer USING btree (job_id, attempt, number);
+
 create table baton.task (
   namespace_id integer not null,
   name text not null,

@@ -970,7 +970,7 @@ export type RunStep = {
   /** The size of such an output that is too large. getStep returns it. */
   readonly outputBytes: number | null;
   /** Of a step of a function: what its latest attempt has last reported. */
-  readonly progress?: string | null;
+  readonly progress?: unknown;
   readonly iteration: number | null;
   /** Of an approval that names who may decide. */
   readonly approvers: {

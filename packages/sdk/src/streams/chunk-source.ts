@@ -34,6 +34,7 @@ const BUFFER_BYTES_MAX = 64 * 1024 * 1024;
 /** About the memory of a chunk beside its JSON. */
 const CHUNK_BYTES = 64;
 
+const HAS_ROOM = Promise.resolve();
 const ignore = (): void => undefined;
 
 export class ChunkSource {
@@ -143,6 +144,8 @@ export class ChunkSource {
     } catch (error) {
       this.#fail(error);
     }
+    if (this.#bytes <= ROOM_BYTES && (this.#checked ?? this.#failure) === undefined)
+      return HAS_ROOM;
     const room = this.#awaitRoom();
     room.catch(ignore);
     return room;

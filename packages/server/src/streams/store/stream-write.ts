@@ -141,14 +141,18 @@ export function writerVoid(
 ): Promise<readonly { readonly name: string }[]> {
   return tx.query(
     sql`
-    with gone as (
+    with replaced as (
       delete from baton.stream_writer
        where owner_id = ${ownerId} and generation = ${generation} and source = ${source}
          and not (job_id = ${jobId} and attempt = ${attempt} and number >= ${writer})
-          or owner_id = ${ownerId} and continuation = ${continuation} and generation < ${generation} and generation >= ${continuation}
+      returning source, first_positions
+    ), discarded as (
+      delete from baton.stream_writer
+       where owner_id = ${ownerId} and continuation = ${continuation} and generation < ${generation} and generation >= ${continuation}
       returning source, first_positions
     ), resets as (
-      select source, key as name, value::bigint as reset_from from gone cross join jsonb_each_text(first_positions)
+      select source, key as name, value::bigint as reset_from
+        from (table replaced union all table discarded) as gone cross join jsonb_each_text(first_positions)
     ), heads as (
       insert into baton.stream as head (owner_id, name, position)
       select ${ownerId}::uuid, name, count(*) from resets group by name order by name collate "C"

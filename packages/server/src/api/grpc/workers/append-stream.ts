@@ -86,7 +86,12 @@ function appendFromMessage(message: wire.StreamAppend, redact: (json: string) =>
     return redact(json.text.replaceAll(/[\n\r]/g, " "));
   };
   return {
-    ...{ jobId, attempt, writer, sequence, step, stream },
+    jobId,
+    attempt,
+    writer,
+    sequence,
+    step,
+    stream,
     chunks: chunks.map((chunk) => textOf("chunk", chunk, APPEND_BYTES_MAX)),
     progress: progress && textOf("progress", progress, 2 * PROGRESS_BYTES_MAX),
   };
