@@ -12,6 +12,7 @@ const PACKAGES = {
   "kube-apiserver": "kubernetes-server",
   "kube-controller-manager": "kubernetes-server",
   kubectl: "kubernetes-client",
+  weed: "seaweedfs",
 } as const;
 
 export type CondaProgram = keyof typeof PACKAGES;

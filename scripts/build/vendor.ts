@@ -12,6 +12,7 @@ import { build, type Plugin } from "esbuild";
 const VENDORED: Readonly<Record<string, readonly string[]>> = {
   tasks: ["@kubernetes/client-node", "dockerode", "undici"],
   server: [
+    "@aws-sdk/client-s3",
     "@fastify/swagger-ui",
     "@nats-io/jetstream",
     "@nats-io/transport-node",

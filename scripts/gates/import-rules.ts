@@ -19,7 +19,7 @@ export interface ImportRule {
 }
 
 const CORE = ["base", "db", "engine"];
-const MODULES = [...CORE, "schedules", "workflows", "notifications", "access"];
+const MODULES = [...CORE, "schedules", "workflows", "notifications", "access", "values"];
 const OPERATIONS = ["*/operations", "*/module.ts"];
 const MEET = "capabilities meet through interfaces of the engine";
 
@@ -29,6 +29,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   { files: ["engine"], only: CORE, why: "it runs without the capabilities" },
   { files: ["schedules"], only: [...CORE, "schedules"], why: MEET },
   { files: ["workflows"], only: [...CORE, "workflows"], why: MEET },
+  { files: ["values"], only: [...CORE, "values"], why: MEET },
   { files: ["access"], only: [...CORE, "access"], why: MEET },
   {
     files: ["notifications"],

@@ -32,7 +32,7 @@ describe("the selection of suites", () => {
     "packages/server/src/kafka/deleted-file.ts": ["Kafka"],
     "packages/server/test/kafka.slow.test.ts": ["Kafka"],
     "packages/server/test/access/a-keycloak.ts": ["Keycloak"],
-    "test/conda-program.ts": ["image", "containers"],
+    "test/conda-program.ts": ["image", "containers", "S3"],
     "deploy/helm/baton/.helmignore": ["image"],
     "package.json": ["install"],
     "scripts/prepare-root.mjs": ["install", "image"],

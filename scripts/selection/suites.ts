@@ -94,6 +94,11 @@ export const SUITES: readonly Suite[] = [
     debianPackages: ["rabbitmq-server", "nats-server"],
   },
   {
+    name: "S3",
+    tests: [`${SERVER_TESTS}/values/s3.slow.test.ts`],
+    inputs: [`${SERVER}/{values/**,config/value-settings.ts}`, "node_modules/@aws-sdk/client-s3"],
+  },
+  {
     name: "Keycloak",
     tests: [`${SERVER_TESTS}/access/keycloak.slow.test.ts`],
     inputs: [

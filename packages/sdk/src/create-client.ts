@@ -76,10 +76,11 @@ import type {
   ServerView,
   WorkerView,
 } from "./jobs/views.ts";
-import { watchEvents, watchJob, type WatchTarget } from "./jobs/watch.ts";
+import { watchEvents, watchJob } from "./jobs/watch.ts";
 import { clientMiddleware } from "./middleware/client-middleware.ts";
 import { makeChannels } from "./notifications/channels.ts";
 import { pagesOf } from "./transport/pages.ts";
+import { encoded } from "./values/client-values.ts";
 import { makeWebhooks } from "./webhooks/webhooks.ts";
 import { entryOfJob } from "./outbox/new-entry.ts";
 import { readBulk, toJobSpecs } from "./jobs/bulk-requests.ts";
@@ -106,6 +107,7 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   token: true,
   tls: true,
   credentials: true,
+  codec: true,
   timeoutMs: true,
   connectTimeoutMs: true,
   logger: true,
@@ -157,7 +159,6 @@ export class BatonClient implements Client {
   }
 
   readonly #services: Services;
-  readonly #streams: WatchTarget;
   readonly #safe: UnaryOptions;
   readonly #once: UnaryOptions;
   readonly #jobCalls: JobCalls;
@@ -186,11 +187,10 @@ export class BatonClient implements Client {
     const connection = resolveConnection(options);
     const { middleware = [], logger = stderrLogger } = options;
     this.#throughMiddleware = clientMiddleware(middleware, connection.namespace, logger);
-    this.#services = openServices(connection, options.parseJson);
-    this.#streams = { ...this.#services, jobs: this.#services.raw };
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
     this.#once = { timeoutMs, connectTimeoutMs, repeat: "once" };
+    this.#services = openServices(connection, options.parseJson, this.#safe);
     this.#warnings = new Warnings(logger);
     const explainWait = waitExplainer(
       async (kind, id) => (await this.explain(kind, id)).holds,
@@ -206,7 +206,7 @@ export class BatonClient implements Client {
     };
     this.#jobCalls = {
       get: (id) => this.getJob(id),
-      watch: (id, signal) => watchJob(this.#streams, id, signal),
+      watch: (...given) => watchJob(this.#services, ...given),
       cancel: (id, reason) => this.#cancel(id, reason),
       logs: (id) => this.logs(id),
       stream: (jobId) => (stream, options) => this.streams.read({ jobId }, stream, options),
@@ -280,13 +280,15 @@ export class BatonClient implements Client {
   }
 
   async #writeJobs(tx: unknown, specs: JobSpec[]): Promise<readonly OutboxHandle[]> {
-    const { namespace } = this.#services.connection;
+    const { namespace, codec } = this.#services.connection;
     let written: readonly OutboxHandle[] = [];
     if (specs.length === 0) return written;
     await this.#throughMiddleware(specs, async (jobs) => {
       written = await writeEntries(
         tx,
-        jobs.map((job) => entryOfJob(job, namespace)),
+        await Promise.all(
+          jobs.map(async (job) => entryOfJob(await encoded(job, codec), namespace)),
+        ),
       );
       return jobs.map(() => ({ jobId: "", isDuplicate: false, state: "" }));
     });
@@ -417,7 +419,7 @@ export class BatonClient implements Client {
   }
 
   watch(filter: JobFilter = {}, options: WatchOptions = {}): AsyncIterable<JobEvent> {
-    return watchEvents(this.#streams, filter, options.afterSequence, options.signal);
+    return watchEvents(this.#services, filter, options.afterSequence, options.signal);
   }
 
   async cancelMany(filter: JobFilter, options: CancelManyOptions = {}): Promise<CancelManyResult> {

@@ -278,3 +278,4 @@ export type {
 } from "./streams/stream.ts";
 export type { StreamInfo, StreamOwner, Streams } from "./streams/streams.ts";
 export type { StreamChunk, StreamEnd, StreamEvent, StreamReset } from "./portable/stream-events.ts";
+export { aesCodec, type Codec } from "./values/codec.ts";

@@ -27,3 +27,17 @@ export {
 } from "./functions/fold-record.ts";
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
+export { BatonError } from "./base/errors.ts";
+export { JsonScanner } from "./values/json-scanner.ts";
+export {
+  copyOf,
+  escapeFields,
+  hasMarker,
+  markedFields,
+  openFields,
+  unescapeFields,
+} from "./values/message-payloads.ts";
+export * from "./values/opaque.ts";
+export { open, storedBytesOf } from "./values/open.ts";
+export { sealMembers, tooLarge, type ValueLimits } from "./values/seal.ts";
+export { download, type PartStore } from "./values/stored-parts.ts";

@@ -11,6 +11,7 @@ export * from "./gen/baton/v1/limit.ts";
 export * from "./gen/baton/v1/schedule.ts";
 export * from "./gen/baton/v1/secret.ts";
 export * from "./gen/baton/v1/stream.ts";
+export * from "./gen/baton/v1/value.ts";
 export * from "./gen/baton/v1/webhook.ts";
 export * from "./gen/baton/v1/worker.ts";
 export * from "./gen/baton/v1/workflow.ts";

@@ -32,6 +32,7 @@ import { startApis, type Ports } from "./startup/start-apis.ts";
 import { startDatabase } from "./startup/start-database.ts";
 import type { StartOptions } from "./startup/startup.ts";
 import { streamModule } from "./streams/module.ts";
+import { valueModule } from "./values/module.ts";
 import { webhookModule } from "./webhooks/module.ts";
 import { passTime, type PassedTime } from "./workflows/dispatch/pass-time.ts";
 import { workflowModule } from "./workflows/module.ts";
@@ -85,8 +86,10 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   const streams = streamModule(engine, workflows.parts.runs.programs);
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
+  // Last, so that it prunes after the owners of its values.
+  const values = await valueModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
-  const app: App = startApp(engine, access, [...others, webhooks, streams], options.retention);
+  const app: App = startApp(engine, access, [...others, webhooks, streams, values], options.retention);
   return app;
 }
 

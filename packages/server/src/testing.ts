@@ -74,7 +74,7 @@ export async function startBaton(options: StartBatonOptions = {}): Promise<TestB
   try {
     const { httpPort, grpcPort } = await portsOf(server);
     const address = `127.0.0.1:${grpcPort}`;
-    const client = createClient({ address, namespace: options.namespace });
+    const client = createClient({ address, namespace: options.namespace, codec: options.codec });
     stops.push(async () => client.close());
     const worker = workerOf(options, address);
     if (worker !== undefined) {

@@ -32,6 +32,7 @@ export async function anEngine(
     name: "test-server",
     version: "0.0.0",
     payloadBytesMax: 1024 * 1024,
+    valueBytesMax: 4 * 1024 * 1024,
     idempotencyMs: 60_000,
     retention: { finishedDays: 7, deadDays: 30 },
     ...different,

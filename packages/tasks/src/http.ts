@@ -135,7 +135,7 @@ const input = z
       .max(RESPONSE_BYTES_MAX)
       .default(RESPONSE_BYTES_MAX_DEFAULT)
       .describe(
-        "Larger bodies fail the job without a retry; at most 16 MiB. The server also limits results, to 1 MiB by default.",
+        "Larger bodies fail the job without a retry; at most 16 MiB.",
       ),
     redirectsMax: z
       .int()

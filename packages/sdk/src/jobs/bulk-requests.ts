@@ -4,7 +4,6 @@ import type { BulkOptions } from "../client.ts";
 import type { JobSpec } from "../gen/baton/v1/job.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
 import { hasTransaction, takeTransaction, type InTransaction } from "../outbox/transaction.ts";
-import { checkBulkBytes } from "../transport/message-size.ts";
 import { toJobSpec, type JobRequest } from "./job-spec.ts";
 import { isTask, type Task } from "./task.ts";
 
@@ -37,6 +36,5 @@ export async function toJobSpecs(requests: readonly JobRequest[]): Promise<JobSp
     const spec = toJobSpec(request, { index });
     jobs.push(spec instanceof Promise ? await spec : spec);
   }
-  checkBulkBytes(jobs);
   return jobs;
 }

@@ -8,7 +8,6 @@ import { JobSpec } from "../gen/baton/v1/job.ts";
 import { TaskDefinition as WireTaskDefinition } from "../gen/baton/v1/worker.ts";
 import { refuseTransactionIn } from "../outbox/misplaced.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
-import { checkJobBytes } from "../transport/message-size.ts";
 import {
   readEnqueueOptions,
   toWireDebounce,
@@ -38,8 +37,7 @@ export interface JobRequest {
  * turn for each job.
  *
  * @param details added to the error's details, for instance the index in a bulk
- * @throws BatonError invalid_input (its schema refuses it), invalid_argument (options, or no JSON),
- *   payload_too_large (no message can carry it); or rejects with it
+ * @throws BatonError invalid_input (its schema refuses it), invalid_argument (options, or no JSON); or rejects with it
  */
 export function toJobSpec(
   request: JobRequest,
@@ -63,10 +61,7 @@ export function toJobSpec(
   spec.debounce = toWireDebounce(options.debounce);
   spec.traceParent = activeTraceParent() ?? "";
   spec.wants = toWireWants(options);
-  if (!isTask(request.task) || !stepsOf(request.task).hasSchema) {
-    checkJobBytes(spec, details);
-    return spec;
-  }
+  if (!isTask(request.task) || !stepsOf(request.task).hasSchema) return spec;
   // The validator sees what the worker will see: a Date, for instance, arrives as a string.
   const arriving: unknown = isJson(options.inputContentType)
     ? JSON.parse(spec.input.toString("utf8"))
@@ -85,7 +80,6 @@ function validated(
   details: Readonly<Record<string, unknown>>,
 ): JobSpec {
   if (validation.kind === "invalid") throw invalidInput(spec.task, validation, details);
-  checkJobBytes(spec, details);
   return spec;
 }
 

@@ -8,7 +8,11 @@ import type { ReadStream } from "../streams/stream.ts";
 /** What a handle asks its client for. */
 export interface JobCalls {
   get<Output>(id: string): Promise<Job<Output>>;
-  watch<Output>(id: string, signal: AbortSignal | undefined): AsyncIterable<Job<Output>>;
+  watch<Output>(
+    id: string,
+    signal: AbortSignal | undefined,
+    isForResult?: boolean,
+  ): AsyncIterable<Job<Output>>;
   cancel(id: string, reason: string | undefined): Promise<"cancelled" | "running">;
   logs(id: string): AsyncIterable<LogLine>;
   stream(id: string): ReadStream;
@@ -36,7 +40,7 @@ export class SubmittedJob<Output> implements JobHandle<Output> {
 
   get result(): JobHandle<Output>["result"] {
     const watch = (signal: AbortSignal | undefined): AsyncIterable<Job<Output>> =>
-      this.#calls.watch<Output>(this.id, signal);
+      this.#calls.watch<Output>(this.id, signal, true);
     const onHold = (hold: Hold): void => this.#calls.onHold(this.id, hold);
     return (options: ResultOptions = {}) =>
       awaitResult<Output>(watch, this.id, { ...options, onHold });

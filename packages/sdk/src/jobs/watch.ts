@@ -4,7 +4,7 @@ import { status as Rpc, type ClientReadableStream } from "@grpc/grpc-js";
 import { BatonError } from "../base/errors.ts";
 import { WATCH_END_MS_MAX, WATCH_HEALTHY_MS, WATCH_OUTAGE_MS_MAX } from "../base/limits.ts";
 import { pause } from "../base/timeout.ts";
-import type { JobServiceClient, WatchRequest, WatchResponse } from "../gen/baton/v1/job.ts";
+import type { WatchRequest, WatchResponse } from "../gen/baton/v1/job.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import {
   isLate,
@@ -13,15 +13,13 @@ import {
   toBatonError,
   wasNeverSent,
 } from "../transport/rpc-error.ts";
+import type { Services } from "../transport/services.ts";
 import type { CallTarget } from "../transport/unary.ts";
 import { toWireFilter } from "./filter.ts";
-import { toJob, toJobEvent, type ParseJson } from "./from-wire.ts";
+import { toJob, toJobEvent } from "./from-wire.ts";
 import type { Job, JobEvent, JobFilter } from "./views.ts";
 
-export interface WatchTarget extends CallTarget {
-  readonly jobs: JobServiceClient;
-  readonly parseJson?: ParseJson | undefined;
-}
+type WatchTarget = CallTarget & Pick<Services, "jobs" | "parseJson">;
 
 /**
  * One job: its present shape, again after each change, and the end after its final state. After a reconnect the
@@ -33,12 +31,18 @@ export async function* watchJob<Output>(
   to: WatchTarget,
   jobId: string,
   signal: AbortSignal | undefined,
+  isForResult: boolean = false,
 ): AsyncGenerator<Job<Output>, void, undefined> {
   const request: WatchRequest = { jobId, filter: undefined, afterSequence: undefined };
   checkMessage(request);
   const isLast = ({ job }: WatchResponse): boolean =>
     job?.state === "succeeded" || job?.state === "dead" || job?.state === "cancelled";
-  for await (const { job } of resumed(to, { ...jobsOf(to, () => request), isLast }, signal)) {
+  const dropUnused = ({ job }: WatchResponse): void => {
+    if (isForResult && job !== undefined && job.state !== "dead" && job.state !== "cancelled")
+      job.input = Buffer.from("null");
+  };
+  const watched = { ...jobsOf(to, () => request), isLast, dropUnused };
+  for await (const { job } of resumed(to, watched, signal)) {
     if (job !== undefined) yield toJob<Output>(job, true, to.parseJson);
   }
 }
@@ -74,6 +78,8 @@ export interface Watched<Response> {
   readonly isResponse: (response: object) => response is Response & object;
   /** Whether the server ends the stream after this response. Absent: it has no end. */
   readonly isLast?: (response: Response) => boolean;
+  /** Removes payloads that are not worth a download. */
+  readonly dropUnused?: (response: Response) => void;
 }
 
 function jobsOf(to: WatchTarget, request: () => WatchRequest): Watched<WatchResponse> {
@@ -84,6 +90,8 @@ function jobsOf(to: WatchTarget, request: () => WatchRequest): Watched<WatchResp
   };
 }
 
+const KNOWN_VALUES_MAX = 32;
+
 /** Opens the stream again whenever it breaks, until its last response, the caller stops, or the outage is too long. */
 export async function* resumed<Response>(
   to: CallTarget,
@@ -91,6 +99,7 @@ export async function* resumed<Response>(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Response, void, undefined> {
   let failures = 0;
+  let known: Map<string, Uint8Array> | undefined;
   let lostAt = performance.now();
   while (!isAborted(signal)) {
     to.calls.checkOpen();
@@ -99,6 +108,12 @@ export async function* resumed<Response>(
     let end: unknown = new BatonError("connection_failed", "the server ended the watch");
     try {
       for await (const response of open(to, watched, signal)) {
+        if (to.values?.marked.has(Object(response)) === true) {
+          watched.dropUnused?.(response);
+          // Each response repeats the input.
+          known = known === undefined || known.size > KNOWN_VALUES_MAX ? new Map() : known;
+          await to.values.open(response, { known, signal });
+        }
         hasDelivered = true;
         yield response;
         if (watched.isLast?.(response) === true) return;
@@ -170,5 +185,7 @@ function checked<Response>(
 function mayResume(error: unknown): boolean {
   // A watch has no deadline of its own, so that is a proxy's.
   if (isLate(error)) return true;
+  // Of the download of a value.
+  if (error instanceof BatonError) return mayResume(error.cause);
   return isTransient(error) || (isServiceError(error) && error.code === Rpc.RESOURCE_EXHAUSTED);
 }

@@ -52,6 +52,7 @@ const RELAY_OPTION_NAMES = optionNames<RelayOptions>({
   token: true,
   tls: true,
   credentials: true,
+  codec: true,
   signal: true,
   pollIntervalMs: true,
   logger: true,

@@ -5,6 +5,8 @@ import type { ChannelCredentials, ClientOptions } from "@grpc/grpc-js";
 import { BatonError } from "../base/errors.ts";
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
+import { readCodec, type Codec } from "../values/codec.ts";
+import { VALUES_HEADER } from "../values/opaque.ts";
 import { resolveTls, tlsCredentials, type TlsOptions } from "./client-tls.ts";
 import { grpcTarget } from "./several-servers.ts";
 
@@ -27,6 +29,8 @@ export interface ConnectionOptions {
   readonly tls?: TlsOptions | boolean | undefined;
   /** Channel credentials of @grpc/grpc-js, instead of `tls`. */
   readonly credentials?: ChannelCredentials | undefined;
+  /** Encrypts payloads: the keys of `aesCodec`, or your own codec. @default the environment's BATON_CODEC_KEYS */
+  readonly codec?: Codec | string | undefined;
 }
 
 /** Options with their defaults. */
@@ -37,6 +41,7 @@ export interface Connection {
   readonly namespace: string;
   readonly credentials: ChannelCredentials;
   readonly channelOptions: Partial<ClientOptions>;
+  readonly codec?: Codec | undefined;
   /** A fresh one for each call. */
   readonly metadata: () => Metadata;
 }
@@ -76,8 +81,10 @@ export function resolveConnection(options: ConnectionOptions): Connection {
       encrypted?.askedName === undefined
         ? CHANNEL_OPTIONS
         : { ...CHANNEL_OPTIONS, "grpc.ssl_target_name_override": encrypted.askedName },
+    codec: readCodec(options.codec ?? (process.env["BATON_CODEC_KEYS"] || undefined)),
     metadata: () => {
       const metadata = new Metadata();
+      metadata.set(VALUES_HEADER, "references");
       if (namespace !== DEFAULT_NAMESPACE) metadata.set("baton-namespace", namespace);
       const credential = credentialNow();
       if (credential !== undefined) metadata.set("authorization", `Bearer ${credential}`);

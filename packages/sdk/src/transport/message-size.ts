@@ -21,10 +21,7 @@ export function jobBytesMost(spec: JobSpec): number {
 }
 
 /** @throws BatonError payload_too_large, with the sizes */
-export function checkJobBytes(
-  spec: JobSpec,
-  details: Readonly<Record<string, unknown>> = {},
-): void {
+export function checkJobBytes(spec: JobSpec): void {
   if (jobBytesMost(spec) <= MESSAGE_BYTES_MAX) return;
   const bytes = exactBytes(spec);
   if (bytes <= MESSAGE_BYTES_MAX) return;
@@ -32,7 +29,7 @@ export function checkJobBytes(
     "payload_too_large",
     `the job must be at most ${MESSAGE_BYTES_MAX} bytes as a message, got ${bytes}; ` +
       "store large data elsewhere and pass a reference to it",
-    { ...details, bytes, bytesMax: MESSAGE_BYTES_MAX },
+    { bytes, bytesMax: MESSAGE_BYTES_MAX },
   );
 }
 

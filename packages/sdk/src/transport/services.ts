@@ -2,6 +2,8 @@
 import type { Client, ClientReadableStream, Metadata, MethodDefinition } from "@grpc/grpc-js";
 
 import type { ExplainWait } from "../jobs/explain-wait.ts";
+import { ClientValues } from "../values/client-values.ts";
+import { hasMarker } from "../values/message-payloads.ts";
 import * as wire from "../wire.ts";
 import type { ParseJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
@@ -9,7 +11,8 @@ import type { Connection } from "./connection.ts";
 import { Multiplexer } from "./multiplexer.ts";
 import { OpenCalls } from "./open-calls.ts";
 import { SERVER_SWITCH, ServerSwitch } from "./several-servers.ts";
-import type { CallTarget, UnaryMethod } from "./unary.ts";
+import { REPEATED, type CallLimits, type CallTarget, type UnaryMethod } from "./unary.ts";
+import { valueCalls } from "./value-calls.ts";
 
 const SERVICES = {
   access: wire.AccessServiceService,
@@ -27,6 +30,7 @@ const SERVICES = {
   servers: wire.ServerServiceService,
   streams: wire.StreamServiceService,
   tasks: wire.TaskServiceService,
+  valueParts: wire.ValueServiceService,
   webhooks: wire.WebhookServiceService,
   workers: wire.WorkerServiceService,
   workflows: wire.WorkflowServiceService,
@@ -49,8 +53,7 @@ type Stub<Method> = Method extends MethodDefinition<infer Request, infer Respons
 
 export interface Services extends CallTarget, Stubs {
   readonly parseJson: ParseJson | undefined;
-  /** For its streams. */
-  readonly raw: wire.JobServiceClient;
+  readonly values: ClientValues;
   readonly close: () => void;
 }
 
@@ -69,7 +72,11 @@ export interface Calls {
 }
 
 /** Makes the stubs; the channel connects with the first call. */
-export function openServices(connection: Connection, parseJson?: ParseJson): Services {
+export function openServices(
+  connection: Connection,
+  parseJson?: ParseJson,
+  limits: CallLimits = REPEATED,
+): Services {
   const { target, credentials, channelOptions } = connection;
   const serverSwitch = new ServerSwitch();
   const raw = new wire.JobServiceClient(target, credentials, {
@@ -78,7 +85,9 @@ export function openServices(connection: Connection, parseJson?: ParseJson): Ser
   });
   const calls = new OpenCalls();
   const multiplexer = new Multiplexer(raw);
-  const stubs = stubsOf(raw);
+  const stubs = stubsOf(raw, (response) => values.marked.add(response));
+  const parts = valueCalls({ connection, calls, serverSwitch }, stubs.valueParts, limits);
+  const values: ClientValues = new ClientValues(parts, connection.codec);
   const jobs = { ...stubs.jobs, submit: multiplexer.submit };
   const runs = { ...stubs.runs, start: multiplexer.start };
   const close = (): void => {
@@ -86,13 +95,18 @@ export function openServices(connection: Connection, parseJson?: ParseJson): Ser
     multiplexer.close();
     raw.close();
   };
-  return { ...stubs, jobs, runs, connection, parseJson, calls, serverSwitch, raw, close };
+  return { ...stubs, jobs, runs, connection, parseJson, calls, serverSwitch, values, close };
 }
 
 /** A client is only a channel: it can call the methods of any service. */
-function stubsOf(client: Client): Stubs {
+function stubsOf(client: Client, onMarked: (response: object) => void): Stubs {
   const stub = (method: AnyMethod): unknown => {
-    const { path, requestSerialize, responseDeserialize } = method;
+    const { path, requestSerialize } = method;
+    const responseDeserialize = (bytes: Buffer): object => {
+      const response = method.responseDeserialize(bytes);
+      if (hasMarker(bytes)) onMarked(response);
+      return response;
+    };
     const call: (...parameters: never[]) => unknown = method.responseStream
       ? client.makeServerStreamRequest.bind(client)
       : client.makeUnaryRequest.bind(client);
@@ -108,5 +122,5 @@ function stubsOf(client: Client): Stubs {
   return Object.fromEntries(stubs) as Stubs;
 }
 
-type AnyMethod = Omit<MethodDefinition<never, unknown>, "requestDeserialize" | "responseSerialize">;
+type AnyMethod = Omit<MethodDefinition<never, object>, "requestDeserialize" | "responseSerialize">;
 type Methods = Readonly<Record<string, AnyMethod>>;

@@ -8,6 +8,7 @@ import {
   TIMER_MS_MAX,
 } from "../base/limits.ts";
 import { pause } from "../base/timeout.ts";
+import type { ClientValues } from "../values/client-values.ts";
 import type { Connection } from "./connection.ts";
 import type { OpenCalls } from "./open-calls.ts";
 import {
@@ -28,6 +29,8 @@ export interface CallTarget {
   readonly connection: Connection;
   readonly calls: OpenCalls;
   readonly serverSwitch: ServerSwitch;
+  /** Opens the payloads of responses. */
+  readonly values?: ClientValues;
 }
 
 /** A method of a generated client. */
@@ -79,7 +82,10 @@ export async function callUnary<Request, Response>(
     try {
       options.signal?.throwIfAborted();
       target.calls.checkOpen();
-      return await callOnce(target, method, request, { ...options, timeoutMs });
+      const response = await callOnce(target, method, request, { ...options, timeoutMs });
+      if (target.values?.marked.has(Object(response)) === true)
+        await target.values.open(response, options);
+      return response;
     } catch (error) {
       options.signal?.throwIfAborted();
       const told = toBatonError(error, target.connection.address);

@@ -22,7 +22,12 @@ export type Ending =
     }
   | { readonly kind: "retry"; readonly error: JobError; readonly delayMs?: number }
   | { readonly kind: "failed"; readonly error: JobError }
-  | { readonly kind: "snoozed"; readonly delayMs: number; readonly closesLimits?: true }
+  | {
+      readonly kind: "snoozed";
+      readonly delayMs: number;
+      readonly closesLimits?: true;
+      readonly error?: JobError;
+    }
   | { readonly kind: "cancelled" | "timed_out" | "lost"; readonly error: JobError };
 
 /**

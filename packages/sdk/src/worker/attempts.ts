@@ -16,6 +16,7 @@ import type {
 import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { aroundRun } from "../middleware/around-run.ts";
+import { Unreadable, type AttemptValues } from "../values/attempt-values.ts";
 import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
 import { Attempt, type Ending, type StopReason } from "./attempt.ts";
 import { BlockWatch } from "./block-watch.ts";
@@ -35,6 +36,7 @@ export interface AttemptsOptions {
   readonly clock: Clock;
   readonly outbox: Outbox;
   readonly sink: ReportSink;
+  readonly values: AttemptValues;
   readonly failures: FailureLog;
   readonly figures: WorkerFigures;
   /** Whether the worker may believe that what it was given is its own. Nothing starts without. */
@@ -108,7 +110,7 @@ export class Attempts {
   }
 
   get resultBytesMax(): number {
-    return this.#resultBytesMax;
+    return Math.max(this.#resultBytesMax, this.#options.values.limits?.valueBytesMax ?? 0);
   }
 
   setResultBytesMax(resultBytesMax: number): void {
@@ -234,29 +236,30 @@ export class Attempts {
   }
 
   #start(attempt: Attempt): void {
-    const { settings, clock, sink } = this.#options;
+    const { settings, clock, sink, values } = this.#options;
     attempt.phase = "running";
     attempt.startedAt = clock.now();
     this.#runningCount += 1;
     this.#blocks.start();
     const file = settings.isolatedFiles.get(attempt.job.task);
     if (file === undefined) this.#handlerCount += 1;
-    const { resultBytesMax = this.#resultBytesMax } = attempt.job;
+    const resultBytesMax = values.resultBytesMax(attempt.job, this.#resultBytesMax);
     const handle = (job: LeasedJob): Promise<Settlement> =>
       file === undefined
         ? execute(settings.tasks, job, new AttemptContext(attempt, sink, job))
         : runIsolated(attempt, file, { job, settings, sink, resultBytesMax });
-    const run = (): Promise<Settlement> =>
+    const run = (given: LeasedJob = attempt.job): Promise<Settlement> =>
       settings.runLayers.length === 0
-        ? handle(attempt.job)
-        : aroundRun(settings.runLayers, attempt.job, {
+        ? handle(given)
+        : aroundRun(settings.runLayers, given, {
             contextOf: (job) => new AttemptContext(attempt, sink, job),
             run: handle,
           });
     if (attempt.hasStreams && !attempt.job.task.startsWith(FUNCTION_TASK_PREFIX))
       sink.chunks(attempt).announce();
     const span = startHandlerSpan(attempt.job);
-    void (span === undefined ? run() : span.run(run)).then((settlement) => {
+    const begin = values.needsOpening(attempt.job) ? () => values.opened(attempt, run) : run;
+    void (span === undefined ? begin() : span.run(begin)).then((settlement) => {
       const thrown = thrownBy(settlement);
       span?.end(thrown?.error);
       this.#noteBlock();
@@ -292,18 +295,29 @@ export class Attempts {
   #settle(attempt: Attempt, settlement: Settlement, thrown: Thrown | undefined): void {
     // An attempt that was given up is over, whatever its handler does.
     if (attempt.phase !== "running") return;
+    if (thrown?.error instanceof Unreadable) return this.#end(attempt, thrown.error.ending);
+    const { values } = this.#options;
     const { secrets } = attempt.job;
     const isFunction = attempt.job.task.startsWith(FUNCTION_TASK_PREFIX);
     const told = classifyOutcome(settlement, {
       task: attempt.job.task,
       knownTasks: this.#knownTasks,
       stopReason: attempt.stopReason,
-      resultBytesMax: attempt.job.resultBytesMax ?? this.#resultBytesMax,
-      outputBytesMax: isFunction ? this.#resultBytesMax : undefined,
+      resultBytesMax: values.resultBytesMax(attempt.job, this.#resultBytesMax),
+      outputBytesMax: isFunction ? this.resultBytesMax : undefined,
       isExact: isFunction,
     });
     const ending =
       secrets === undefined ? told : withoutSecrets(told, new Redactor(secrets.secrets));
+    if (ending.kind !== "succeeded" || !values.needsSealing(ending.result))
+      return this.#end(attempt, ending, thrown);
+    void values.sealResult(attempt, ending.result).then((sealed) => {
+      if (attempt.phase === "running")
+        this.#end(attempt, sealed.kind === "succeeded" ? { ...ending, ...sealed } : sealed);
+    });
+  }
+
+  #end(attempt: Attempt, ending: Ending, thrown?: Thrown): void {
     this.#freeSlots(attempt);
     this.#report(attempt, ending);
     this.#options.failures.add(attempt.job, ending);

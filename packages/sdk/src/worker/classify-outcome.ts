@@ -110,7 +110,7 @@ function encodeResult(value: unknown, facts: EndingFacts): Ending {
     error: wireError(
       "payload_too_large",
       `result is ${bytes} bytes of JSON, the server takes ${outputBytesMax ?? facts.resultBytesMax}; ` +
-        "store large results elsewhere and return a reference",
+        "its setting is BATON_VALUE_BYTES_MAX",
     ),
   };
 }

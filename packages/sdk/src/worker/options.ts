@@ -137,6 +137,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   token: true,
   tls: true,
   credentials: true,
+  codec: true,
 });
 
 /** @throws BatonError invalid_argument that names the option and what it was */

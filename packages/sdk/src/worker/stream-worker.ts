@@ -29,6 +29,8 @@ import type {
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { AppendOutbox } from "../streams/append-outbox.ts";
 import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
+import { openServices, type Services } from "../transport/services.ts";
+import { AttemptValues } from "../values/attempt-values.ts";
 import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
 import { CheckpointOutbox, type Activation } from "./checkpoints.ts";
@@ -84,6 +86,7 @@ class StreamWorker implements Worker {
   readonly #failureLog: FailureLog;
   readonly #figures: WorkerFigures;
   readonly #attempts: Attempts;
+  readonly #values: AttemptValues;
   readonly #started = deferred<void>();
   readonly #closed = deferred<void>();
   #phase: Phase = "idle";
@@ -91,6 +94,8 @@ class StreamWorker implements Worker {
   /** It has sent this worker away, so it is the last one to connect to. */
   #leftServer: string | undefined;
   #client: BatonClient | undefined;
+  /** For stored values. */
+  #services: Services | undefined;
   /** Of the latest server. */
   #features: readonly string[] = [];
   #isWelcomed = false;
@@ -110,7 +115,13 @@ class StreamWorker implements Worker {
     this.#environment = environment;
     this.#failureLog = new FailureLog(settings.logger, environment.clock);
     this.#figures = new WorkerFigures(settings.tasks.keys());
+    this.#values = new AttemptValues({
+      codec: settings.connection.codec,
+      client: () => (this.#services ??= openServices(settings.connection)).values,
+      logger: settings.logger,
+    });
     this.#attempts = new Attempts({
+      values: this.#values,
       figures: this.#figures,
       failures: this.#failureLog,
       settings,
@@ -229,15 +240,16 @@ class StreamWorker implements Worker {
         this.#checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
         this.#planFlush();
       },
-      checkpoint: async (revision, records, isIdle, onlyCalls) => {
-        this.#planFlush();
-        const { slots } = this.#attempts;
-        const awaitsCall = (onlyCalls === true && slots.isHalfFree) || undefined;
-        const ack = this.#checkpoints.add(attempt, { revision, records, awaitsCall });
-        if (isIdle !== true || !slots.lends(attempt)) return ack;
-        // A function that is held starts nothing, and goes on in a new job.
-        return (await slots.lendUntil(attempt, ack)) ? ack : { ...(await ack), isHeld: true };
-      },
+      checkpoint: (revision, given, isIdle, onlyCalls) =>
+        this.#values.checkpoint(attempt, given, async (records) => {
+          this.#planFlush();
+          const { slots } = this.#attempts;
+          const awaitsCall = (onlyCalls === true && slots.isHalfFree) || undefined;
+          const ack = this.#checkpoints.add(attempt, { revision, records, awaitsCall });
+          if (isIdle !== true || !slots.lends(attempt)) return ack;
+          // A function that is held starts nothing, and goes on in a new job.
+          return (await slots.lendUntil(attempt, ack)) ? ack : { ...(await ack), isHeld: true };
+        }),
     };
   }
 
@@ -300,6 +312,7 @@ class StreamWorker implements Worker {
     this.#wasEverWelcomed = true;
     this.#features = welcome.features?.split(" ") ?? [];
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
+    this.#values.welcome(welcome);
     this.#outbox.discard(welcome.stale);
     this.#attempts.abandon(welcome.stale);
     // Only now it is known that no server has stored it.
@@ -504,6 +517,7 @@ class StreamWorker implements Worker {
 
   #close(): void {
     this.#client?.close();
+    this.#services?.close();
     this.#closed.resolve();
   }
 }

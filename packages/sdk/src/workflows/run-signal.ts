@@ -11,6 +11,7 @@ import {
 } from "../outbox/transaction.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
+import { encoded } from "../values/client-values.ts";
 import type { Runs, RunSignal } from "./runs.ts";
 
 export function makeSignal({
@@ -37,10 +38,13 @@ export function makeSignal({
     const within = [options, others].find(hasTransaction);
     if (within !== undefined) {
       checkMessage(request);
-      return writeEntry(within.tx, entryOfSignal(request, services.connection.namespace));
+      const { codec, namespace } = services.connection;
+      return writeEntry(within.tx, entryOfSignal(await encoded(request, codec), namespace));
     }
     for (const one of [options, others]) refuseTransaction("signal", one);
-    await (id === "" ? once : ask)(services.runs.signal, request);
+    await services.values.sendOne(request, (sealed) =>
+      (id === "" ? once : ask)(services.runs.signal, sealed),
+    );
     return undefined;
   }
   return signal;

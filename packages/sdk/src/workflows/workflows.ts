@@ -32,6 +32,7 @@ import { checkInt32, checkMessage } from "../transport/check-message.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
+import { encoded } from "../values/client-values.ts";
 import { toWireRunFilter } from "./run-filter.ts";
 import { makeRunMessages } from "./run-messages.ts";
 import { makeSignal } from "./run-signal.ts";
@@ -146,7 +147,8 @@ export function makeWorkflows(calls: Calls): Workflows {
 }
 
 export function makeRuns({ services, ask, once, explainWait }: Calls, limits: CallLimits): Runs {
-  const { runs, workflows, parseJson } = services;
+  const { runs, workflows, parseJson, values } = services;
+  const { namespace, codec } = services.connection;
   const watch = async function* <Output>(
     runId: string,
     { signal, ...range }: StepRange & { readonly signal?: AbortSignal | undefined } = {},
@@ -232,7 +234,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const { tx, ...others } = options;
       const request = await startRequest(workflow, input, others);
       checkMessage(request);
-      return writeEntry(tx, entryOfRun(request, services.connection.namespace));
+      return writeEntry(tx, entryOfRun(await encoded(request, codec), namespace));
     }
     const [unique] =
       options.uniqueKey === undefined ? [] : await startMany(workflow, [input], options);
@@ -241,12 +243,17 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     checkMessage(request);
     const submission = {
       method: runs.start,
-      request,
       items: [request],
       recover: runs.recover,
       responseOf: (receipt: StartRunsResponse) => receipt.runs[0],
     };
-    return handle(await withWorkflow(workflow, () => submitOnce(services, submission, limits)));
+    return handle(
+      await values.sendOne(request, (sealed) =>
+        withWorkflow(workflow, () =>
+          submitOnce(services, { request: sealed, ...submission }, limits),
+        ),
+      ),
+    );
   }
   function startMany(
     workflow: StartedWorkflow,
@@ -271,21 +278,25 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       requests.push(await startRequest(workflow, input, own));
     }
     checkMessage({ runs: requests });
-    const { namespace } = services.connection;
     if (within !== undefined)
       return writeEntries(
         within.tx,
-        requests.map((request) => entryOfRun(request, namespace)),
+        await Promise.all(
+          requests.map(async (one) => entryOfRun(await encoded(one, codec), namespace)),
+        ),
       );
     if (requests.length === 0) return [];
     const submission = {
       method: requests.some(({ uniqueKey }) => uniqueKey) ? runs.startUnique : runs.startMany,
-      request: { runs: requests },
       items: requests,
       recover: runs.recover,
       responseOf: (receipt: StartRunsResponse) => (receipt.runs.length > 0 ? receipt : undefined),
     };
-    const started = await withWorkflow(workflow, () => submitOnce(services, submission, limits));
+    const started = await values.send(requests, (sealed) =>
+      withWorkflow(workflow, () =>
+        submitOnce(services, { request: { runs: sealed }, ...submission }, limits),
+      ),
+    );
     return started.runs.map((run) => handle(run));
   }
   const all: Runs = {
@@ -304,7 +315,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     },
     restart: async (runId, input) => {
       const text = input === undefined ? "" : jsonText("input", input);
-      await once(runs.restart, { runId, input: text });
+      await values.sendOne({ runId, input: text }, (sealed) => once(runs.restart, sealed));
     },
     list: async function* (given = {}, { limit = Number.POSITIVE_INFINITY } = {}) {
       const filter = toWireRunFilter(given);
@@ -342,7 +353,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     retry: async (runId) => void (await once(runs.retry, { runId })),
     rerun: async (runId, step, input) => {
       const text = input === undefined ? "" : jsonText("input", input);
-      await once(runs.rerun, { runId, step, input: text });
+      await values.sendOne({ runId, step, input: text }, (sealed) => once(runs.rerun, sealed));
     },
     skip: async (runId, step) => void (await once(runs.skip, { runId, step })),
     approvalLink: async (runId, step) => (await ask(runs.getApprovalLink, { runId, step })).url,

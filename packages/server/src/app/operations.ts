@@ -6,6 +6,7 @@ import { ENGINE_OPERATIONS } from "../engine/module.ts";
 import { CHANNELS } from "../notifications/operations/channels.ts";
 import { SCHEDULE_OPERATIONS } from "../schedules/module.ts";
 import { STREAMS } from "../streams/operations/streams.ts";
+import { VALUES } from "../values/operations/values.ts";
 import { WEBHOOKS } from "../webhooks/operations/webhooks.ts";
 import { WORKFLOW_OPERATIONS } from "../workflows/module.ts";
 import { APP_OPERATIONS } from "./module.ts";
@@ -14,6 +15,7 @@ export const DECLARATIONS = {
   ...ENGINE_OPERATIONS,
   ...SCHEDULE_OPERATIONS,
   ...WORKFLOW_OPERATIONS,
+  ...VALUES,
   ...CHANNELS,
   ...WEBHOOKS,
   ...STREAMS,

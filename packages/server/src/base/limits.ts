@@ -15,10 +15,12 @@ const DAY_MS = 24 * HOUR_MS;
 /** A timer that is set beyond this fires at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Default size of a job's input or result. Larger values belong into object storage. */
+/** Default size of a job's input or result. Larger values are stored by reference. */
 export const PAYLOAD_BYTES_MAX_DEFAULT = 1024 * 1024;
 /** The same for inputs and outputs of Conductor's workflows and tasks: what Conductor takes by default. */
 export const CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT = 10 * 1024 * 1024;
+/** Default size of a value that is stored by reference. Workers and clients hold it in memory as a whole. */
+export const VALUE_BYTES_MAX_DEFAULT = 100 * 1024 * 1024;
 /** Levels of nesting in JSON payloads: far above real documents, far below where recursive readers fail. */
 export const JSON_DEPTH_MAX = 200;
 /** A message that carries one bulk call, or one batch of jobs to a worker. */

@@ -1,5 +1,5 @@
 /** What all commands share that talk to a server. */
-import { createClient, type Client, type TlsOptions } from "@baton/sdk";
+import { type Codec, createClient, type Client, type TlsOptions } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { readJson } from "../base/json/exact-json.ts";
@@ -82,6 +82,13 @@ export function clientCommand(name: string, description: string): Command {
   return withClientOptions(new Command(name).description(description));
 }
 
+/** Lets an operator who has no keys see everything else of a job or run. */
+const WITHOUT_KEYS: Codec = {
+  decode: (_encoded, keyId) => Buffer.from(`"[encrypted with key ${keyId}; set BATON_CODEC_KEYS]"`),
+  encode: (json) => json,
+  fingerprint: (json) => json,
+};
+
 /**
  * Runs `work` with a client and closes it.
  *
@@ -104,6 +111,7 @@ export async function useClient<Result>(
     timeoutMs,
     logger: warningLogger,
     parseJson: readJson,
+    codec: process.env["BATON_CODEC_KEYS"] || WITHOUT_KEYS,
   });
   try {
     return await work(client);

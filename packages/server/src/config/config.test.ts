@@ -116,6 +116,7 @@ describe("readConfig", () => {
     ["BATON_GRPC_PORT", 0, 65_535, (config) => config.grpcPort],
     ["BATON_DATABASE_CONNECTIONS", 4, 500, (config) => config.databaseConnections],
     ["BATON_PAYLOAD_BYTES_MAX", 1_024, 16 * 1024 * 1024, (config) => config.payloadBytesMax],
+    ["BATON_VALUE_BYTES_MAX", 0, 256 * 1024 * 1024, (config) => config.valueBytesMax],
     ["BATON_IDEMPOTENCY_MS", 60_000, 365 * 86_400_000, (config) => config.idempotencyMs],
     ["BATON_RETENTION_FINISHED_DAYS", 1, 3_650, (config) => config.retention.finishedDays],
     ["BATON_RETENTION_DEAD_DAYS", 1, 3_650, (config) => config.retention.deadDays],
@@ -215,6 +216,7 @@ describe("readConfig", () => {
 
   for (const [name, value] of [
     ["BATON_ADDRESS", "localhost:9000"],
+    ["BATON_CODEC_KEYS", "first:c2VjcmV0"],
     ["BATON_TASKS_FILES_DIRECTORY", "/srv/files"],
     ["BATON_SERVICE_HOST", "10.0.0.1"],
     ["BATON_SERVICE_PORT_GRPC", "9000"],

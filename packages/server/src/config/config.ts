@@ -10,8 +10,10 @@ import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
 import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
 import type { ChannelAddresses } from "../notifications/domain/channel-addresses.ts";
+import type { BucketSettings } from "../values/dispatch/bucket.ts";
 import type { PluginEntry } from "./plugin-entries.ts";
 import { settingDocs, Settings, type Profile, type Values } from "./settings.ts";
+import { valueBucketOf, valueBytesMaxOf } from "./value-settings.ts";
 
 /** Organization of the authority that `baton certs init` makes. */
 export const GENERATED_ORGANIZATION = "Baton generated certificates";
@@ -119,6 +121,10 @@ export interface Config {
   readonly payloadBytesMax: number;
   /** At least `payloadBytesMax`. */
   readonly conductorPayloadBytesMax: number;
+  /** Of a value that is stored by reference; 0 turns that off. */
+  readonly valueBytesMax: number;
+  /** Absent: large values are stored in PostgreSQL. */
+  readonly valueBucket: BucketSettings | undefined;
   readonly isConductorStrict: boolean;
   /** Of attempts whose job and task have none; 0 is no limit. */
   readonly attemptTimeoutMs: number;
@@ -175,7 +181,9 @@ export function readConfig(
     const secrets = new Set(settingDocs().flatMap((doc) => (doc.isSecret ? [doc.name] : [])));
     const wrong = (parsed.error?.issues ?? []).map((issue) => {
       const name = String(issue.path[0] ?? "");
-      const received = secrets.has(name) ? "" : `, got ${JSON.stringify(environment[name])}`;
+      // A URL can carry a password.
+      const isHidden = secrets.has(name) || /:.*@/.test(environment[name] ?? "");
+      const received = isHidden ? "" : `, got ${JSON.stringify(environment[name])}`;
       return `${placeOf(name)}: ${issue.message}${received}`;
     });
     const problems = [
@@ -242,6 +250,8 @@ export function readConfig(
       settings.BATON_PAYLOAD_BYTES_MAX,
       settings.BATON_CONDUCTOR_PAYLOAD_BYTES_MAX,
     ),
+    valueBytesMax: valueBytesMaxOf(settings),
+    valueBucket: valueBucketOf(settings, environment["AWS_REGION"]),
     isConductorStrict: settings.BATON_CONDUCTOR_STRICT === "true",
     attemptTimeoutMs: settings.BATON_ATTEMPT_TIMEOUT_MS,
     idempotencyMs: settings.BATON_IDEMPOTENCY_MS,
@@ -393,7 +403,7 @@ export function nearestText(name: string, known: readonly string[]): string {
 
 /** Variables that begin like settings and are not for the server: of clients, of built-in tasks, of tests. */
 const OTHERS =
-  /^BATON_(ADDRESS$|NAMESPACE$|API_KEY$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
+  /^BATON_(ADDRESS$|NAMESPACE$|API_KEY$|CODEC_KEYS$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
 
 function isUnknown(name: string): boolean {
   return name.startsWith("BATON_") && !(name in Settings.shape) && !OTHERS.test(name);

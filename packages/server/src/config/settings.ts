@@ -20,6 +20,7 @@ import {
   RETENTION_DEAD_DAYS_DEFAULT,
   RETENTION_FINISHED_DAYS_DEFAULT,
   TIMEOUT_MS_MAX,
+  VALUE_BYTES_MAX_DEFAULT,
 } from "../base/limits.ts";
 import { SCHEDULING_POLICIES } from "../engine/domain/scheduling-policy.ts";
 import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
@@ -335,13 +336,40 @@ const SETTINGS = {
   BATON_PAYLOAD_BYTES_MAX: whole(1_024, 16 * 1024 * 1024)
     .default(PAYLOAD_BYTES_MAX_DEFAULT)
     .meta({
-      description: "Maximum size of a job's input or result, in bytes.",
+      description:
+        "Maximum size of an input or result that is stored with its job, in bytes. Larger values are stored by reference, up to BATON_VALUE_BYTES_MAX.",
       otherKeys: ["grpc.max_msg_size"],
     }),
   BATON_CONDUCTOR_PAYLOAD_BYTES_MAX: whole(1_024, 16 * 1024 * 1024)
     .default(CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT)
     .describe(
-      "The same for Conductor's workflows and tasks. The larger of the two applies to them.",
+      "Maximum size of inputs and outputs of Conductor's workflows and tasks, in bytes. BATON_PAYLOAD_BYTES_MAX applies if it is larger.",
+    ),
+  BATON_VALUE_BYTES_MAX: whole(0, 256 * 1024 * 1024)
+    .optional()
+    .describe(
+      `Maximum size of a value that is stored by reference, in bytes. 0 turns large values off. Default: ${VALUE_BYTES_MAX_DEFAULT}, or 0 if BATON_PAYLOAD_BYTES_MAX is below its default.`,
+    ),
+  BATON_VALUE_STORE: z
+    .string()
+    .refine(
+      (text) => /^(postgresql|s3:\/\/[\w.-]{3,255}(\/[\w=-][\w.=-]*)*\/?)$/.test(text),
+      "must be postgresql or s3://bucket/prefix",
+    )
+    .default("postgresql")
+    .describe(
+      "Where large values are stored, the same on all servers: postgresql, or s3://bucket/prefix with credentials from the AWS default provider chain.",
+    ),
+  BATON_S3_ENDPOINT: httpUrl
+    .refine((url) => !url.includes("@"), "must have no user or password")
+    .optional()
+    .describe("URL of an S3-compatible server, which gets path-style requests. Default: AWS."),
+  BATON_S3_REGION: z
+    .string()
+    .regex(/^[a-zA-Z\d-]{1,63}$/, "must be a region such as eu-west-1")
+    .optional()
+    .describe(
+      "Region of the bucket. Default: AWS_REGION; otherwise us-east-1 with BATON_S3_ENDPOINT, and the AWS profile's without.",
     ),
   BATON_ATTEMPT_TIMEOUT_MS: duration(TIMEOUT_MS_MAX)
     .default(ATTEMPT_TIMEOUT_MS_DEFAULT)

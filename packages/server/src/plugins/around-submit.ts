@@ -1,4 +1,5 @@
 /** Enqueue middleware of plugins. It runs after access control and before any statement, for submits through all APIs. */
+import { hasOpaqueForm } from "@baton/sdk/internal";
 import type { PendingJob } from "@baton/sdk";
 import { aroundEnqueue, type EnqueueLayer } from "@baton/sdk/contract";
 
@@ -56,7 +57,7 @@ function isMalformed({ input, inputContentType }: JobSpec): boolean {
 
 function toPendingJob({ task, input, ...others }: JobSpec): PendingJob {
   const { traceParent: _trace, fallback: _fallback, waitedMs: _waited, ...options } = others;
-  const isJson = options.inputContentType === undefined;
+  const isJson = options.inputContentType === undefined || hasOpaqueForm(input);
   return {
     task,
     input: isJson ? readJson(input) : Buffer.from(input, "base64"),

@@ -1,4 +1,5 @@
 /** What an event source can do. The key of its message makes each call safe to repeat. */
+import { escapeOpaque } from "@baton/sdk/internal";
 import type { SourceContext, SourceMessage } from "@baton/sdk";
 
 import type { Entrance } from "../app/entrance.ts";
@@ -27,7 +28,8 @@ export function sourceCalls(
       error instanceof AppError && !ERRORS[error.code].isRetryable && ERRORS[error.code].http < 500,
     enqueue: async (job, message) => {
       const operations = await enter(message);
-      const spec = jobOfBody(job);
+      const given = jobOfBody(job);
+      const spec = { ...given, input: escapeOpaque(given.input) };
       const idempotencyKey = spec.idempotencyKey ?? message.key;
       const [submitted] = await operations.submit([{ ...spec, idempotencyKey }]);
       return submitted?.jobId ?? "";

@@ -12,6 +12,7 @@ import type { NotificationOptions } from "../notifications/module.ts";
 import { moduleOptionsOf } from "../plugins/module-options.ts";
 import type { Plugins } from "../plugins/start-plugins.ts";
 import type { ScheduleOptions } from "../schedules/module.ts";
+import type { ValueOptions } from "../values/module.ts";
 import type { WorkflowOptions } from "../workflows/module.ts";
 import type { Prepared } from "./prepare-process.ts";
 import type { ServerDatabase } from "./start-database.ts";
@@ -23,6 +24,7 @@ export interface ModuleOptions
     AccessOptions,
     NotificationOptions,
     ScheduleOptions,
+    ValueOptions,
     Pick<WorkflowOptions, "publicUrl"> {
   readonly retention: Retention;
   /** For what Conductor's executions publish. @default nothing */

@@ -96,6 +96,7 @@ export async function startApis(
       new SingleSignOn(config.access.singleSignOn, config.access.claims),
     version: VERSION,
     retention: config.retention,
+    valueBytesMax: config.valueBytesMax,
   });
   shutdown.add("HTTP", () => http.close());
   await http.ready();

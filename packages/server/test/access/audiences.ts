@@ -65,6 +65,12 @@ const CHANNEL_SETTING: Audience = {
 export const AUDIENCES: Readonly<Record<MarkerName, Audience>> = {
   jobInput: INPUT,
   jobResult: OUTPUT,
+  storedResult: OUTPUT,
+  valuePart: stored(
+    (rights, call) =>
+      call.knowsValueId === true &&
+      either(has("payloads:read"), has("workers:connect"))(rights, call),
+  ),
   jobProgress: OUTPUT,
   logMessage: OUTPUT,
   logFields: OUTPUT,

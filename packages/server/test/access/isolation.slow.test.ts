@@ -146,9 +146,10 @@ describe("a server that asks who calls", () => {
 
       const answers = await answersTo(key);
 
-      const wrong = answers.filter(([, answer, { permission }, { alsoNeeds = [] }]) => {
+      const wrong = answers.filter(([, answer, { permission }, { alsoNeeds = [], needsOneOf }]) => {
         const needed = permission === "none" ? alsoNeeds : [permission, ...alsoNeeds];
-        const isAllowed = needed.every((one) => permissions.includes(one));
+        const has = (one: Permission): boolean => permissions.includes(one);
+        const isAllowed = needed.every(has) && needsOneOf?.some(has) !== false;
         return answer !== (isAllowed ? "let in" : "permission_denied");
       });
       assert.deepEqual(

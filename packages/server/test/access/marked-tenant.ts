@@ -3,7 +3,10 @@ import assert from "node:assert/strict";
 import { inspect } from "node:util";
 
 import { createWorker, task, workflow } from "@baton/sdk";
+import { opaqueText } from "@baton/sdk/internal";
 
+import { upload } from "../../../sdk/src/values/stored-parts.ts";
+import { partsOf } from "../../src/api/value-calls.ts";
 import { jobTaskId } from "../../src/compat/conductor/domain/task-id.ts";
 import { aTask } from "../compat/a-conductor-door.ts";
 import { present } from "../engine/a-job.ts";
@@ -26,7 +29,9 @@ export async function markedVariants(tenant: BusyTenant, doors: Doors): Promise<
   const { operations } = tenant;
   await haveChannels(tenant, doors);
   const { worker, ref } = await aTakenJob(doors.engine, tenant);
-  await worker.succeed(ref, marker("jobResult"));
+  const stored = await upload(partsOf(operations), Buffer.from(markerJson("storedResult")));
+  const reference = opaqueText({ stored, keyId: "", fingerprint: "", base64: "" });
+  await worker.succeed(ref, [marker("jobResult"), JSON.parse(reference)]);
   const ofWorker = await haveWorkOfSdk(tenant, doors);
   await haveConductorDefinitions(tenant, doors);
   await haveExecutions(tenant, doors);

@@ -4,6 +4,8 @@ import { createHash } from "node:crypto";
 export const MARKER_NAMES = [
   "jobInput",
   "jobResult",
+  "storedResult",
+  "valuePart",
   "jobProgress",
   "logMessage",
   "logFields",

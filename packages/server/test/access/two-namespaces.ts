@@ -1,6 +1,6 @@
 /** Two namespaces on one server that use the same names. */
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 
 import type { Operations } from "../../src/app/operations.ts";
 import type { App } from "../../src/app/start-app.ts";
@@ -25,6 +25,7 @@ export interface BusyTenant extends Tenant {
   readonly queuedId: string;
   readonly runningId: string;
   readonly deadId: string;
+  readonly valueId: string;
   /** Of its error. */
   readonly fingerprint: string;
   readonly bulkChangeId: string;
@@ -100,6 +101,8 @@ async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Pro
   worker.connection.progress([{ ...refOf(await worker.job()), value }]);
   await until(async () => (await operations.jobGet(runningId)).progress !== undefined);
   const queuedId = await submit(KEYS);
+  const valueId = randomUUID();
+  await operations.valuePartPut({ id: valueId, index: 0, data: Buffer.from(marked("valuePart")) });
   await operations.queuePause("paused", SECRET);
   await haveSchedules(operations);
   await haveChannels(operations, hookUrl);
@@ -122,6 +125,7 @@ async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Pro
   return {
     ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
     ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
+    valueId,
     fingerprint: present((await operations.errorList({})).groups[0]).fingerprint,
     executionId: await anExecutionId(operations),
     approvalToken: await approvalTokenOf(operations, runIds.approving),

@@ -101,7 +101,10 @@ export function runIsolated(
     // A message fails only when the process has ended, which "close" tells.
     const send = (message: ToProcess): void => void child.send(message, () => undefined);
     const { namespace, signal } = attempt;
-    const canCopy = credentials === undefined && !settings.middleware.some((one) => one.enqueue);
+    const canCopy =
+      credentials === undefined &&
+      typeof others.codec !== "object" &&
+      !settings.middleware.some((one) => one.enqueue);
     send({
       kind: "run",
       job,

@@ -83,7 +83,7 @@ function sinkOf({ connection }: RunMessage): ReportSink {
     enqueue: enqueueNext(() => {
       if (connection !== undefined) return (client ??= new BatonClient(connection));
       const message =
-        "ctx.enqueue of an isolated task needs the option tls instead of credentials, and a worker without enqueue middleware";
+        "ctx.enqueue of an isolated task needs the option tls instead of credentials, keys instead of a codec object, and a worker without enqueue middleware";
       throw new BatonError("invalid_argument", message);
     }),
   };

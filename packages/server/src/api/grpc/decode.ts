@@ -3,12 +3,18 @@
  * becomes INTERNAL inside grpc-js; here wrong bytes become a value that the method answers as `invalid_argument`.
  */
 import { TextDecoder } from "node:util";
+import { hasMarker } from "@baton/sdk/internal";
 import { TextReader } from "@baton/sdk/contract";
 import { reasonOf } from "../../base/error-reason.ts";
 
 /** A message, or why the bytes are none. */
 export type Decoded<Message> =
-  | { readonly kind: "ok"; readonly message: Message }
+  | {
+      readonly kind: "ok";
+      readonly message: Message;
+      /** It may have opaque values, or data of their form. */
+      readonly isMarked?: true;
+    }
   | { readonly kind: "malformed"; readonly reason: string };
 
 /** What a reader tells of its place. */
@@ -40,7 +46,10 @@ export function strictDecoder<Reader extends Place>(
       const reader = new Reader(bytes, decodeUtf8);
       const message = codec.decode(reader);
       // Codecs take a zero byte or the end of a group for the end of the message and leave the rest.
-      if (reader.pos === reader.len) return { kind: "ok", message };
+      if (reader.pos === reader.len)
+        return Buffer.isBuffer(bytes) && hasMarker(bytes)
+          ? { kind: "ok", message, isMarked: true }
+          : { kind: "ok", message };
       return {
         kind: "malformed",
         reason: `the message ends at byte ${reader.pos} of ${reader.len}`,

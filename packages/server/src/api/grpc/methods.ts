@@ -4,6 +4,7 @@
  * like any other.
  */
 import { once } from "node:events";
+import { hasMarker } from "@baton/sdk/internal";
 import type {
   Server,
   ServerReadableStream,
@@ -19,6 +20,7 @@ import type { CallTally } from "../call-tally.ts";
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";
+import { fromPeer, isPlainPeer, withValues } from "./plain-peer.ts";
 
 /** Adds one method to a server. */
 export type Method = (server: Server) => void;
@@ -69,14 +71,15 @@ export function unary<Request, Response>(
   const { path } = definition;
   // Not in the asynchronous function: what that has had in its hands, it may keep until it ends.
   const start = (request: Received<Request>, call: IncomingCall, operations: Operations) =>
-    handle(messageOf(request.take(), path), operations, call);
+    handle(messageOf(fromPeer(call, request.take()), path), operations, call);
   const answer = async (request: Received<Request>, call: IncomingCall, callback: Reply) => {
     const startMs = performance.now();
     const onEnd = context.watch?.(path, call);
     let operations: Operations | undefined;
     try {
       operations = await context.entrance.enter(requestOf(call));
-      callback(null, encode(definition, await start(request, call, operations)));
+      const bytes = encodeFor(call, operations, definition, await start(request, call, operations));
+      callback(null, bytes instanceof Promise ? await bytes : bytes);
       context.calls.count(path, OK, performance.now() - startMs);
       onEnd?.({ status: OK, operations });
     } catch (error) {
@@ -127,7 +130,8 @@ export function serverStream<Request, Response>(
       operations = await context.entrance.enter(requestOf(call));
       for await (const response of handle(messageOf(call.request, path), operations, signal)) {
         signal.throwIfAborted();
-        if (!call.write(encode(definition, response))) await once(call, "drain", { signal });
+        const bytes = await encodeFor(call, operations, definition, response);
+        if (!call.write(bytes)) await once(call, "drain", { signal });
       }
       signal.throwIfAborted();
       call.end();
@@ -237,6 +241,17 @@ export function messageOf<Request>(request: Decoded<Request>, path: string): Req
     `Cannot decode the request for ${path}: ${request.reason}. ` +
       `Check that client and server use the same proto files.`,
   );
+}
+
+function encodeFor<Response>(
+  call: IncomingCall,
+  operations: Operations,
+  definition: MethodDefinition<Response>,
+  response: Response,
+): Buffer | Promise<Buffer> {
+  const bytes = encode(definition, response);
+  if (!hasMarker(bytes) || !isPlainPeer(call)) return bytes;
+  return withValues(response, operations).then((plain) => encode(definition, plain));
 }
 
 function encode<Response>(definition: MethodDefinition<Response>, response: Response): Buffer {

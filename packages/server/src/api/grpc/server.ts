@@ -19,6 +19,7 @@ import type { ServerTls } from "../server-tls.ts";
 import { accessMethods } from "./access.ts";
 import { channelMethods } from "./channels.ts";
 import { streamMethods } from "../streams/stream-methods.ts";
+import { valueMethods } from "./values.ts";
 import { webhookMethods } from "./webhooks.ts";
 import type { Logger } from "./error-status.ts";
 import { addHealth } from "./health.ts";
@@ -195,6 +196,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     webhookMethods(context),
     streamMethods(context),
     limitMethods(context),
+    valueMethods(context),
     holdMethods(context),
     secretMethods(context),
     compat?.grpcMethods({ context, serverId, payloadBytesMax, settings }) ?? [],

@@ -44,6 +44,7 @@ import { SHARED_SCHEMAS } from "../rest/shared-schemas.ts";
 import { summaryRoutes } from "../rest/summary.ts";
 import { taskRoutes } from "../rest/tasks.ts";
 import { streamRoutes } from "../streams/stream-routes.ts";
+import { valueRoutes } from "../rest/values.ts";
 import { webhookRoutes } from "../rest/webhooks.ts";
 import { workerRoutes } from "../rest/workers.ts";
 import { workflowRoutes } from "../rest/workflows.ts";
@@ -57,7 +58,9 @@ import { enterNamespaces } from "./enter.ts";
 import { restoreForwardedPrefix } from "./forwarded-prefix.ts";
 import { frontPage } from "./front-page.ts";
 import { healthDoor } from "./health.ts";
+import { inlineValues } from "./inline-values.ts";
 import { acceptJson } from "./json-body.ts";
+import { acceptLargeBodies } from "./large-body.ts";
 import { LongRequests } from "./long-requests.ts";
 import { createNodeServer } from "./node-server.ts";
 import { serveOpenApi } from "./openapi.ts";
@@ -74,6 +77,8 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   /** @default none */
   readonly compat?: CompatibilityApis | undefined;
   readonly compatSettings?: CompatibilitySettings | undefined;
+  /** @default 0: no value is stored by reference */
+  readonly valueBytesMax?: number | undefined;
   /** Of this server, as in `operations.serverList()`. @default none of them */
   readonly serverId?: (() => string) | undefined;
   /** Where calls are counted. @default nowhere */
@@ -179,6 +184,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     const closeMsMax = options.closeMsMax ?? HTTP_CLOSE_MS_MAX;
     setTimeout(() => app.server.closeAllConnections(), closeMsMax).unref();
   });
+  inlineValues(app);
   serveOpenApi(app, options.version);
   addPart(app, (scope) => frontPage(scope, options.version));
   addPart(app, (scope) => healthDoor(scope, options.entrance));
@@ -197,7 +203,9 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
       stallMsMax: options.stallMsMax ?? EVENT_STREAM_STALL_MS_MAX,
     };
     const native = (api: HttpApp): void => {
+      const { payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT, valueBytesMax = 0 } = options;
       refuseFirst(api);
+      acceptLargeBodies(api, { payloadBytesMax, valueBytesMax });
       nativeApi(api, routeOptions);
       settingsRoutes(api, options);
     };
@@ -249,6 +257,7 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   explainRoutes(app);
   holdRoutes(app);
   secretRoutes(app);
+  valueRoutes(app);
   searchRoutes(app);
   errorRoutes(app);
   runListRoutes(app);

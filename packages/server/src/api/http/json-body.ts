@@ -1,13 +1,18 @@
 /** Request bodies: JSON only, checked once, the numbers of inputs kept as their author wrote them. */
+import { isUtf8 } from "node:buffer";
+import { escapeOpaque, hasMarker } from "@baton/sdk/internal";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
+import { wantsReferences } from "./inline-values.ts";
 
 declare module "fastify" {
   interface FastifyRequest {
     /** The text of a JSON body; "" without one. */
     bodyText: string;
+    /** Its large payloads have been stored. */
+    isBodySealed?: true;
   }
 }
 
@@ -21,7 +26,10 @@ declare module "fastify" {
 export function acceptJson(app: FastifyInstance, depthAround: number): void {
   app.removeAllContentTypeParsers();
   const parseAs = { parseAs: "buffer" } as const;
-  app.addContentTypeParser<Buffer>("application/json", parseAs, (request, bytes, done) => {
+  app.addContentTypeParser<Buffer>("application/json", parseAs, (request, sent, done) => {
+    const isData =
+      hasMarker(sent) && isUtf8(sent) && !request.isBodySealed && !wantsReferences(request);
+    const bytes = isData ? Buffer.from(escapeOpaque(String(sent))) : sent;
     if (bytes.length === 0) return done(null, undefined);
     const fault = encodingFault(request);
     if (fault !== undefined) return done(fault);

@@ -8,6 +8,7 @@ import type { ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { EVENT_STREAM_RETRY_MS } from "../../base/limits.ts";
+import { inlined, needsInlining } from "./inline-values.ts";
 import { asAppError, problemJson } from "./problem.ts";
 import type { RouteOptions } from "./routes.ts";
 
@@ -49,13 +50,22 @@ export async function sendEvents(
   const ended = new AbortController();
   const end = (): void => ended.abort();
   signal.addEventListener("abort", end, { once: true });
-  const heartbeats = sendHeartbeats(raw, heartbeatMs, ended.signal);
+  const state = { isInEvent: false };
+  const heartbeats = sendHeartbeats(raw, state, heartbeatMs, ended.signal);
   try {
     for await (const event of events) {
       if (signal.aborted) break;
-      if (!raw.write(eventText(event))) await drained(raw, signal, stallMsMax);
+      const text = eventText(event);
+      if (needsInlining(reply.request, text)) {
+        for await (const part of inlined(reply.request, text)) {
+          state.isInEvent = true;
+          if (!raw.write(part)) await drained(raw, signal, stallMsMax);
+        }
+        state.isInEvent = false;
+      } else if (!raw.write(text)) await drained(raw, signal, stallMsMax);
     }
   } catch (error) {
+    if (state.isInEvent) raw.destroy();
     if (!signal.aborted && !raw.destroyed) raw.write(eventText(problemEvent(error, reply.request)));
   }
   signal.removeEventListener("abort", end);
@@ -97,12 +107,13 @@ function eventText(event: ServerSentEvent | ResumePoint): string {
 
 async function sendHeartbeats(
   raw: ServerResponse,
+  state: { readonly isInEvent: boolean },
   heartbeatMs: number,
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
     await sleep(heartbeatMs, undefined, { signal }).catch(() => undefined);
-    if (!signal.aborted && !raw.writableNeedDrain) raw.write(": heartbeat\n\n");
+    if (!signal.aborted && !raw.writableNeedDrain && !state.isInEvent) raw.write(": heartbeat\n\n");
   }
 }
 

@@ -5,7 +5,20 @@ import {
   isNested,
   isSameJson,
 } from "../json/exact-json.ts";
+import { containsOpaque, isOpaque, OPAQUE_WORDS } from "../json/opaque-json.ts";
 import { ExpressionError, type Comparison, type Expression } from "./parse-expression.ts";
+
+/** An expression needs the content of an opaque value. */
+export class OpaqueError extends ExpressionError {
+  constructor(expression: Expression) {
+    const what =
+      expression.kind === "reference" ? [expression.name, ...expression.path].join(".") : "it";
+    super(
+      0,
+      `the server cannot read ${what}, because the value is ${OPAQUE_WORDS}; pass it on whole`,
+    );
+  }
+}
 
 /** What references can name: JSON values by name. */
 export type ExpressionContext = Readonly<Record<string, unknown>>;
@@ -38,9 +51,23 @@ export function evaluateExpression(expression: Expression, context: ExpressionCo
     case ">=": {
       const left = evaluateExpression(expression.left, context);
       const right = evaluateExpression(expression.right, context);
+      if (hides(left, right)) throw new OpaqueError(expression.left);
+      if (hides(right, left)) throw new OpaqueError(expression.right);
       return compare(expression.kind, left, right, expression.position);
     }
   }
+}
+
+/** Whether a comparison depends on the content of an opaque value. */
+function hides(value: unknown, other: unknown): boolean {
+  return isNested(value) && (isNested(other) ? containsOpaque(value) : isOpaque(value));
+}
+
+/** The value of an expression whose whole content matters, as in a text. @throws ExpressionError */
+export function readableValue(expression: Expression, context: ExpressionContext): unknown {
+  const value = evaluateExpression(expression, context);
+  if (containsOpaque(value)) throw new OpaqueError(expression);
+  return value;
 }
 
 /**
@@ -62,6 +89,7 @@ export function resolveReference(
   let value: unknown = context[name] ?? null;
   for (const key of path) {
     if (!isNested(value)) return null;
+    if (isOpaque(value)) throw new OpaqueError({ kind: "reference", name, path, position });
     value = Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
     if (value === undefined) break;
   }
@@ -69,7 +97,7 @@ export function resolveReference(
 }
 
 function isTrue(operand: Expression, context: ExpressionContext, position: number): boolean {
-  const value = evaluateExpression(operand, context);
+  const value = readableValue(operand, context);
   if (typeof value === "boolean" || value === null) return value === true;
   throw new ExpressionError(
     position,

@@ -14,6 +14,7 @@ import {
 } from "../secret-text.ts";
 import {
   evaluateExpression,
+  readableValue,
   resolveReference,
   type ExpressionContext,
 } from "./evaluate-expression.ts";
@@ -61,7 +62,7 @@ export function templateInput(
     );
   };
   const inText = (expression: Expression): unknown =>
-    insertOf(evaluateExpression(expression, context)).value;
+    insertOf(readableValue(expression, context)).value;
   const fill = (text: string, _field: string, depth: number): unknown => {
     const only = onlyExpression(text);
     if (only === undefined) return fillText(text, inText, isPlainData);

@@ -1,4 +1,6 @@
 /** Hashes that tell whether two requests with one idempotency key are the same. */
+import { hasOpaque, unescapeOpaque } from "@baton/sdk/internal";
+
 import { hashText } from "../hash-text.ts";
 import {
   canonicalNumber,
@@ -14,17 +16,26 @@ export interface Fingerprints {
   readonly unordered: string;
 }
 
-/** @param around the request with this text as its input @param input JSON text; undefined for bytes */
+/** @param around the request with this text as its input @param given JSON text; undefined for bytes */
 export function fingerprintsOf(
   around: (input: string | undefined) => unknown,
-  input: string | undefined,
+  given: string | undefined,
 ): Fingerprints {
+  const input = given && comparable(given);
   const ordered = around(input && withCanonicalNumbers(input));
   const unordered = around(input && sortedJson(readJson(input)));
   return {
     fingerprint: hashText(JSON.stringify(ordered)),
     unordered: hashText(sortedJson(unordered)),
   };
+}
+
+/** Each upload or encryption of one value gives another text, but the same fingerprint. */
+function comparable(payload: string): string {
+  if (!hasOpaque(payload)) return payload;
+  return unescapeOpaque(payload, ({ text, fingerprint }) =>
+    fingerprint === "" ? text : `{"$baton":"${fingerprint}"}`,
+  );
 }
 
 function sortedJson(value: unknown): string {

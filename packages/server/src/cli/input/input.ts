@@ -8,7 +8,7 @@ import { decodeText } from "../../config/decode-text.ts";
 import { CliError, usageError } from "../failure.ts";
 
 /** Far above what a server takes; a file by mistake must not fill the memory. */
-export const INPUT_BYTES_MAX = 64 * 1024 * 1024;
+export const INPUT_BYTES_MAX = 128 * 1024 * 1024;
 
 /** The name that means standard input. */
 export const STDIN = "-";

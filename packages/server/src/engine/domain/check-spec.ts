@@ -36,6 +36,8 @@ export interface JobOptions extends Pick<
   readonly effectKey?: string | undefined;
   /** Chunks may exist that its attempts must void. */
   readonly hasStreams?: true | undefined;
+  /** Why a limit refuses the job of a run: it fails with this instead of starting. */
+  readonly refusal?: string | undefined;
   /** Earlier jobs with its debounce key. It stays scheduled until they have finished. */
   readonly afterIds?: readonly string[] | undefined;
   /** A later job has its debounce key, so it gets no further attempt. */

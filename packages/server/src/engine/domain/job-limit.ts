@@ -2,13 +2,17 @@
  * Limits of jobs: at most so many with one key run at the same time. A limit says for which jobs it is and how their keys are made;
  * a job takes permits of the keys of all limits that are for it.
  */
+import { hasOpaque } from "@baton/sdk/internal";
+
 import {
-  evaluateExpression,
+  OpaqueError,
+  readableValue,
   type ExpressionContext,
 } from "../../base/expression/evaluate-expression.ts";
 import { ExpressionError, type Expression } from "../../base/expression/parse-expression.ts";
 import { checkTemplate, fillText, namesIn } from "../../base/expression/template-input.ts";
 import { canonicalJson, readJson } from "../../base/json/exact-json.ts";
+import { OPAQUE_WORDS } from "../../base/json/opaque-json.ts";
 import {
   EXPRESSION_CHARACTERS_MAX,
   JOB_LIMIT_MAX,
@@ -152,7 +156,12 @@ export interface PermitsOfJob {
   readonly caps?: readonly Cap[] | undefined;
   /** The permits are those of the closest job without the problem. */
   readonly problem?: SpecProblem | undefined;
+  /** The problem is that a limit needs the content of an opaque value. */
+  readonly isOpaque?: boolean;
 }
+
+/** New jobs are refused for it. Those that are older than the limit share this key. */
+export const OPAQUE_KEY: string = `(${OPAQUE_WORDS})`;
 
 const NO_PERMITS: PermitsOfJob = { permits: undefined };
 /** Of all jobs that other limits bring into a shared line: with ordinary places, they would go ahead of all keys. */
@@ -221,7 +230,20 @@ export class LimitedJobs {
     if (share === undefined && Object.keys(permits).length === 0) return NO_PERMITS;
     problem ??= checkLimitCount(keyCount);
     if (this.isShared) share ??= SHARE_WITHOUT_KEY;
-    return { permits, share, caps: caps.length === 0 ? undefined : caps, problem };
+    const found = { permits, share, caps: caps.length === 0 ? undefined : caps, problem };
+    return this.readsInput && hasOpaque(spec.input)
+      ? { ...found, ...this.#opaqueProblem(context) }
+      : found;
+  }
+
+  #opaqueProblem(context: ExpressionContext): Pick<PermitsOfJob, "problem" | "isOpaque"> {
+    for (const { name, key = "", permits = "", weight = "" } of this.#limits) {
+      const template = [key, permits, weight].find((one) => textOf(one, context) === OPAQUE_KEY);
+      if (template === undefined) continue;
+      const message = `limit ${JSON.stringify(name)}: the server cannot read ${template}, because the value is ${OPAQUE_WORDS}; take the key from a tag`;
+      return { isOpaque: true, problem: { field: "input", message } };
+    }
+    return {};
   }
 }
 
@@ -255,7 +277,7 @@ export function textOf(template: string, context: ExpressionContext): string | u
   if (!template.includes("${")) return template;
   let isWhole = true;
   const evaluate = (expression: Expression): string => {
-    const found = evaluateExpression(expression, context);
+    const found = readableValue(expression, context);
     isWhole &&= found !== null;
     return typeof found === "string" ? found : canonicalJson(found);
   };
@@ -263,6 +285,7 @@ export function textOf(template: string, context: ExpressionContext): string | u
     const text = fillText(template, evaluate, true);
     return isWhole ? text : undefined;
   } catch (error) {
+    if (error instanceof OpaqueError) return OPAQUE_KEY;
     // A comparison of values that cannot be compared.
     if (error instanceof ExpressionError) return undefined;
     throw error;

@@ -1,4 +1,6 @@
 /** What follows from a job's spec alone, before anything is looked up or written. */
+import { hasOpaque } from "@baton/sdk/internal";
+
 import { fingerprintsOf, type Fingerprints } from "../../base/json/fingerprints.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import { jobOptions, STATUS_TASK, SYSTEM_QUEUE, type JobOptions } from "./check-spec.ts";
@@ -165,7 +167,8 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
       .filter(([, value]) => value !== undefined)
       .sort(([a], [b]) => (a < b ? -1 : 1));
   };
-  return fingerprintsOf(around, spec.inputContentType === undefined ? spec.input : undefined);
+  const isJson = spec.inputContentType === undefined || hasOpaque(spec.input);
+  return fingerprintsOf(around, isJson ? spec.input : undefined);
 }
 
 /** Whether a task has only the default options that a compatibility API gives to undefined tasks. */

@@ -38,6 +38,8 @@ export interface WorkerHello {
   readonly prefetch: number;
   /** See dispatch/workers/prefetcher.ts. */
   readonly isPrefetchAutomatic?: boolean | undefined;
+  /** It can read stored and encoded values. */
+  readonly knowsValues?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly host: string;
   readonly pid: number;

@@ -6,6 +6,7 @@ import type { Debounce } from "../domain/job-spec.ts";
 import * as store from "../store/jobs/debounce.ts";
 import { jobLockMany } from "../store/jobs/job-change.ts";
 import type { IdempotencyClaim, NewJob } from "../store/jobs/job-enqueue.ts";
+import { valuesOwn } from "../store/value-owner.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { endIdleJobs } from "./end-jobs.ts";
 import { NO_OWNERS } from "./job-owner.ts";
@@ -39,6 +40,10 @@ export async function replaceDebounced(
       ? []
       : [{ holderId, job, idempotency, maxDelayMs: debounce?.maxDelayMs }];
   });
+  await valuesOwn(
+    tx,
+    candidates.map(({ holderId: id, job: { input } }) => ({ id, input })),
+  );
   const rows = candidates.length === 0 ? [] : await store.jobReplace(tx, candidates);
   if (rows.length === 0) return none;
   const changedJobIds = new Set(rows.map(({ id }) => id));

@@ -7,6 +7,7 @@ import { ExpressionError, parseExpression } from "../../base/expression/parse-ex
 import { fillText, templateInput } from "../../base/expression/template-input.ts";
 import { exactJson, isJsonNumber, isJsonObject, readJson } from "../../base/json/exact-json.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
+import { asData } from "../../base/json/opaque-json.ts";
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkText } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
@@ -48,7 +49,7 @@ export function readDelivery(
   const json = parseJsonText(isForm ? formPayload(bytes) : bytes, { bytesMax: bytes.length });
   if (json.kind === "invalid")
     throw new AppError(json.code, `the body must be valid JSON: ${json.message}`);
-  const body = exactJson(json.value, json.text);
+  const body = asData(exactJson(json.value, json.text), json.text);
   const sources = {
     standard: ["the header webhook-id", headers["webhook-id"]],
     github: ["the header X-GitHub-Delivery", headers["x-github-delivery"]],

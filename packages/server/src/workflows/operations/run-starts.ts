@@ -16,6 +16,7 @@ import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
+import { opaqueRefusal } from "../domain/opaque-input.ts";
 import { RULES_OF_0075, type Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import type { RunRequest } from "../domain/run-request.ts";
@@ -171,7 +172,10 @@ async function prepareRuns(
   );
   const runs = found.flatMap((run, place) => {
     try {
-      const checked = inputs[place] ?? run.request.input;
+      const checked =
+        opaqueRefusal(run.compiled, run.program.workflow, run.request.input) ??
+        inputs[place] ??
+        run.request.input;
       if (typeof checked !== "string") return note(run.index, checked);
       return [
         keyedRun(context, run, run.compiled?.rules === RULES_OF_0075 ? run.request.input : checked),

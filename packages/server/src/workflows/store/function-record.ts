@@ -1,4 +1,6 @@
 /** Statements about the histories of durable functions. Only a transaction that holds the run's lock appends to one. */
+import { hasOpaque, storedBytesOf } from "@baton/sdk/internal";
+
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { ms } from "../../db/clock.ts";
@@ -61,6 +63,11 @@ function sizeOf(runId: Statement): Statement {
 const ROOM = sql`(1 + run.is_ending::integer)`;
 const isFull = sql`(size.count >= ${RECORDS_MAX}::integer * ${ROOM} or size.bytes >= ${HISTORY_BYTES_MAX}::bigint * ${ROOM})`;
 
+/** A worker keeps a history in memory, with its stored values. So they count too, and can take 1 GiB in all. */
+function storedWeightOf(output: string = ""): number {
+  return Math.ceil((Math.min(2 ** 30, storedBytesOf(output)) * HISTORY_BYTES_MAX) / 2 ** 30);
+}
+
 /** @param sizes a relation with the `id`, `count` and `bytes` of the histories that are appended to */
 function insertRecords(histories: readonly NewRecords[], sizes: Statement): Statement {
   const rows = histories.flatMap(({ runId, revision, records }) => {
@@ -69,7 +76,8 @@ function insertRecords(histories: readonly NewRecords[], sizes: Statement): Stat
       const { output } = record;
       const head = JSON.stringify({ ...record, output: undefined });
       bytes += Buffer.byteLength(head) + Buffer.byteLength(output ?? "");
-      return { runId, revision, ordinal: index + 1, bytes, head, output };
+      if (hasOpaque(output)) bytes += storedWeightOf(output);
+      return { runId, revision, ordinal: index + 1, bytes: Math.min(bytes, 2 ** 30), head, output };
     });
   });
   const column = new BatchColumns(rows);

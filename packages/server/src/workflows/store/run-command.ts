@@ -2,6 +2,7 @@
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
+import { valuesOwn } from "../../engine/store/value-owner.ts";
 import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
 import { ALL_RUNS } from "./run-tree.ts";
 
@@ -27,6 +28,11 @@ export async function runCommandInsert(
   runIds: readonly string[],
   { kind, by, step, reason, input, endedAt }: NewRunCommand,
 ): Promise<void> {
+  if (input !== undefined)
+    await valuesOwn(
+      tx,
+      runIds.map((id) => ({ id, input })),
+    );
   const kept = input !== undefined && input.length > INPUT_CHARACTERS_MAX ? "" : input;
   await tx.query(sql`
     insert into baton.run_command (run_id, kind, by, step, reason, input, ended_at)

@@ -7,6 +7,7 @@ import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { JobError } from "../../engine/domain/job.ts";
+import { valuesOwn } from "../../engine/store/value-owner.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { RunState } from "../domain/run-state.ts";
 import type { RunNotices } from "../domain/repairs/unresolved.ts";
@@ -157,10 +158,11 @@ export interface RunLimit {
 }
 
 export async function runInsert(tx: Db, runs: readonly NewRun[]): Promise<void> {
+  const owned = valuesOwn(tx, runs);
   const column = new BatchColumns(runs);
   const optional = (valueOf: (run: NewRun) => number | undefined): Statement =>
     column.text((run) => valueOf(run)?.toString());
-  await tx.query(
+  const inserted = tx.query(
     sql`
     insert into baton.run
       (id, namespace_id, program_id, workflow, workflow_version, state, input, parent_id, parent_step, parent_branch, depth,
@@ -190,6 +192,7 @@ export async function runInsert(tx: Db, runs: readonly NewRun[]): Promise<void> 
                     schedule_id, correlation_id, limit_key, limit_count, is_waiting, tags)`,
     nameFor("run_insert", runs),
   );
+  await (owned ? Promise.all([owned, inserted]) : inserted);
 }
 
 /** Gives a locked run that has not started the input of a later call. */
@@ -445,6 +448,7 @@ export async function runRestart(
   id: string,
   given: { readonly input: string | undefined; readonly correlationId?: string | undefined },
 ): Promise<void> {
+  await valuesOwn(tx, [{ id, input: given.input }]);
   await tx.query(sql`
     update baton.run
        set generation = generation + 1, created_at = baton.clock(), input = coalesce(${given.input ?? null}, input),
@@ -458,6 +462,7 @@ export async function runStartSet(
   id: string,
   given: { readonly input: string | undefined; readonly correlationId: string | undefined },
 ): Promise<void> {
+  await valuesOwn(tx, [{ id, input: given.input }]);
   await tx.query(sql`
     update baton.run
        set input = coalesce(${given.input ?? null}, input), correlation_id = coalesce(${given.correlationId ?? null}, correlation_id)

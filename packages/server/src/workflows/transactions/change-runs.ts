@@ -1,5 +1,6 @@
 /** What people do to runs. */
 import { stepOf } from "../domain/decider/refusals.ts";
+import { opaqueRefusal } from "../domain/opaque-input.ts";
 import {
   runCommandInsert,
   runCommandSupersede,
@@ -382,7 +383,8 @@ export function restartRun(
       given === undefined
         ? []
         : [{ workflow: row.workflow, schema: impliedSchemaOf(program), input: given }];
-    const [input] = await parts.checkInputs(namespaceId, inputs);
+    const [checked] = await parts.checkInputs(namespaceId, inputs);
+    const input = opaqueRefusal(program, row.workflow, given ?? "") ?? checked;
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
     await runCommandInsert(tx, [runId], { kind: "restarted", by: by?.name, input });

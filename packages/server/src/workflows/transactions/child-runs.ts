@@ -9,6 +9,7 @@ import type { JobError } from "../../engine/domain/job.ts";
 import { hasOnlyDoubts } from "../domain/decider/compensate.ts";
 import { trackKeys } from "../domain/decider/keys.ts";
 import type { Ended, RunEnd, StartedRun } from "../domain/decision.ts";
+import { opaqueRefusal } from "../domain/opaque-input.ts";
 import { impliedSchemaOf, type Program } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
@@ -246,16 +247,23 @@ async function checkedInputs(
   row: store.RunRow,
   found: readonly (readonly [StartedRun, Pick<FoundProgram, "name" | "program">])[],
 ): Promise<readonly (string | AppError)[]> {
-  if (found.every(([, { program }]) => impliedSchemaOf(program) === undefined)) return [];
+  const refusals = found.map(([{ input }, { name, program }]) =>
+    opaqueRefusal(program, name, input),
+  );
+  if (
+    found.every(([, { program }], at) => (refusals[at] ?? impliedSchemaOf(program)) === undefined)
+  )
+    return [];
   const given = found.map(([{ input }, { name, program }]) => ({
     workflow: name,
     schema: impliedSchemaOf(program),
     input,
   }));
-  return parts.checkInputs(row.namespace_id, given).catch((error: unknown) => {
+  const checked = await parts.checkInputs(row.namespace_id, given).catch((error: unknown) => {
     if (!(error instanceof AppError)) throw error;
     return given.map(({ schema, input }) => (schema === undefined ? input : error));
   });
+  return checked.map((one, at) => refusals[at] ?? one);
 }
 
 /** @returns its id */

@@ -2,6 +2,7 @@
 import { newJobId } from "../../base/job-id.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobTarget } from "../../engine/domain/job-target.ts";
+import { valuesOwn, type Owned } from "../../engine/store/value-owner.ts";
 import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/transactions/job-owner.ts";
@@ -98,6 +99,7 @@ export async function writeRuns(
     timers.length === 0 ? undefined : timerInsert(unawaited, timers),
     waits.length === 0 ? undefined : signalWaitInsert(unawaited, waits),
     events.length === 0 ? undefined : store.runEventInsert(unawaited, events),
+    valuesOwn(unawaited, payloadsOf(runs)),
   ]);
   tx.onCommit(() => parts.feed.publish(runs));
   const stopped = await stopWork(tx, parts, runs);
@@ -120,6 +122,19 @@ export async function writeRuns(
       changedJobIds: runs.map((run) => run.row.id),
     },
   ]);
+}
+
+/** Where the payloads that runs have received are stored. */
+function payloadsOf(runs: readonly DecidedRun[]): readonly Owned[] {
+  const payloads: Owned[] = [];
+  for (const { row, stateText, end, decided, records = [] } of runs) {
+    const { id } = row;
+    payloads.push({ id, input: stateText }, { id, input: end?.output });
+    for (const { output } of records) payloads.push({ id, input: output });
+    for (const { values } of decided)
+      for (const { value } of values) payloads.push({ id, input: value });
+  }
+  return payloads;
 }
 
 /** A tick counts as running until its run ends. Its schedule is locked. */

@@ -37,6 +37,8 @@ export interface Call {
   readonly request?: Given<string>;
   /** What it needs besides the permission of its operation, because it calls others, too. */
   readonly alsoNeeds?: readonly Permission[];
+  readonly needsOneOf?: readonly Permission[];
+  readonly knowsValueId?: boolean;
   /** Instead of that of its case. */
   readonly renew?: Renew;
   /** It fails for the administrator, too. */

@@ -9,6 +9,7 @@ import { SCHEDULE_CASES } from "./schedules.ts";
 import { SERVER_CASES } from "./servers.ts";
 import { SETTING_CASES } from "./settings.ts";
 import { STREAM_CASES } from "./streams.ts";
+import { VALUE_CASES } from "./values.ts";
 import { WEBHOOK_CASES } from "./webhooks.ts";
 import { WORKER_CASES } from "./workers.ts";
 import { WORKFLOW_CASES } from "./workflows.ts";
@@ -26,6 +27,7 @@ export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   workers: WORKER_CASES,
   access: ACCESS_CASES,
   servers: SERVER_CASES,
+  values: VALUE_CASES,
 };
 
 export const CASES: Readonly<Record<OperationName, Case>> = {
@@ -41,4 +43,5 @@ export const CASES: Readonly<Record<OperationName, Case>> = {
   ...WORKER_CASES,
   ...ACCESS_CASES,
   ...SERVER_CASES,
+  ...VALUE_CASES,
 };

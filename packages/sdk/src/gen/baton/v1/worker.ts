@@ -159,7 +159,11 @@ export interface Welcome {
   /** How often to send a heartbeat while the worker holds nothing. 0: as often as at any time. */
   idleHeartbeatIntervalMs: number;
   /** What the server supports beyond jobs and durable functions, separated by spaces. See docs/protocol.md. */
-  features?: string | undefined;
+  features?:
+    | string
+    | undefined;
+  /** Largest result with its stored values. Absent: the server knows no stored or encoded values. */
+  valueBytesMax?: number | undefined;
 }
 
 export interface LeasedJobs {
@@ -1502,6 +1506,7 @@ function createBaseWelcome(): Welcome {
     payloadBytesMax: 0,
     idleHeartbeatIntervalMs: 0,
     features: undefined,
+    valueBytesMax: undefined,
   };
 }
 
@@ -1530,6 +1535,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.features !== undefined) {
       writer.uint32(66).string(message.features);
+    }
+    if (message.valueBytesMax !== undefined) {
+      writer.uint32(96).int32(message.valueBytesMax);
     }
     return writer;
   },
@@ -1611,6 +1619,14 @@ export const Welcome: MessageFns<Welcome> = {
             message.features = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.valueBytesMax = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1636,6 +1652,7 @@ export const Welcome: MessageFns<Welcome> = {
     message.payloadBytesMax = object.payloadBytesMax ?? 0;
     message.idleHeartbeatIntervalMs = object.idleHeartbeatIntervalMs ?? 0;
     message.features = object.features ?? undefined;
+    message.valueBytesMax = object.valueBytesMax ?? undefined;
     return message;
   },
 };

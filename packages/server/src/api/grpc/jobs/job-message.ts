@@ -7,6 +7,7 @@ import type {
   LogLineView,
 } from "../../../engine/domain/views/job-view.ts";
 import { type Fields, toMessage } from "../serve.ts";
+import { inputToBytes } from "./input-bytes.ts";
 
 /** The message of a job; its attempts only where they were asked for. */
 export function jobMessage(job: JobView, attempts?: readonly AttemptView[]): Job {
@@ -27,7 +28,7 @@ export function jobEventMessage(event: JobEventView): Job {
 
 /** A job's input as the bytes that were submitted; none where payloads were not asked for. */
 export function inputBytes(job: JobView): Buffer {
-  return Buffer.from(job.input ?? "", job.inputContentType === undefined ? "utf8" : "base64");
+  return inputToBytes(job.input ?? "", job.inputContentType);
 }
 
 export function logLineMessage(line: LogLineView): Fields<LogLine> {

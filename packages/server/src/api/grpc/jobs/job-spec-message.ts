@@ -8,6 +8,7 @@ import type { JobSpec } from "../../../engine/domain/job-spec.ts";
 import { readEach, type ReadSpecs } from "../../read-each.ts";
 import { readOptions } from "../../read-options.ts";
 import { wantsFromMessage } from "../task-message.ts";
+import { bytesToInput } from "./input-bytes.ts";
 
 const JSON_TYPE = /^application\/json\s*(;|$)/i;
 
@@ -57,11 +58,11 @@ function inputFromBytes(input: Buffer, isJson: boolean, payloadBytesMax: number)
     throw new AppError(
       "payload_too_large",
       `input must be at most ${payloadBytesMax} bytes, got ${input.length}. ` +
-        `Store large data elsewhere and pass a reference to it.`,
+        "The setting is BATON_PAYLOAD_BYTES_MAX. Current clients store larger inputs by reference.",
       { field: "input", bytes: input.length, bytesMax: payloadBytesMax },
     );
   }
-  if (!isJson) return input.toString("base64");
+  if (!isJson) return bytesToInput(input);
   if (input.length === 0) return "null";
   const parsed = parseJsonText(input, { bytesMax: payloadBytesMax });
   if (parsed.kind === "ok") return parsed.text;

@@ -11,6 +11,7 @@ import type { Decoded } from "../decode.ts";
 import { asciiJson, boundDetails, boundMessage } from "../error-bounds.ts";
 import { type Logger, publicError } from "../error-status.ts";
 import { messageOf } from "../methods.ts";
+import { fromPeer } from "../plain-peer.ts";
 import { jobSpecsFromMessages } from "./job-spec-message.ts";
 
 /** Batches between arrival and commit: enough that the database never waits for the network. */
@@ -70,7 +71,7 @@ export function submitStream(
   };
 
   call.on("data", (batch: Decoded<SubmitManyRequest>) => {
-    waiting.push(batch);
+    waiting.push(fromPeer(call, batch));
     advance();
   });
   call.once("end", () => {

@@ -1,4 +1,5 @@
 /** The checkpoints of one worker's stream, and their acknowledgements. */
+import { hasOpaque, unescapeOpaque } from "@baton/sdk/internal";
 import type * as wire from "@baton/sdk/contract";
 
 import type { Operations } from "../../../app/operations.ts";
@@ -6,6 +7,7 @@ import { AppError } from "../../../base/errors.ts";
 import { ENTRIES_PER_MESSAGE_MAX, OUTCOME_PENDING_BYTES_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
+import { waitForNewerWorker } from "../../../engine/domain/opaque-job.ts";
 import type {
   Checkpoint,
   CheckpointAck,
@@ -74,7 +76,9 @@ export class CheckpointStream {
       );
     }
     const answers = (await operations.checkpointWrite(own, wakeUp)).map((written) =>
-      written.then((ack) => this.#answer(ack), fail),
+      written
+        .then((ack) => (this.#parts.sink.isPlain ? this.#answerPlain(ack) : this.#answer(ack)))
+        .catch(fail),
     );
     const answered: Promise<void> = Promise.all(answers).then(() => {
       this.#waiting.delete(answered);
@@ -83,6 +87,19 @@ export class CheckpointStream {
     this.#waiting.add(answered);
     this.#waitingBytes += bytes;
     while (this.#waitingBytes > OUTCOME_PENDING_BYTES_MAX) await Promise.race(this.#waiting);
+  }
+
+  /** A worker that knows no opaque values loses a function whose history has any. */
+  async #answerPlain(ack: CheckpointAck): Promise<void> {
+    const { jobId, attempt } = ack;
+    if (ack.records.some(({ output }) => hasOpaque(output))) {
+      await this.#parts.connection.outcomes([{ jobId, attempt, ...waitForNewerWorker(attempt) }]);
+      return this.#answer({ ...ack, isStale: true, records: [] });
+    }
+    const records = ack.records.map((one) =>
+      one.output === undefined ? one : { ...one, output: unescapeOpaque(one.output) },
+    );
+    this.#answer({ ...ack, records });
   }
 
   /** Those of one batch share a message. */

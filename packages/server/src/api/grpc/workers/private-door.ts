@@ -13,6 +13,7 @@ import { AppError } from "../../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { CallTally } from "../../call-tally.ts";
+import { valueMethods } from "../values.ts";
 import { workerStream, type WorkerStreamOptions } from "./worker-stream.ts";
 import { workerMethods } from "./workers.ts";
 
@@ -41,7 +42,7 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
     calls: new CallTally(),
   };
   const methods = workerMethods(context, workerStream({ ...options, entrance }));
-  for (const method of Object.values(methods)) method(server);
+  for (const method of [...Object.values(methods), ...valueMethods(context)]) method(server);
   const directory = await mkdtemp(path.join(await socketFolder(), "baton-"));
   const address = privateAddress(directory, process.platform);
   const close = async (): Promise<void> => {

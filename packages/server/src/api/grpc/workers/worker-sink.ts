@@ -1,4 +1,5 @@
 /** What goes down a worker's stream, and how much of it waits there for a worker that does not read. */
+import { hasMarker, unescapeFields } from "@baton/sdk/internal";
 import type {
   LeasedJob as LeasedJobMessage,
   Hello,
@@ -15,6 +16,7 @@ import type {
   WorkerSink,
 } from "../../../engine/dispatch/workers/worker-session.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
+import { inputToBytes } from "../jobs/input-bytes.ts";
 
 /** The half of a stream that goes down. */
 type Down = Pick<
@@ -27,6 +29,8 @@ const MESSAGE_BYTES = 64;
 const ATTEMPT_BYTES = 192;
 
 export class WorkerStreamSink implements WorkerSink {
+  /** The worker knows no opaque values. */
+  readonly isPlain: boolean;
   readonly #call: Down;
   readonly #onRelief: () => void;
   readonly #mergesAcks: boolean;
@@ -37,7 +41,8 @@ export class WorkerStreamSink implements WorkerSink {
   #relief: PromiseWithResolvers<void> | undefined;
 
   /** @param onRelief called when it was full and is not any more */
-  constructor(call: Down, onRelief: () => void, hello: Hello) {
+  constructor(call: Down, onRelief: () => void, hello: Hello, isPlain: boolean = false) {
+    this.isPlain = isPlain;
     this.#mergesAcks = hello.automaticPrefetch !== undefined;
     this.#graceMsMax = hello.sdk === "baton-sdk-js/0.1.0" ? 2 ** 31 - 1 : Infinity;
     this.#call = call;
@@ -96,6 +101,7 @@ export class WorkerStreamSink implements WorkerSink {
 
   jobs(jobs: readonly JobDelivery[]): void {
     const messages = jobs.map(leasedJobMessage);
+    if (this.isPlain) unescapeFields(messages.filter(({ input }) => hasMarker(input)));
     for (const part of partsOf(messages, JOBS_PER_MESSAGE_MAX, ({ input }) => input.length)) {
       const bytes = part.reduce((sum, { input }) => sum + input.length, 0);
       this.send({ $case: "jobs", value: { jobs: part } }, part.length, bytes);
@@ -138,7 +144,7 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     attempt: job.attempt,
     task: job.lane.task,
     queue: job.lane.queue,
-    input: Buffer.from(job.input, job.inputContentType === undefined ? "utf8" : "base64"),
+    input: inputToBytes(job.input, job.inputContentType),
     inputContentType: job.inputContentType ?? "",
     priority: job.priority,
     maxAttempts: job.maxAttempts,

@@ -16,6 +16,7 @@ import { errorStatus, type Logger } from "../error-status.ts";
 import { messageOf } from "../methods.ts";
 import { AppendStream, type AppendStreamParts } from "./append-stream.ts";
 import { CheckpointStream } from "./checkpoint-stream.ts";
+import { fromPeer, isPlainPeer } from "../plain-peer.ts";
 import {
   helloFromMessage,
   logLineFromMessage,
@@ -30,6 +31,8 @@ export interface WorkerStreamOptions {
   /** Told to workers in their welcome. */
   readonly serverName: string;
   readonly payloadBytesMax: number;
+  /** @default 0 */
+  readonly valueBytesMax?: number | undefined;
   readonly logger: Logger;
 }
 
@@ -68,9 +71,9 @@ async function serve(
   const hello = await firstMessage(messages);
   if (hello === undefined) return;
   let connection: WorkerConnection | undefined = undefined;
-  const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello);
+  const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello, isPlainPeer(call));
   connection = await operations.workerConnect(
-    helloFromMessage(hello),
+    { ...helloFromMessage(hello), ...(!sink.isPlain && { knowsValues: true }) },
     sink,
     ({ stale, ...rhythm }) =>
       sink.send(
@@ -82,7 +85,8 @@ async function serve(
             stale: [...stale],
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
-            features: "streams messages step-limits values",
+            features: "streams messages step-limits",
+            valueBytesMax: options.valueBytesMax ?? 0,
           },
         },
         stale.length,
@@ -91,7 +95,7 @@ async function serve(
   let inOrder = false;
   try {
     const { payloadBytesMax } = options;
-    await follow({ messages, operations, connection, sink, fail, payloadBytesMax });
+    await follow({ call, messages, operations, connection, sink, fail, payloadBytesMax });
     inOrder = !call.cancelled;
   } finally {
     await connection.closed(inOrder);
@@ -121,6 +125,7 @@ async function firstMessage(
 }
 
 interface Following extends AppendStreamParts {
+  readonly call: WorkerCall;
   readonly messages: Messages;
 }
 
@@ -135,7 +140,7 @@ async function follow(following: Following): Promise<void> {
     await (sink.relief() ?? connection.room());
     const next = await messages.next();
     if (next.done === true) break;
-    const { message, lentSlots } = messageOf(next.value, PATH);
+    const { message, lentSlots } = messageOf(fromPeer(following.call, next.value), PATH);
     if (lentSlots !== undefined) connection.lend(lentSlots);
     switch (message?.$case) {
       case "outcomes": {

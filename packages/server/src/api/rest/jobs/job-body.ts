@@ -1,7 +1,8 @@
 /** A job as REST callers describe it, and its translation into a {@link JobSpec}. */
-import { JOB_OPTIONS } from "@baton/sdk/internal";
+import { hasOpaqueForm, JOB_OPTIONS } from "@baton/sdk/internal";
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { AppError } from "../../../base/errors.ts";
+import { isOpaque } from "../../../base/json/opaque-json.ts";
 import { JSON_DEPTH_MAX } from "../../../base/limits.ts";
 import { optionSchemas } from "../../../engine/domain/option-schemas.ts";
 import type { JobSpec } from "../../../engine/domain/job-spec.ts";
@@ -40,7 +41,7 @@ export function jobSpecOf(body: JobBody, exactInput: unknown): JobSpec {
 
 /** The body that submits a job once more. A job with a unique key is refused while another one holds it. */
 export function jobBodyText({ input, ...spec }: JobSpec): string {
-  const isJson = spec.inputContentType === undefined;
+  const isJson = spec.inputContentType === undefined || hasOpaqueForm(input);
   const onConflict = spec.uniqueKey === undefined ? undefined : "reject";
   const { traceParent: _trace, ...fields } = spec;
   return withJsonMembers(
@@ -56,6 +57,8 @@ function inputOf(body: JobBody, exactInput: unknown): Pick<JobSpec, "input" | "i
   if (contentType === undefined || contentType.toLowerCase() === "application/json") {
     return { input: JSON.stringify(exactInput ?? null), inputContentType: undefined };
   }
+  if (isOpaque(Object(body.input)))
+    return { input: JSON.stringify(body.input), inputContentType: contentType };
   if (typeof body.input !== "string" || !isBase64(body.input)) {
     throw new AppError(
       "invalid_argument",

@@ -1,4 +1,5 @@
 /** JSON of jobs, and of responses that are put together by hand. */
+import { hasOpaqueForm } from "@baton/sdk/internal";
 import { Type } from "@fastify/type-provider-typebox";
 import type { JobView } from "../../../engine/domain/views/job-view.ts";
 
@@ -6,7 +7,8 @@ export const Instant = Type.String({ format: "date-time" });
 
 /** A job whose input is JSON text: bytes of another content type become a base64 string. */
 export function withJsonInput(job: JobView): JobView {
-  if (job.input === undefined || job.inputContentType === undefined) return job;
+  if (job.input === undefined || job.inputContentType === undefined || hasOpaqueForm(job.input))
+    return job;
   return { ...job, input: JSON.stringify(job.input) };
 }
 

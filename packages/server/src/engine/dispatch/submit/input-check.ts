@@ -6,6 +6,8 @@
  * - Others, and compiling, get one short turn on the main thread. A namespace that has used up its credit gets a minimal one.
  * - What is left goes to a thread, with a time limit for each input and one for the call. An input beyond it is refused.
  */
+import { hasOpaque } from "@baton/sdk/internal";
+
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
@@ -79,7 +81,7 @@ export class InputCheck {
     const texts = new Map<unknown, string>();
     const filledBytesMax = this.#options.payloadBytesMax;
     const inputs = runs.flatMap((run, index) => {
-      if (run.schema === undefined) return [];
+      if (run.schema === undefined || hasOpaque(run.input)) return [];
       const schema = texts.get(run.schema) ?? JSON.stringify(run.schema);
       texts.set(run.schema, schema);
       return [{ ...run, index, schema, filledBytesMax }];
@@ -181,8 +183,9 @@ export class InputCheck {
 function jobInputs(specs: readonly JobSpec[], taskOf: TaskOf) {
   return specs.flatMap((spec) => {
     const schema = taskOf(spec.task)?.inputSchema;
-    // A schema says nothing of bytes.
-    if (schema === undefined || spec.inputContentType !== undefined) return [];
+    // A schema says nothing of bytes, and only the worker can check an opaque value.
+    if (schema === undefined || spec.inputContentType !== undefined || hasOpaque(spec.input))
+      return [];
     return [{ spec, schema, input: spec.input }];
   });
 }

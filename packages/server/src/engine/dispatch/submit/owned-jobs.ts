@@ -5,6 +5,7 @@ import type { PermitsOfJob } from "../../domain/job-limit.ts";
 import { isWithoutDefinition, queueOf } from "../../domain/new-job.ts";
 import { wantsText } from "../../domain/wants.ts";
 import { jobTakeBack } from "../../store/jobs/job-change.ts";
+import { refersToValues, valuesOwn } from "../../store/value-owner.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import type { OwnedJob } from "../../transactions/job-owner.ts";
 import type { Lane } from "../lane.ts";
@@ -40,6 +41,7 @@ export class OwnedJobs {
     const unknown = placed.filter((job) => this.#laneOf(job) === undefined);
     if (unknown.length > 0) await Promise.all(unknown.map((job) => this.#makeLane(job)));
     const all = placed.map((job) => this.#admit(job));
+    if (refersToValues(all)) await valuesOwn(tx, all);
     return this.#placement.insert(tx, all);
   };
 
@@ -70,8 +72,9 @@ export class OwnedJobs {
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
     const job = admitted(spec, lane, task, owned.limits, id);
     // A job with nothing but an owner and a key takes the faster insert.
-    const keyed = (hasStreams ?? effectKey !== id) && {
-      options: { ...job.extra?.options, effectKey, hasStreams },
+    const refusal = owned.limits.isOpaque === true ? owned.limits.problem?.message : undefined;
+    const keyed = ((hasStreams ?? refusal) !== undefined || effectKey !== id) && {
+      options: { ...job.extra?.options, effectKey, hasStreams, refusal },
     };
     const numbered = attemptsBefore !== undefined && { attemptsBefore };
     return { ...job, extra: { ...job.extra, owner, ...keyed, ...numbered } };

@@ -15,6 +15,7 @@ import { isolateCalls } from "../../../db/isolate.ts";
 import { withinMs, withRetry } from "../../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { hasKey } from "../../domain/new-job.ts";
+import { valuesOwn, refersToValues } from "../../store/value-owner.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { enqueueAgain } from "../../transactions/enqueue-keyed.ts";
 import { enqueuePlain } from "../../transactions/enqueue.ts";
@@ -112,6 +113,8 @@ export class Submissions {
     from: Pick<SubmitCall, "caller" | "callerTasks" | "requestId">,
   ): Promise<readonly SubmitResult[]> {
     const jobs = await this.#options.check.admit(namespaceId, specs, unread);
+    const { db } = this.#options;
+    if (refersToValues(jobs)) await withRetry(db, async () => valuesOwn(db, jobs));
     const way = this.#wayOf(specs, jobs);
     return new Promise((resolve, reject) => {
       way.add({ jobs, ...from, resolve, reject }, jobs.length, bytesOf(specs));

@@ -12,6 +12,8 @@ import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
+import { outcomeInPlaceOf } from "../../domain/opaque-job.ts";
+import type { ReportedOutcome } from "../../domain/outcome.ts";
 import { surplusWorkers } from "../../domain/surplus-workers.ts";
 import { wantsText } from "../../domain/wants.ts";
 import {
@@ -172,15 +174,22 @@ export class WorkerDoor {
     );
     if (key === undefined) throw connectionReplaced();
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
+    const end = (jobId: string, attempt: number, outcome: ReportedOutcome): void => {
+      const held = session.find(jobId, attempt);
+      if (held !== undefined) this.#options.outcomes.end(session, held, outcome);
+    };
     const secrets = new WorkerSecrets({
       sink,
       read: (names) => withPatientRetry(db, () => readSecrets(db, secretKeys, namespaceId, names)),
       linksIn: (input) => owners.run?.links?.valuesIn(input) ?? [],
       fillLinks: (runId, input) =>
         withPatientRetry(db, async () => owners.run?.links?.fill(db, runId, input)),
-      onFailed: ({ jobId, attempt }, error) => {
-        const held = session.find(jobId, attempt);
-        if (held !== undefined) this.#options.outcomes.end(session, held, { kind: "retry", error });
+      onFailed: ({ jobId, attempt }, error) => end(jobId, attempt, { kind: "retry", error }),
+      admits: (job) => {
+        const outcome = outcomeInPlaceOf(job, hello.knowsValues === true);
+        // Not while the session is giving out jobs.
+        if (outcome !== undefined) queueMicrotask(() => end(job.id, job.attempt, outcome));
+        return outcome === undefined;
       },
     });
     const session = new WorkerSession({

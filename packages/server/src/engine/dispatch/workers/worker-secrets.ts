@@ -26,6 +26,8 @@ export interface WorkerSecretsOptions {
   readonly linksIn: OwnerLinks["valuesIn"];
   /** Fills in those that a job of this run may have. */
   readonly fillLinks: (runId: string, input: string) => Promise<FilledLinks | undefined>;
+  /** False for a job that it has ended instead. */
+  readonly admits?: (job: JobDelivery) => boolean;
   /** An attempt cannot start. */
   readonly onFailed: (ref: AttemptRef, error: JobError) => void;
 }
@@ -54,8 +56,10 @@ export class WorkerSecrets implements WorkerSink {
     return this.#options.sink.isOver;
   }
 
-  jobs(jobs: readonly JobDelivery[]): void {
-    const { sink } = this.#options;
+  jobs(leased: readonly JobDelivery[]): void {
+    const { sink, admits } = this.#options;
+    const jobs = admits ? leased.filter(admits) : leased;
+    if (jobs.length === 0) return;
     if (!jobs.some(needsFilling)) return sink.jobs(jobs);
     const plain = jobs.filter((job) => !needsFilling(job));
     if (plain.length > 0) sink.jobs(plain);

@@ -7,6 +7,7 @@ import { succeed } from "./compensate.ts";
 import { endIteration, startLoop } from "./loop.ts";
 import { isOver, passedState } from "./readiness.ts";
 import type { RunDraft } from "./run-draft.ts";
+import { asText } from "./run-values.ts";
 
 export function startBlock(
   run: RunDraft,
@@ -16,8 +17,7 @@ export function startBlock(
 ): void {
   if (action.kind === "switch") {
     const value = run.values.fill(action.on, context);
-    const spellings =
-      typeof value === "string" ? [value] : [JSON.stringify(value), canonicalJson(value)];
+    const spellings = typeof value === "string" ? [value] : [asText(value), canonicalJson(value)];
     const chosen = spellings.find((text) => action.cases.includes(text)) ?? "default";
     run.values.keep(step, JSON.stringify({ case: chosen }));
     run.state.cases = { ...run.state.cases, [step]: action.cases.indexOf(chosen) };

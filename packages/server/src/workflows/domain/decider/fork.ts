@@ -11,7 +11,7 @@ import { remember, rememberChild, stopForLeftovers } from "./compensate.ts";
 import { endDoubt } from "./doubts.ts";
 import { placeOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
-import { withNames } from "./run-values.ts";
+import { requireReadable, withNames } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
 
 /** Items of one list that a step goes through. */
@@ -29,6 +29,7 @@ export function takeList(
 ): number {
   const list = run.values.fill(template, context);
   const items = `the items of ${run.stepAt(step).name}`;
+  requireReadable(items, list);
   if (!Array.isArray(list)) {
     const got = JSON.stringify(list).slice(0, 100);
     throw new StepProblem("not_a_list", `${items} must be a list, got ${got}`);

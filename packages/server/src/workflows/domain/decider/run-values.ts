@@ -6,6 +6,7 @@ import {
 import { ExpressionError, parseExpression } from "../../../base/expression/parse-expression.ts";
 import { templateInput } from "../../../base/expression/template-input.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { containsOpaque, isOpaque, OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { valueKey, type KnownValues, type SavedValue, type ValueRef } from "../decision.ts";
 import type { DialectFacts } from "../dialect.ts";
@@ -134,6 +135,7 @@ export class RunValues {
     try {
       const value = evaluateExpression(parseExpression(condition), context);
       if (typeof value === "boolean" || value === null) return value === true;
+      requireReadable(condition, value);
       const problem = `must be true or false, got ${JSON.stringify(value).slice(0, 100)}`;
       throw new StepProblem("invalid_condition", `${condition}: ${problem}`);
     } catch (error) {
@@ -317,7 +319,21 @@ export function asRecord(value: unknown): Readonly<Record<string, unknown>> {
   return isJsonObject(value) ? value : {};
 }
 
+/** For a value whose content decides something. @throws StepProblem */
+export function requireReadable(what: string, value: unknown): void {
+  if (isJsonObject(value) && isOpaque(value)) throw unreadable(what);
+}
+
+function unreadable(what: string): StepProblem {
+  return new StepProblem(
+    "opaque_value",
+    `the server cannot read ${what}, because the value is ${OPAQUE_WORDS}`,
+  );
+}
+
+/** @throws StepProblem */
 export function asText(value: unknown): string {
+  if (containsOpaque(value)) throw unreadable("what the template gives");
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 
 import { begin } from "../../domain/decider/begin.ts";
 import type { RunEnd, StartedTimer } from "../../domain/decision.ts";
+import { withoutOpaque } from "../../domain/opaque-input.ts";
 import { hasStarted, readState, type RunState } from "../../domain/run-state.ts";
 import type { Decider } from "./decider.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
@@ -46,7 +47,10 @@ export const INTERPRETER_DECIDER: Decider = {
     const applying = happenings.filter(
       (happening) => state.isStarted === true || begin({ state, facts, timers }, happening),
     );
-    const end: RunEnd | undefined = await parts.interpreter.decide(host, applying);
+    const end: RunEnd | undefined = await parts.interpreter.decide(
+      host,
+      applying.map(withoutOpaque),
+    );
     budget.ms = untilMs - performance.now();
     // A run that was ended without its interpreter has lost its timers.
     const isRevived = happenings.some(({ kind }) => kind === "retried" || kind === "continued");

@@ -1,0 +1,36 @@
+/** The calls of ValueService, which are all safe to repeat. */
+import { BatonError } from "../base/errors.ts";
+import type * as wire from "../gen/baton/v1/value.ts";
+import type { ValueCalls } from "../values/client-values.ts";
+import { callUnary, type CallLimits, type CallTarget, type UnaryMethod } from "./unary.ts";
+
+interface ValueStubs {
+  readonly getLimits: UnaryMethod<wire.GetValueLimitsRequest, wire.ValueLimits>;
+  readonly putPart: UnaryMethod<wire.PutValuePartRequest, wire.PutValuePartResponse>;
+  readonly getPart: UnaryMethod<wire.GetValuePartRequest, wire.ValuePart>;
+}
+
+/** @param limits of each part */
+export function valueCalls(target: CallTarget, stubs: ValueStubs, limits: CallLimits): ValueCalls {
+  const options = { ...limits, repeat: "safe", waitsForRateLimit: true } as const;
+  return {
+    limits: () =>
+      callUnary(target, stubs.getLimits, {}, options).then(
+        (told) => (told.isSupported ? told : undefined),
+        (error: unknown) => {
+          if (error instanceof BatonError && error.code === "route_not_found") return undefined;
+          throw error;
+        },
+      ),
+    store: ({ signal, jobId, isImpatient = false }) => ({
+      put: ({ data: { buffer, byteOffset, length }, ...part }) => {
+        const request = { ...part, jobId, data: Buffer.from(buffer, byteOffset, length) };
+        return callUnary(target, stubs.putPart, request, { ...options, signal });
+      },
+      get: async (part) => {
+        const own = { ...options, signal, repeat: isImpatient ? "once" : "safe" } as const;
+        return (await callUnary(target, stubs.getPart, part, own)).data;
+      },
+    }),
+  };
+}

@@ -1,0 +1,211 @@
+/**
+ * The opaque values of one attempt. What cannot be read costs no attempt: the job is snoozed, or its function's run is paused. What
+ * cannot be written yet is kept and tried again, because its work is done.
+ */
+import { BatonError } from "../base/errors.ts";
+import type { WorkerLogger } from "../base/logger.ts";
+import { redactJson, Redactor } from "../base/redactor.ts";
+import { pause } from "../base/timeout.ts";
+import { isMarker } from "../functions/fold-record.ts";
+import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
+import type { CheckpointAck, NewStepRecord } from "../gen/baton/v1/function.ts";
+import type { LeasedJob, Welcome } from "../gen/baton/v1/worker.ts";
+import type { Attempt, Ending } from "../worker/attempt.ts";
+import { threw, type Settlement } from "../worker/execute.ts";
+import { messageOf, wireError } from "../worker/job-error.ts";
+import { isOfPayload, type ClientValues } from "./client-values.ts";
+import type { Codec } from "./codec.ts";
+import { hasMarker } from "./message-payloads.ts";
+import { escapeOpaque, unreadableDelayMs } from "./opaque.ts";
+import { seal, sealMembers, type Sealing, type ValueLimits } from "./seal.ts";
+
+export interface AttemptValuesOptions {
+  readonly codec: Codec | undefined;
+  readonly client: () => ClientValues;
+  readonly logger: WorkerLogger;
+}
+
+const RETRY_MS = 1_000;
+
+/** Ends the job of a function whose history cannot be read. */
+export class Unreadable extends Error {
+  readonly ending: Ending;
+
+  constructor(ending: Ending) {
+    super("a value of the run cannot be read");
+    this.ending = ending;
+  }
+}
+
+export class AttemptValues {
+  /** Of the latest server. Absent: it is of an earlier release. */
+  limits: ValueLimits | undefined;
+  readonly #options: AttemptValuesOptions;
+  readonly #encodes: boolean;
+
+  constructor(options: AttemptValuesOptions) {
+    this.#options = options;
+    this.#encodes = options.codec?.keyId !== undefined;
+  }
+
+  welcome({ payloadBytesMax, valueBytesMax }: Welcome): void {
+    this.limits = valueBytesMax === undefined ? undefined : { payloadBytesMax, valueBytesMax };
+  }
+
+  needsOpening(job: LeasedJob): boolean {
+    return this.#encodes || hasMarker(job.input);
+  }
+
+  /** Largest result of a job or step, with its stored values. */
+  resultBytesMax(job: LeasedJob, payloadBytesMax: number): number {
+    const inline = job.resultBytesMax ?? payloadBytesMax;
+    if (isOfInterpreter(job)) return inline;
+    return inline + Math.max(0, (this.limits?.valueBytesMax ?? 0) - payloadBytesMax);
+  }
+
+  needsSealing(json: Buffer | undefined): json is Buffer {
+    if (json === undefined) return false;
+    const { limits } = this;
+    return (
+      this.#encodes ||
+      (limits !== undefined && (json.length > limits.payloadBytesMax || hasMarker(json)))
+    );
+  }
+
+  /** Runs the job with its input opened. */
+  async opened(
+    attempt: Attempt,
+    run: (job: LeasedJob) => Promise<Settlement>,
+  ): Promise<Settlement> {
+    const job = { ...attempt.job };
+    try {
+      await this.#open(attempt, job);
+      attempt.signal.throwIfAborted();
+    } catch (error) {
+      return threw(error);
+    }
+    return run(job);
+  }
+
+  /** Changes a job or an acknowledgement. @throws Unreadable */
+  async #open(attempt: Attempt, message: object, known?: Sealing["known"]): Promise<void> {
+    const client = this.#options.client();
+    try {
+      // No work starts whose result could not be sent.
+      if (this.#encodes) await client.limits();
+      // A job that has not started frees its slot during an outage. A function may have running steps.
+      await client.open(message, { known, isImpatient: "input" in message });
+    } catch (error) {
+      const { jobId, task } = attempt.job;
+      this.#options.logger.warn(`a job cannot run: ${messageOf(error)}`, { jobId, task });
+      throw new Unreadable(endingOf(attempt.job, error));
+    }
+  }
+
+  /** Never rejects. */
+  async sealResult(attempt: Attempt, result: Buffer): Promise<Ending> {
+    const { secrets, task } = attempt.job;
+    if (isOfInterpreter(attempt.job))
+      return { kind: "succeeded", result: Buffer.from(escapeOpaque(String(result))) };
+    try {
+      // The server cannot do it.
+      const json = secrets
+        ? Buffer.from(redactJson(String(result), new Redactor(secrets.secrets).data))
+        : result;
+      const sealed = await this.patiently(attempt, async (sealing) => {
+        if (!task.startsWith(FUNCTION_TASK_PREFIX)) return seal("result", json, sealing);
+        // Its value is a reason, which the server shows.
+        const isMismatch = json.subarray(0, 20).includes('"kind":"mismatch"');
+        return isMismatch ? String(json) : sealMembers(json, sealing);
+      });
+      return { kind: "succeeded", result: sealed };
+    } catch (error) {
+      return { kind: "failed", error: resultError(error) };
+    }
+  }
+
+  /** Makes a checkpoint with sealed records, and opens its acknowledgement. @throws Unreadable, and as `send` */
+  async checkpoint(
+    attempt: Attempt,
+    given: NewStepRecord[],
+    send: (records: NewStepRecord[]) => Promise<CheckpointAck>,
+  ): Promise<CheckpointAck> {
+    const isOrdinary = ({ record, request, returned }: NewStepRecord): boolean =>
+      !this.needsSealing(request) &&
+      !this.needsSealing(record?.output) &&
+      returned.every(({ payload }) => !this.needsSealing(payload));
+    const known = given.every(isOrdinary) ? undefined : new Map<string, Uint8Array>();
+    const records = known ? [] : given;
+    for (const one of known ? given : []) records.push(await this.#sealRecord(attempt, one, known));
+    const ack = await send(records);
+    if (ack.records.some(({ output }) => hasMarker(output))) await this.#open(attempt, ack, known);
+    return ack;
+  }
+
+  /** Seals through outages, for as long as the attempt runs. */
+  async patiently(attempt: Attempt, work: (sealing: Sealing) => Promise<string>): Promise<Buffer> {
+    const { client, codec, logger } = this.#options;
+    const { jobId } = attempt.job;
+    const store = client().calls.store({ jobId });
+    for (;;) {
+      try {
+        if (this.limits === undefined) throw new Error("the server is of an earlier release");
+        return Buffer.from(await work({ ...this.limits, store, codec }));
+      } catch (error) {
+        if (isOfPayload(error) || attempt.phase !== "running") throw error;
+        logger.warn(`a result cannot be stored yet: ${messageOf(error)}`, { jobId });
+        await pause(RETRY_MS, undefined);
+      }
+    }
+  }
+
+  async #sealRecord(
+    attempt: Attempt,
+    given: NewStepRecord,
+    known: Sealing["known"],
+  ): Promise<NewStepRecord> {
+    const { record, request, fillsSecrets: namesSecrets } = given;
+    if (record === undefined) return given;
+    const sealed = (json: Buffer): Promise<Buffer> =>
+      this.patiently(attempt, (sealing) => seal("result", json, { ...sealing, known }));
+    const returned = await Promise.all(
+      given.returned.map(async (one) => ({ ...one, payload: await sealed(one.payload) })),
+    );
+    try {
+      // The server reads markers, such as the failure.
+      const output =
+        record.output && !isMarker(record.name) ? await sealed(record.output) : record.output;
+      const own =
+        request &&
+        (await this.patiently(attempt, (one) => sealMembers(request, { ...one, namesSecrets })));
+      return { ...given, record: { ...record, output }, request: own, returned };
+    } catch (cause) {
+      if (!isOfPayload(cause)) throw cause;
+      const error = request ? wireError(cause.code, cause.message) : resultError(cause);
+      const isInDoubt = (record.kind === "step" && !request) || undefined;
+      const failed = { ...record, state: "failed", output: undefined, error, isInDoubt };
+      return { ...given, record: failed, request: undefined, returned };
+    }
+  }
+}
+
+/** Conductor's interpreter reads results, and gives its jobs a limit of their own. */
+function isOfInterpreter({ task, resultBytesMax }: LeasedJob): boolean {
+  return resultBytesMax !== undefined && !task.startsWith(FUNCTION_TASK_PREFIX);
+}
+
+function resultError(cause: unknown): ReturnType<typeof wireError> {
+  const isTooLarge = cause instanceof BatonError && cause.code === "payload_too_large";
+  return wireError(isTooLarge ? cause.code : "invalid_result", messageOf(cause));
+}
+
+function endingOf({ task, attempt }: LeasedJob, cause: unknown): Ending {
+  const error = wireError(cause instanceof BatonError ? cause.code : "internal", messageOf(cause));
+  const isLasting = error.code === "value_unreadable" || error.code === "value_not_found";
+  if (task.startsWith(FUNCTION_TASK_PREFIX) && (isLasting || isOfPayload(cause))) {
+    const value = `The run cannot go on: ${error.message}`;
+    return { kind: "succeeded", result: Buffer.from(JSON.stringify({ kind: "mismatch", value })) };
+  }
+  if (isOfPayload(cause)) return { kind: "failed", error };
+  return { kind: "snoozed", delayMs: unreadableDelayMs(attempt), error };
+}

@@ -1,0 +1,206 @@
+/** The opaque values of a gRPC client: seals its requests and opens its responses. */
+import { BatonError } from "../base/errors.ts";
+import { RESULT_BYTES_MAX_DEFAULT } from "../base/limits.ts";
+import { fromBase64 } from "./bytes.ts";
+import type { Codec } from "./codec.ts";
+import {
+  copyOf,
+  escapeFields,
+  hasMarker,
+  markedFields,
+  openFields,
+  payloadFields,
+  setField,
+  type PayloadField,
+} from "./message-payloads.ts";
+import { hasOpaqueForm, opaqueValuesIn } from "./opaque.ts";
+import { open, type Opening } from "./open.ts";
+import { placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
+import type { PartStore } from "./stored-parts.ts";
+
+export interface PartOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Of a worker: the job that makes the value. */
+  readonly jobId?: string;
+  /** A read is not retried. */
+  readonly isImpatient?: boolean;
+}
+
+export interface ValueCalls {
+  /** @returns undefined while a server of an earlier release runs */
+  limits(): Promise<ValueLimits | undefined>;
+  store(options: PartOptions): PartStore;
+}
+
+/** A request, or an item of one. */
+interface Sent {
+  readonly input?: string | Buffer | undefined;
+  readonly payload?: string | Buffer | undefined;
+}
+
+/** How long the server's limits are believed. */
+const LIMITS_MS = 10_000;
+
+export class ClientValues {
+  readonly calls: ValueCalls;
+  /** Responses that need opening. Their decoder finds that out more cheaply than a walk through them would. */
+  readonly marked: WeakSet<object> = new WeakSet();
+  /** For the relay of an outbox, whose writers have encoded their entries. */
+  keepsEncoded = false;
+  readonly #codec: Codec | undefined;
+  #payloadBytesMax = RESULT_BYTES_MAX_DEFAULT;
+  #limits: Promise<ValueLimits | undefined> | undefined;
+  #askedAtMs = 0;
+
+  constructor(calls: ValueCalls, codec: Codec | undefined) {
+    this.calls = calls;
+    this.#codec = codec;
+  }
+
+  /**
+   * Calls `send` with copies of the items whose payloads are sealed. Ordinary items are sent at once, as they are.
+   *
+   * @throws BatonError as {@link seal}, and those of `send`
+   */
+  send<Item extends Sent, Response>(
+    items: Item[],
+    send: (items: Item[]) => Promise<Response>,
+    signal?: AbortSignal,
+  ): Promise<Response> {
+    const assumed = this.#payloadBytesMax;
+    const isOrdinary = (item: Sent): boolean =>
+      "to" in item
+        ? payloadFields(item).every(({ content }) => fits(content, assumed))
+        : fits(item.input ?? item.payload ?? "", assumed);
+    if (this.#codec?.keyId !== undefined || !items.every(isOrdinary))
+      return this.#sealAll(items, signal).then(send);
+    return send(items).catch(async (error: unknown) => {
+      // The server's limit may be lower than assumed.
+      const limits = isTooLarge(error) ? await this.limits() : undefined;
+      if (!limits?.valueBytesMax || limits.payloadBytesMax >= assumed) throw error;
+      return send(await this.#sealAll(items, signal));
+    });
+  }
+
+  /** The same for a request of one item. */
+  sendOne<Item extends Sent, Response>(
+    item: Item,
+    send: (item: Item) => Promise<Response>,
+  ): Promise<Response> {
+    return this.send([item], ([sealed = item]) => send(sealed));
+  }
+
+  /** Changes a response. @throws BatonError as {@link open} */
+  open(
+    response: unknown,
+    { known, ...options }: Pick<Opening, "known"> & PartOptions,
+  ): Promise<void> {
+    const opening = { store: this.calls.store(options), codec: this.#codec, known };
+    return openFields(markedFields(response), (payload) => open(payload, opening));
+  }
+
+  /** @throws BatonError unavailable: with a codec, while a server of an earlier release runs */
+  async limits(): Promise<ValueLimits | undefined> {
+    if (this.#limits === undefined || performance.now() - this.#askedAtMs > LIMITS_MS) {
+      this.#askedAtMs = performance.now();
+      this.#limits = this.calls.limits();
+      this.#limits.catch(() => (this.#limits = undefined));
+    }
+    const limits = await this.#limits;
+    if (limits !== undefined) this.#payloadBytesMax = limits.payloadBytesMax;
+    else if (this.#codec?.keyId !== undefined) throw needsUpgrade();
+    return limits;
+  }
+
+  async #sealAll<Item extends Sent>(given: Item[], signal?: AbortSignal): Promise<Item[]> {
+    const items = given.map(copyOf);
+    const limits = await this.limits();
+    const store = this.calls.store({ signal });
+    for (const [index, item] of items.entries()) {
+      const sealing = limits && { ...limits, store, codec: this.#codec };
+      await this.#seal(item, sealing).catch((error: unknown) => {
+        throw items.length > 1 ? asItemError(error, index) : error;
+      });
+    }
+    return items;
+  }
+
+  async #seal(item: Sent, sealing: Sealing | undefined): Promise<void> {
+    for (const field of payloadFields(item)) {
+      const text = this.keepsEncoded && hasMarker(field.content) ? String(field.content) : "";
+      const [own] = hasOpaqueForm(text) ? opaqueValuesIn(text) : [];
+      if (own !== undefined && own.stored === undefined) {
+        if (sealing === undefined) throw needsUpgrade();
+        setField(field, await placeEncoded(fromBase64(own.base64), own, sealing));
+      } else if (sealing !== undefined) await sealField(field, sealing);
+    }
+  }
+}
+
+/** A copy of a request whose payloads are encoded in place, for an outbox. It needs no server. */
+export async function encoded<Item extends Sent>(
+  given: Item,
+  codec: Codec | undefined,
+): Promise<Item> {
+  if (codec?.keyId === undefined) return given;
+  const item = copyOf(given);
+  const unused = (): Promise<never> =>
+    Promise.reject(new Error("nothing is stored without a limit"));
+  const sealing = {
+    payloadBytesMax: Infinity,
+    valueBytesMax: 0,
+    store: { put: unused, get: unused },
+  };
+  for (const field of payloadFields(item))
+    await sealField(field, { ...sealing, codec, isCompared: true });
+  return item;
+}
+
+async function sealField(field: PayloadField, sealing: Sealing): Promise<void> {
+  const { holder, name, content, isBytes } = field;
+  // The server reads decisions.
+  if (content === "" || String(Reflect.get(holder, "name")).startsWith("approval:")) return;
+  const bytes = typeof content === "string" ? Buffer.from(content) : content;
+  const json = isBytes ? Buffer.from(`"${bytes.toString("base64")}"`) : bytes;
+  const isPlain = sealing.codec?.keyId === undefined;
+  if (isBytes && isPlain && json.length - 2 <= sealing.payloadBytesMax) return escapeFields(holder);
+  const isCompared = Boolean(Reflect.get(holder, "idempotencyKey"));
+  setField(
+    field,
+    await seal(name, json, { isCompared, namesSecrets: "task" in holder, ...sealing }),
+  );
+}
+
+/** With room for UTF-8 and base64. */
+function fits(content: string | Buffer, bytesMax: number): boolean {
+  const bytes = content.length * (typeof content === "string" ? 3 : 4 / 3);
+  return bytes + 4 <= bytesMax && !hasMarker(content);
+}
+
+function isTooLarge(error: unknown): boolean {
+  if (!(error instanceof BatonError)) return false;
+  return JSON.stringify([error.code, error.details["items"]]).includes('"payload_too_large"');
+}
+
+/** Whether sealing has failed because of the payload, and so would fail again. */
+export function isOfPayload(error: unknown): error is BatonError {
+  const codes = ["payload_too_large", "malformed_json", "opaque_value"];
+  return error instanceof BatonError && codes.includes(error.code);
+}
+
+/** As the server refuses one item of a bulk. */
+function asItemError(error: unknown, index: number): unknown {
+  if (!isOfPayload(error)) return error;
+  const { code, message } = error;
+  const details = { items: [{ index, code, message }], itemCount: 1 };
+  return new BatonError(
+    "bulk_rejected",
+    `Nothing was accepted. Item ${index}: ${message}`,
+    details,
+  );
+}
+
+function needsUpgrade(): BatonError {
+  const message = "encrypted payloads cannot be sent while a server of an earlier release runs";
+  return new BatonError("unavailable", message);
+}

@@ -1,0 +1,78 @@
+/** Finds the payloads in gRPC messages, by the names of their fields. */
+import { escapeOpaque, hasOpaque, hasOpaqueForm, OPAQUE_MARKER, unescapeOpaque } from "./opaque.ts";
+
+export interface PayloadField {
+  readonly holder: object;
+  readonly name: string;
+  readonly content: string | Buffer;
+  /** The input of a job that is not JSON. As an opaque value it is a base64 string. */
+  readonly isBytes: boolean;
+}
+
+const NAMES: ReadonlySet<string> = new Set(
+  "input result output payload reply value variables details request".split(" "),
+);
+const MARKER_BYTES = Buffer.from(OPAQUE_MARKER);
+
+export function hasMarker(content: string | Buffer | undefined): boolean {
+  if (content === undefined || content.length < '{"$baton":"encoded:k::"}'.length) return false;
+  return typeof content === "string"
+    ? content.includes(OPAQUE_MARKER)
+    : content.includes(MARKER_BYTES);
+}
+
+export function payloadFields(holder: unknown, found: PayloadField[] = []): PayloadField[] {
+  if (typeof holder !== "object" || holder === null || holder instanceof Uint8Array) return found;
+  for (const [name, content] of Object.entries(holder)) {
+    if (NAMES.has(name) && (typeof content === "string" || Buffer.isBuffer(content))) {
+      const type: unknown = name === "input" && Reflect.get(holder, "inputContentType");
+      found.push({ holder, name, content, isBytes: Boolean(type) && type !== "application/json" });
+    } else payloadFields(content, found);
+  }
+  return found;
+}
+
+/** Those with opaque values or their escapes. */
+export function markedFields(message: unknown): readonly PayloadField[] {
+  return payloadFields(message).filter(
+    ({ content, isBytes }) => hasMarker(content) && (!isBytes || hasOpaqueForm(String(content))),
+  );
+}
+
+export function setField({ holder, name, content }: PayloadField, text: string): void {
+  Reflect.set(holder, name, typeof content === "string" ? text : Buffer.from(text));
+}
+
+/** Changes a message whose payloads are only users' data. */
+export function escapeFields(message: unknown): void {
+  for (const field of markedFields(message)) setField(field, escapeOpaque(String(field.content)));
+}
+
+export function unescapeFields(message: unknown): void {
+  for (const field of markedFields(message)) setField(field, unescapeOpaque(String(field.content)));
+}
+
+/** Gives fields their users' data. */
+export async function openFields(
+  fields: readonly PayloadField[],
+  open: (payload: string) => Promise<string>,
+): Promise<void> {
+  for (const field of fields) {
+    const payload = String(field.content);
+    if (!hasOpaque(payload)) setField(field, unescapeOpaque(payload));
+    else if (!field.isBytes) setField(field, await open(payload));
+    else {
+      const base64 = String(JSON.parse(await open(payload)));
+      Reflect.set(field.holder, field.name, Buffer.from(base64, "base64"));
+    }
+  }
+}
+
+/** A deep copy that shares dates and bytes. */
+export function copyOf<Message extends object>(message: Message): Message {
+  const copy: Message = Object.assign(Array.isArray(message) ? [] : {}, message);
+  for (const [name, member] of Object.entries(message))
+    if (Array.isArray(member) || Object.prototype.toString.call(member) === "[object Object]")
+      Reflect.set(copy, name, copyOf(Object(member)));
+  return copy;
+}

@@ -1,0 +1,67 @@
+/** From a payload to users' JSON: downloads and decodes its opaque values. */
+import { BatonError } from "../base/errors.ts";
+import { fromBase64, textOf } from "./bytes.ts";
+import type { Codec } from "./codec.ts";
+import { opaqueValuesIn, piecesOf, type OpaqueValue, type StoredValue } from "./opaque.ts";
+import { download, type PartStore } from "./stored-parts.ts";
+
+export interface Opening {
+  readonly store: Pick<PartStore, "get">;
+  readonly codec?: Codec | undefined;
+  /** The JSON of opaque values by their text. It gets those that are downloaded. */
+  readonly known?: Map<string, Uint8Array> | undefined;
+}
+
+/** A template can gather many values into one payload, and V8 has no string of 512 MiB. */
+const OPENED_BYTES_MAX = 400 * 1024 * 1024;
+
+/** @throws BatonError value_unreadable, value_not_found, payload_too_large; those of the store */
+export async function open(payload: string, opening: Opening): Promise<string> {
+  const bytes = storedBytesOf(payload);
+  if (bytes > OPENED_BYTES_MAX) {
+    const message = `the stored values of one payload must be at most ${OPENED_BYTES_MAX} bytes together, got ${bytes}`;
+    throw new BatonError("payload_too_large", message, { bytes, bytesMax: OPENED_BYTES_MAX });
+  }
+  let json = "";
+  for (const piece of piecesOf(payload)) {
+    if (typeof piece === "string") json += piece;
+    else json += textOf(opening.known?.get(piece.text) ?? (await jsonOf(piece, opening)));
+  }
+  return json;
+}
+
+export function storedBytesOf(payload: string): number {
+  return opaqueValuesIn(payload).reduce((sum, { stored }) => sum + (stored?.bytes ?? 0), 0);
+}
+
+async function jsonOf(
+  { text, stored, keyId, base64 }: OpaqueValue,
+  { store, codec, known }: Opening,
+): Promise<Uint8Array> {
+  if (keyId !== "" && codec === undefined)
+    throw undecodable(keyId, "set the option codec, or BATON_CODEC_KEYS");
+  const bytes = stored && (await whole(store, stored));
+  try {
+    const content = bytes ?? fromBase64(base64);
+    const json = keyId === "" || !codec ? content : await codec.decode(content, keyId);
+    if (stored !== undefined) known?.set(text, json);
+    return json;
+  } catch (error) {
+    throw undecodable(keyId, error instanceof Error ? error.message : String(error));
+  }
+}
+
+async function whole(store: Opening["store"], stored: StoredValue): Promise<Uint8Array> {
+  const bytes = new Uint8Array(stored.bytes);
+  let at = 0;
+  for await (const part of download(store, stored)) {
+    bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
+}
+
+function undecodable(keyId: string, reason: string): BatonError {
+  const message = `a value that is encrypted with the key "${keyId}" cannot be read: ${reason}`;
+  return new BatonError("value_unreadable", message, { keyId });
+}

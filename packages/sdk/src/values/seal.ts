@@ -1,0 +1,124 @@
+/** From users' JSON to a payload: encodes it, and stores what is too large for a message. */
+import { BatonError } from "../base/errors.ts";
+import { bytesOf, textOf, toBase64, toHex } from "./bytes.ts";
+import type { Codec } from "./codec.ts";
+import { membersOf, replaceMembers, type Member } from "./json-scanner.ts";
+import { escapeOpaque, opaqueText } from "./opaque.ts";
+import { upload, type PartStore } from "./stored-parts.ts";
+
+export interface ValueLimits {
+  readonly payloadBytesMax: number;
+  readonly valueBytesMax: number;
+}
+
+export interface Sealing extends ValueLimits {
+  readonly store: PartStore;
+  readonly codec?: Codec | undefined;
+  /** The server compares it with an earlier request. A fingerprint shows which values are equal, so others get none. */
+  readonly isCompared?: boolean | undefined;
+  /** The server would fill secrets into it. */
+  readonly namesSecrets?: boolean | undefined;
+  /** Gets the JSON of each opaque value that is made, by its text. */
+  readonly known?: Map<string, Uint8Array> | undefined;
+}
+
+/** An opaque value without its content is shorter. */
+const REFERENCE_BYTES_MAX = 330;
+const MEMBERS_STORED_MAX = 16;
+const SECRET_BEGIN = "${secret.";
+
+/** Members of requests that are users' JSON, and those that have such members. */
+export const PAYLOAD_NAMES: ReadonlySet<unknown> = new Set(["input", "payload", "value"]);
+export const CONTAINER_NAMES: ReadonlySet<unknown> = new Set(["jobs", "runs", "to", "start"]);
+
+/**
+ * Of a large object only the largest members are stored, so that templates and limit keys can read the others.
+ *
+ * @throws BatonError payload_too_large, malformed_json, opaque_value; those of the store
+ */
+export async function seal(name: string, json: Uint8Array, sealing: Sealing): Promise<string> {
+  const { payloadBytesMax, valueBytesMax, codec } = sealing;
+  const bytesMax = Math.max(payloadBytesMax, valueBytesMax);
+  if (json.length > bytesMax) throw tooLarge(name, json.length, bytesMax);
+  if (codec?.keyId !== undefined) return opaqueOf(json, sealing);
+  if (json.length <= payloadBytesMax) return escapeOpaque(textOf(json));
+  const members = await membersOf(json, json.length / 1_000);
+  const largest: Member[] = [];
+  let left = json.length;
+  for (const member of members.toSorted((a, b) => b.end - b.start - (a.end - a.start))) {
+    if (largest.push(member) > MEMBERS_STORED_MAX) break;
+    left -= member.end - member.start - REFERENCE_BYTES_MAX;
+    if (left <= payloadBytesMax / 2)
+      return replaceMembers(json, largest, (one) => opaqueOf(one, sealing), escapeOpaque);
+  }
+  return opaqueOf(json, sealing);
+}
+
+/** Seals the payloads in the JSON of a request. @throws as {@link seal} */
+export async function sealMembers(request: Uint8Array, sealing: Sealing): Promise<string> {
+  const bytesMin = sealing.codec?.keyId === undefined ? sealing.payloadBytesMax : 0;
+  const members = (await membersOf(request, bytesMin)).filter(
+    ({ name }) => name === undefined || PAYLOAD_NAMES.has(name) || CONTAINER_NAMES.has(name),
+  );
+  const replace = (json: Uint8Array, name: string = ""): Promise<string> =>
+    PAYLOAD_NAMES.has(name) ? seal(name, json, sealing) : sealMembers(json, sealing);
+  return replaceMembers(request, members, replace, escapeOpaque);
+}
+
+export function tooLarge(field: string, bytes: number, bytesMax: number): BatonError {
+  return new BatonError(
+    "payload_too_large",
+    `${field} must be at most ${bytesMax} bytes, got ${bytes}; the server's setting is BATON_VALUE_BYTES_MAX`,
+    { field, bytes, bytesMax },
+  );
+}
+
+/** The opaque value of encoded bytes: in place if it fits, otherwise stored. */
+export async function placeEncoded(
+  encoded: Uint8Array,
+  { keyId, fingerprint }: { readonly keyId: string; readonly fingerprint: string },
+  { store, payloadBytesMax }: Sealing,
+): Promise<string> {
+  const fits = (encoded.length * 4) / 3 + REFERENCE_BYTES_MAX <= payloadBytesMax;
+  const stored = fits ? undefined : await upload(store, encoded);
+  return opaqueText({ stored, keyId, fingerprint, base64: fits ? toBase64(encoded) : "" });
+}
+
+async function opaqueOf(given: Uint8Array, sealing: Sealing): Promise<string> {
+  const { codec, store, known, isCompared = false, namesSecrets = false } = sealing;
+  const json = namesSecrets && mayNameSecrets(given) ? withoutSecretEscapes(given) : given;
+  const keyId = codec?.keyId;
+  let text: string;
+  if (codec === undefined || keyId === undefined) {
+    text = opaqueText({
+      stored: await upload(store, json),
+      keyId: "",
+      fingerprint: "",
+      base64: "",
+    });
+  } else {
+    const fingerprint = isCompared ? toHex((await codec.fingerprint(json)).subarray(0, 32)) : "";
+    text = await placeEncoded(await codec.encode(json), { keyId, fingerprint }, sealing);
+  }
+  known?.set(text, json);
+  return text;
+}
+
+function mayNameSecrets(json: Uint8Array): boolean {
+  const begin = bytesOf(SECRET_BEGIN);
+  for (let at = json.indexOf(0x24); at >= 0; at = json.indexOf(0x24, at + 1))
+    if (begin.every((byte, index) => json[at + index] === byte)) return true;
+  return false;
+}
+
+/** Does what the server would: `$${secret.name}` loses a dollar. @throws BatonError opaque_value for a reference */
+function withoutSecretEscapes(json: Uint8Array): Uint8Array {
+  const text = textOf(json).replace(/\$?\$\{secret\.[^{}"\\\s]+\}/g, (reference) => {
+    if (reference.startsWith("$$")) return reference.slice(1);
+    throw new BatonError(
+      "opaque_value",
+      `the server cannot fill ${reference.slice(0, 200)} into a value that is encrypted or stored by reference; name it in a small member of an input without a codec`,
+    );
+  });
+  return bytesOf(text);
+}

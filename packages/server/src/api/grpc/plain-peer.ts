@@ -1,0 +1,53 @@
+/** Clients that know no opaque values, such as those of earlier releases, get the values themselves or an error. */
+import {
+  copyOf,
+  escapeFields,
+  markedFields,
+  opaqueValuesIn,
+  open,
+  openFields,
+  storedBytesOf,
+  VALUES_HEADER,
+} from "@baton/sdk/internal";
+
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import { Turns } from "../../values/dispatch/turns.ts";
+import { partsOf, throwAsOwn } from "../value-calls.ts";
+import type { Decoded } from "./decode.ts";
+import type { IncomingCall } from "./entrance-request.ts";
+
+/** A message is in memory several times. */
+const INLINED_BYTES_MAX = 16 * 1024 * 1024;
+const turns = new Turns(INLINED_BYTES_MAX, 1_000);
+
+export function isPlainPeer({ metadata }: Pick<IncomingCall, "metadata">): boolean {
+  return metadata.get(VALUES_HEADER).length === 0;
+}
+
+/** What such a peer sends is data, whatever it looks like. */
+export function fromPeer<Request>(
+  call: Pick<IncomingCall, "metadata">,
+  request: Decoded<Request>,
+): Decoded<Request> {
+  if (request.kind === "ok" && request.isMarked && isPlainPeer(call)) escapeFields(request.message);
+  return request;
+}
+
+/** A copy of a response, whose views other callers may share. @throws AppError opaque_value, and those of reading values */
+export async function withValues<Response>(
+  response: Response,
+  operations: Operations,
+): Promise<Response> {
+  const copy = copyOf({ response });
+  const fields = markedFields(copy);
+  const payloads = fields.map(({ content }) => String(content)).join();
+  const bytes = storedBytesOf(payloads);
+  if (bytes > INLINED_BYTES_MAX || opaqueValuesIn(payloads).some(({ keyId }) => keyId !== "")) {
+    const message = `The response has values that are encrypted or above ${INLINED_BYTES_MAX} bytes. Upgrade this client to read them.`;
+    throw new AppError("opaque_value", message);
+  }
+  const opening = { store: partsOf(operations) };
+  await turns.run(() => openFields(fields, (one) => open(one, opening)), bytes).catch(throwAsOwn);
+  return copy.response;
+}

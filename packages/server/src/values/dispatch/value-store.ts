@@ -1,0 +1,118 @@
+/** Writes, reads and deletes the parts of stored values, in PostgreSQL or a bucket. Their list is always in PostgreSQL. */
+import { AppError } from "../../base/errors.ts";
+import { LOWEST_ID } from "../../base/job-id.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import * as store from "../store/stored-value.ts";
+import type { Bucket } from "./bucket.ts";
+import { Turns } from "./turns.ts";
+
+/** Leaves the other connections to jobs. */
+const STATEMENTS_MAX = 2;
+/** Parts in work, and those that wait for that. Each takes up to a few MiB. */
+const PARTS_MAX = 16;
+const WAITING_PARTS_MAX = 112;
+const SWEEP_VALUES = 200;
+/** After a failure of the bucket, results do not wait for it for this time. */
+const BUCKET_REST_MS = 30_000;
+
+export class ValueStore {
+  readonly #db: Database;
+  readonly #bucket: Bucket | undefined;
+  readonly #onError: (error: unknown) => void;
+  readonly #parts = new Turns(PARTS_MAX, WAITING_PARTS_MAX);
+  readonly #statements = new Turns(STATEMENTS_MAX, Infinity);
+  #restsUntilMs = 0;
+
+  constructor(db: Database, bucket: Bucket | undefined, onError: (error: unknown) => void) {
+    this.#db = db;
+    this.#bucket = bucket;
+    this.#onError = onError;
+  }
+
+  async isSupported(): Promise<boolean> {
+    return !(await withRetry(this.#db, () => store.hasServerWithoutValues(this.#db)));
+  }
+
+  /** @throws AppError value_not_found, unavailable */
+  put(key: store.PartKey, data: Uint8Array, jobId: string | undefined): Promise<void> {
+    return this.#parts.run(async () => {
+      const isForBucket = this.#bucket !== undefined;
+      const begun = await this.#query((db) => store.partBegin(db, key, { jobId, isForBucket }));
+      if (begun === undefined) throw notFound(key);
+      if (begun.isStored) return;
+      const isInBucket = await this.#putObject(key, data, begun.hasOwner);
+      await this.#query((db) => store.partInsert(db, key, isInBucket ? null : data));
+    });
+  }
+
+  /** @returns undefined when the value has no such part @throws AppError value_not_found, unavailable */
+  get(key: store.PartKey): Promise<Uint8Array | undefined> {
+    return this.#parts.run(async () => {
+      const found = await this.#query((db) => store.partFind(db, key));
+      if (found !== null) return found;
+      const object = await this.#requireBucket().get(objectKey(key));
+      if (object === undefined) throw notFound(key);
+      return object;
+    });
+  }
+
+  /** Deletes the values that have no owner. */
+  async sweep(): Promise<void> {
+    let bucketError: unknown;
+    for (let afterId: string | undefined = LOWEST_ID; afterId !== undefined;) {
+      const from: string = afterId;
+      const { ids, abandoned } = await this.#db.transaction(async (tx) => {
+        const locked = await store.valueLock(tx, from, SWEEP_VALUES);
+        return { ids: locked, abandoned: await store.valueAbandon(tx, locked) };
+      });
+      for (const { objectCount: length, ...value } of abandoned) {
+        if (length > 0 && bucketError !== undefined) continue;
+        const keys = Array.from({ length }, (_, index) => objectKey({ ...value, index }));
+        try {
+          if (length > 0) await this.#requireBucket().delete(keys);
+        } catch (error) {
+          bucketError = error;
+          continue;
+        }
+        await store.valueDelete(this.#db, value.id);
+      }
+      afterId = ids.at(-1);
+    }
+    if (bucketError instanceof Error) throw bucketError;
+  }
+
+  /** A result goes to PostgreSQL while the bucket fails: its attempt could time out, and the work would be repeated. */
+  async #putObject(key: store.PartKey, data: Uint8Array, isResult: boolean): Promise<boolean> {
+    if (!this.#bucket || (isResult && performance.now() < this.#restsUntilMs)) return false;
+    try {
+      await this.#bucket.put(objectKey(key), data);
+      this.#restsUntilMs = 0;
+      return true;
+    } catch (error) {
+      if (!isResult) throw error;
+      this.#restsUntilMs = performance.now() + BUCKET_REST_MS;
+      this.#onError(error);
+      return false;
+    }
+  }
+
+  #requireBucket(): Bucket {
+    if (this.#bucket !== undefined) return this.#bucket;
+    const message = "A stored value is in a bucket. Set BATON_VALUE_STORE on every server.";
+    throw new AppError("unavailable", message);
+  }
+
+  #query<Result>(work: (db: Database) => Promise<Result>): Promise<Result> {
+    return this.#statements.run(() => withRetry(this.#db, () => work(this.#db)));
+  }
+}
+
+function objectKey({ namespaceId, id, index }: store.PartKey): string {
+  return `${namespaceId}/${id}/${index}`;
+}
+
+export function notFound({ id }: Pick<store.PartKey, "id">): AppError {
+  const message = `The stored value ${id} is not in this namespace, or is incomplete.`;
+  return new AppError("value_not_found", message, { valueId: id });
+}

@@ -1,0 +1,114 @@
+/** The parts of stored values. An id cannot be guessed, so a caller knows only those of payloads that it may read. */
+import { PART_BYTES } from "@baton/sdk/internal";
+
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
+import { operation, stream } from "../../base/operation.ts";
+import { isPermitted, type Permission, type Scope } from "../../base/scope.ts";
+import { notFound, type ValueStore } from "../dispatch/value-store.ts";
+
+interface Context extends Scope {
+  readonly values: ValueStore;
+  readonly payloadBytesMax: number;
+  readonly valueBytesMax: number;
+}
+
+interface Part {
+  readonly id: string;
+  readonly index: number;
+}
+
+interface NewPart extends Part {
+  readonly data: Uint8Array;
+  readonly jobId?: string | undefined;
+}
+
+/** What a codec may add to a value. */
+const CODEC_BYTES = 1_024;
+const OF_PART = { tasks: "unrestricted", object: "none", payloads: "none" } as const;
+
+export const VALUES = {
+  valueLimits: operation({
+    ...OF_PART,
+    permission: "none",
+    namespace: "none",
+    run: async ({ values, payloadBytesMax, valueBytesMax }: Context) => ({
+      payloadBytesMax,
+      valueBytesMax,
+      isSupported: await values.isSupported(),
+    }),
+  }),
+
+  /** @throws AppError invalid_argument, payload_too_large, unavailable */
+  valuePartPut: operation({
+    ...OF_PART,
+    permission: "none",
+    alsoNeeds: (scope) =>
+      // In a namespace that does not exist yet.
+      scope.namespaceId === 0
+        ? anyOf(scope, "tasks:change", "runs:start")
+        : anyOf(scope, "jobs:submit", "runs:start", "runs:change", "workers:connect"),
+    namespace: "created",
+    run: async (context: Context, { id, index, data, jobId }: NewPart): Promise<void> => {
+      const { values, namespaceId, valueBytesMax: bytesMax } = context;
+      checkPart({ id, index });
+      if (data.length > PART_BYTES || !isUuid(jobId ?? id)) {
+        const message = `A part has at most ${PART_BYTES} bytes, and its jobId is a UUID.`;
+        throw new AppError("invalid_argument", message);
+      }
+      if (bytesMax === 0 || index * PART_BYTES + data.length > bytesMax + CODEC_BYTES) {
+        const message = `A stored value has at most ${bytesMax} bytes. The setting is BATON_VALUE_BYTES_MAX.`;
+        throw new AppError("payload_too_large", message, { bytesMax });
+      }
+      if (index === 0 && !(await values.isSupported())) {
+        const message = `While a server of an earlier release runs, a payload has at most ${context.payloadBytesMax} bytes.`;
+        throw new AppError("payload_too_large", message);
+      }
+      await values.put({ namespaceId, id, index }, data, jobId);
+    },
+  }),
+
+  /** @throws AppError invalid_argument, value_not_found, unavailable */
+  valuePartGet: operation({
+    ...OF_PART,
+    permission: "none",
+    alsoNeeds: (scope) => anyOf(scope, "payloads:read", "workers:connect"),
+    namespace: "existing",
+    run: async ({ values, namespaceId }: Context, part: Part): Promise<Uint8Array> => {
+      checkPart(part);
+      const data = await values.get({ ...part, namespaceId });
+      if (data === undefined) throw notFound(part);
+      return data;
+    },
+  }),
+
+  /** All parts of a value. @throws as `valuePartGet` */
+  valueRead: stream({
+    ...OF_PART,
+    permission: "payloads:read",
+    namespace: "existing",
+    run: async function* (
+      { values, namespaceId }: Context,
+      id: string,
+    ): AsyncGenerator<Uint8Array> {
+      checkPart({ id, index: 0 });
+      for (let index = 0; ; index += 1) {
+        const data = await values.get({ namespaceId, id, index });
+        if (data === undefined && index === 0) throw notFound({ id });
+        if (data === undefined) return;
+        yield data;
+      }
+    },
+  }),
+};
+
+/** What the caller lacks if it has none of these. */
+function anyOf({ caller }: Scope, ...permissions: readonly Permission[]): readonly Permission[] {
+  return permissions.some((one) => isPermitted(caller, one)) ? [] : permissions;
+}
+
+function checkPart({ id, index }: Part): void {
+  if (isUuid(id) && id === id.toLowerCase() && index >= 0) return;
+  const message = "A part needs the lower-case UUID of its value, and an index from 0.";
+  throw new AppError("invalid_argument", message);
+}

@@ -1,0 +1,35 @@
+/** Work that passes its input on through every kind of payload, and notes what it has seen. */
+import { task, workflow } from "@baton/sdk";
+
+export const seen: unknown[] = [];
+
+export const echo = task({
+  name: "pass-on",
+  maxAttempts: 1,
+  run: (input: unknown) => {
+    seen.push(input);
+    return input;
+  },
+});
+
+export const GRAPH = {
+  name: "graph",
+  steps: {
+    first: { task: echo.name, input: "${input}" },
+    second: { task: echo.name, input: "${first.output}" },
+  },
+  output: "${second.output}",
+};
+
+export const relay = workflow({
+  name: "relay",
+  async run(input: unknown, ctx): Promise<unknown> {
+    if (ctx.run.generation === 0) return ctx.continueAsNew(input);
+    const stepped = await ctx.step("step", () => input);
+    const called = await ctx.call("task", echo, stepped);
+    const ofChild = await ctx.call("child", { workflow: GRAPH.name }, called);
+    return [ofChild, await ctx.waitFor("more")];
+  },
+});
+
+export const WORK = { tasks: [echo], workflows: [relay] };
