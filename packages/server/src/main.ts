@@ -89,7 +89,12 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   // Last, so that it prunes after the owners of its values.
   const values = await valueModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
-  const app: App = startApp(engine, access, [...others, webhooks, streams, values], options.retention);
+  const app: App = startApp(
+    engine,
+    access,
+    [...others, webhooks, streams, values],
+    options.retention,
+  );
   return app;
 }
 

@@ -134,9 +134,7 @@ const input = z
       .min(0)
       .max(RESPONSE_BYTES_MAX)
       .default(RESPONSE_BYTES_MAX_DEFAULT)
-      .describe(
-        "Larger bodies fail the job without a retry; at most 16 MiB.",
-      ),
+      .describe("Larger bodies fail the job without a retry; at most 16 MiB."),
     redirectsMax: z
       .int()
       .min(0)

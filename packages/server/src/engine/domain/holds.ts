@@ -9,7 +9,7 @@ import { instant, optional, resource, type View } from "../../base/schema.ts";
 import type { JobError, JobState } from "./job.ts";
 import type { Pausable, Pause } from "./pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
-import { labelsText, type Labels } from "./wants.ts";
+import { VALUES_LABEL, labelsText, type Labels } from "./wants.ts";
 
 export const HOLD_KINDS = [
   "scheduled",
@@ -233,11 +233,18 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
     };
   }
   if (lane.workerCount === 0 && lane.requires !== undefined && lane.taskQueues.includes(queue)) {
-    const labels = Object.entries(lane.requires)
+    const { [VALUES_LABEL]: readsValues, ...requires } = lane.requires;
+    const labels = Object.entries(requires)
       .map(([name, value]) => ` --label ${name}=${value.replace(/^>=\s*/, "")}`)
       .join("");
     const command = `${start}${labels}${slots === 1 ? "" : ` --slots ${slots}`}`;
-    const wanted = `the labels ${labelsText(lane.requires)}${slots === 1 ? "" : ` and ${slots} slots`}`;
+    const wanted = [
+      readsValues !== undefined && "an SDK that reads large and encrypted values",
+      labels !== "" && `the labels ${labelsText(requires)}`,
+      slots !== 1 && `${slots} slots`,
+    ]
+      .filter(Boolean)
+      .join(" and ");
     return {
       kind: "labels_missing",
       message: `No connected worker with the task "${task}" has ${wanted}. Start one: ${command}`,

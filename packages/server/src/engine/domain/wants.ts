@@ -18,6 +18,8 @@ export interface Wants {
 
 /** What most jobs want: nothing. */
 export const ANYWHERE = "";
+/** The server gives this label to workers that can read opaque values, and does not show it. */
+export const VALUES_LABEL = "baton.values";
 const LEAST = ">=";
 
 /** The same text for the same wishes; a job's own replace those of its task. */

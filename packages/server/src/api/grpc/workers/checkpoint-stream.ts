@@ -7,7 +7,6 @@ import { AppError } from "../../../base/errors.ts";
 import { ENTRIES_PER_MESSAGE_MAX, OUTCOME_PENDING_BYTES_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
-import { waitForNewerWorker } from "../../../engine/domain/opaque-job.ts";
 import type {
   Checkpoint,
   CheckpointAck,
@@ -91,9 +90,8 @@ export class CheckpointStream {
 
   /** A worker that knows no opaque values loses a function whose history has any. */
   async #answerPlain(ack: CheckpointAck): Promise<void> {
-    const { jobId, attempt } = ack;
     if (ack.records.some(({ output }) => hasOpaque(output))) {
-      await this.#parts.connection.outcomes([{ jobId, attempt, ...waitForNewerWorker(attempt) }]);
+      await this.#parts.connection.refer(ack);
       return this.#answer({ ...ack, isStale: true, records: [] });
     }
     const records = ack.records.map((one) =>

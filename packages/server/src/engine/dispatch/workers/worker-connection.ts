@@ -21,6 +21,7 @@ export interface ConnectionParts {
   /** How long ago this server last renewed its own lease, in milliseconds. */
   readonly renewedAgoMs: () => number;
   readonly take: (jobId: string) => Promise<number | undefined>;
+  readonly refer: (ref: AttemptRef) => Promise<void>;
   readonly onDrain: () => void;
   readonly onClosed: (inOrder: boolean) => Promise<void>;
 }
@@ -174,6 +175,11 @@ export class WorkerConnection {
   take(jobId: string): Promise<number | undefined> {
     this.#heard();
     return this.#parts.take(jobId);
+  }
+
+  /** Ends an attempt whose opaque values this worker cannot read. */
+  refer(ref: AttemptRef): Promise<void> {
+    return this.#parts.refer(ref);
   }
 
   /** Whether jobs may be ready that the worker can run. */

@@ -12,10 +12,8 @@ import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
-import { outcomeInPlaceOf } from "../../domain/opaque-job.ts";
-import type { ReportedOutcome } from "../../domain/outcome.ts";
 import { surplusWorkers } from "../../domain/surplus-workers.ts";
-import { wantsText } from "../../domain/wants.ts";
+import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
 import {
   checkHello,
   leaseMsOf,
@@ -41,6 +39,7 @@ import { releaseWorker } from "../../transactions/sweep.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
+import { admits, referToNewerWorker } from "./opaque-jobs.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 import { WorkerConnection } from "./worker-connection.ts";
@@ -162,42 +161,38 @@ export class WorkerDoor {
       );
     }
     const leaseMs = leaseMsOf(hello);
+    const { [VALUES_LABEL]: _claimed, ...own } = hello.labels;
+    const labels = hello.knowsValues === true ? { ...own, [VALUES_LABEL]: "true" } : own;
     const { serverId } = this.#options;
     const bookedAt = serverId();
     refuseOver(sink);
     const key = await withRetry(db, (isRepeat) =>
       workerAttach(
         db,
-        { ...hello, namespaceId, tasks, queues, serverId: bookedAt, leaseMs },
+        { ...hello, labels, namespaceId, tasks, queues, serverId: bookedAt, leaseMs },
         isRepeat,
       ),
     );
     if (key === undefined) throw connectionReplaced();
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
-    const end = (jobId: string, attempt: number, outcome: ReportedOutcome): void => {
-      const held = session.find(jobId, attempt);
-      if (held !== undefined) this.#options.outcomes.end(session, held, outcome);
-    };
     const secrets = new WorkerSecrets({
       sink,
       read: (names) => withPatientRetry(db, () => readSecrets(db, secretKeys, namespaceId, names)),
       linksIn: (input) => owners.run?.links?.valuesIn(input) ?? [],
       fillLinks: (runId, input) =>
         withPatientRetry(db, async () => owners.run?.links?.fill(db, runId, input)),
-      onFailed: ({ jobId, attempt }, error) => end(jobId, attempt, { kind: "retry", error }),
-      admits: (job) => {
-        const outcome = outcomeInPlaceOf(job, hello.knowsValues === true);
-        // Not while the session is giving out jobs.
-        if (outcome !== undefined) queueMicrotask(() => end(job.id, job.attempt, outcome));
-        return outcome === undefined;
+      admits: (job) => admits(this.#options, session, job),
+      onFailed: ({ jobId, attempt }, error) => {
+        const held = session.find(jobId, attempt);
+        if (held !== undefined) this.#options.outcomes.end(session, held, { kind: "retry", error });
       },
     });
-    const session = new WorkerSession({
+    const session: WorkerSession = new WorkerSession({
       key,
       namespaceId,
       instance: hello.instance,
       name: hello.name,
-      labels: hello.labels,
+      labels,
       slots: hello.slots,
       prefetch: hello.prefetch,
       prefetched: hello.isPrefetchAutomatic === true ? new PrefetchBuffer(now) : undefined,
@@ -360,6 +355,7 @@ export class WorkerDoor {
       now,
       renewedAgoMs,
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
+      refer: (ref) => referToNewerWorker(this.#options, session, ref),
       onDrain: () => {
         session.isDraining = true;
         session.recall();

@@ -1,7 +1,8 @@
-/** Statements that move queued jobs with a tag to another queue. */
+/** Statements that move jobs to another lane. */
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
+import type { AttemptRef } from "../../domain/job.ts";
 
 const isReady = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
 
@@ -73,4 +74,14 @@ export function jobMove(
            options = nullif((coalesce(options, '{}') - 'heartbeatTimeoutMs') || ${JSON.stringify({ heartbeatTimeoutMs })}::jsonb, '{}')
      where id = any(${uuidArray(ids)}::uuid[])
     returning id, lane_id`);
+}
+
+/** Gives a running job the lane in which it will wait next. */
+export async function jobLaneSet(
+  db: Db,
+  { jobId, attempt }: AttemptRef,
+  laneId: number,
+): Promise<void> {
+  await db.query(sql`
+    update baton.job set lane_id = ${laneId} where id = ${jobId} and attempt = ${attempt} and state = 'running'`);
 }

@@ -1,0 +1,69 @@
+/** Ends the leases of jobs that a worker cannot have because of their opaque values. */
+import { hasOpaque, unreadableDelayMs } from "@baton/sdk/internal";
+
+import { OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
+import type { Database } from "../../../db/db.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { AttemptRef } from "../../domain/job.ts";
+import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
+import { jobLaneSet } from "../../store/jobs/job-move.ts";
+import type { Lanes } from "../lanes.ts";
+import type { Outcomes } from "../outcomes/outcomes.ts";
+import type { JobDelivery, WorkerSession } from "./worker-session.ts";
+
+interface Parts {
+  readonly db: Database;
+  readonly lanes: Lanes;
+  readonly outcomes: Outcomes;
+}
+
+const OUTDATED = {
+  code: "worker_outdated",
+  message: `The job needs a worker with a current SDK: it has a value that is ${OPAQUE_WORDS}.`,
+};
+
+/** Whether the worker gets the job. Otherwise its attempt ends soon, but not while the session is giving out jobs. */
+export function admits(
+  parts: Parts,
+  session: WorkerSession,
+  { id: jobId, attempt, input, options }: JobDelivery,
+): boolean {
+  const message = options?.refusal;
+  if (message === undefined && (VALUES_LABEL in session.labels || !hasOpaque(input))) return true;
+  queueMicrotask(() => {
+    if (message === undefined) return void referToNewerWorker(parts, session, { jobId, attempt });
+    const held = session.find(jobId, attempt);
+    if (held)
+      parts.outcomes.end(session, held, {
+        kind: "failed",
+        error: { code: "opaque_value", message },
+      });
+  });
+  return false;
+}
+
+/** Snoozes a job in a lane for workers that can read its values: in its own, the same idle worker could get it each time. Never rejects. */
+export async function referToNewerWorker(
+  { db, lanes, outcomes }: Parts,
+  session: WorkerSession,
+  ref: AttemptRef,
+): Promise<void> {
+  const { lane } = session.find(ref.jobId, ref.attempt) ?? {};
+  if (lane === undefined) return;
+  const wants = wantsText(
+    { requires: { ...lane.wants.requires, [VALUES_LABEL]: "true" } },
+    lane.wants,
+  );
+  await lanes
+    .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants)
+    .then(({ id }) => withRetry(db, () => jobLaneSet(db, ref, id)))
+    // The next such worker moves it.
+    .catch(() => undefined);
+  const held = session.find(ref.jobId, ref.attempt);
+  if (held)
+    outcomes.end(session, held, {
+      kind: "snoozed",
+      delayMs: unreadableDelayMs(ref.attempt),
+      error: OUTDATED,
+    });
+}
