@@ -3,6 +3,7 @@ import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import { OUTCOME_BATCH_MAX } from "../base/limits.ts";
 import type { StreamAck, StreamAppend, StreamAppends } from "../gen/baton/v1/stream.ts";
+import type { AttemptValues } from "../values/attempt-values.ts";
 import type { Attempt } from "../worker/attempt.ts";
 import { ChunkSource, type ChunkBatch } from "./chunk-source.ts";
 
@@ -19,13 +20,15 @@ interface Pending extends Deferred<void> {
 
 export class AppendOutbox {
   readonly #onWaiting: () => void;
+  readonly #seal: AttemptValues["sealChunks"] | undefined;
   /** By writer. */
   readonly #pending = new Map<number, Pending>();
   /** Not yet sent on this connection. */
   readonly #waiting = new Set<Pending>();
   #writerCount = 0;
 
-  constructor(onWaiting: () => void) {
+  constructor(onWaiting: () => void, seal?: AttemptValues["sealChunks"]) {
+    this.#seal = seal;
     this.#onWaiting = onWaiting;
   }
 
@@ -34,11 +37,13 @@ export class AppendOutbox {
     const { jobId, attempt: number, secrets } = attempt.job;
     const writer = (this.#writerCount += 1);
     let sequence = 0;
-    // Every chunk passes here, with its final bytes. A writer has one call at a time.
+    // A writer has one call at a time.
     const send = async (batch: ChunkBatch): Promise<void> => {
+      const sealed = this.#seal?.(attempt, batch.chunks);
+      const chunks = sealed === undefined ? batch.chunks : await sealed;
       if (attempt.phase !== "running") return void source.close();
       sequence += 1;
-      const append = { jobId, attempt: number, writer, sequence, step, ...batch };
+      const append = { jobId, attempt: number, writer, sequence, step, ...batch, chunks };
       const pending = { attempt, append, ...deferred<void>() };
       this.#pending.set(writer, pending);
       this.#waiting.add(pending);

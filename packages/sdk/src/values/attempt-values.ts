@@ -112,7 +112,7 @@ export class AttemptValues {
       const json = secrets
         ? Buffer.from(redactJson(String(result), new Redactor(secrets.secrets).data))
         : result;
-      const sealed = await this.patiently(attempt, async (sealing) => {
+      const sealed = await this.#patiently(attempt, async (sealing) => {
         if (!task.startsWith(FUNCTION_TASK_PREFIX)) return seal("result", json, sealing);
         // Its value is a reason, which the server shows.
         const isMismatch = json.subarray(0, 20).includes('"kind":"mismatch"');
@@ -142,8 +142,18 @@ export class AttemptValues {
     return ack;
   }
 
+  /** Chunks are never stored by reference. @returns undefined if they stay as they are */
+  sealChunks(attempt: Attempt, chunks: readonly Buffer[]): Promise<Buffer[]> | undefined {
+    if (!this.#encodes && !chunks.some(hasMarker)) return undefined;
+    const sealed = (chunk: Buffer): Promise<Buffer> =>
+      this.#patiently(attempt, (sealing) =>
+        seal("chunk", chunk, { ...sealing, payloadBytesMax: Infinity }),
+      );
+    return Promise.all(chunks.map(sealed));
+  }
+
   /** Seals through outages, for as long as the attempt runs. */
-  async patiently(attempt: Attempt, work: (sealing: Sealing) => Promise<string>): Promise<Buffer> {
+  async #patiently(attempt: Attempt, work: (sealing: Sealing) => Promise<string>): Promise<Buffer> {
     const { client, codec, logger } = this.#options;
     const { jobId } = attempt.job;
     const store = client().calls.store({ jobId });
@@ -167,7 +177,7 @@ export class AttemptValues {
     const { record, request, fillsSecrets: namesSecrets } = given;
     if (record === undefined) return given;
     const sealed = (json: Buffer): Promise<Buffer> =>
-      this.patiently(attempt, (sealing) => seal("result", json, { ...sealing, known }));
+      this.#patiently(attempt, (sealing) => seal("result", json, { ...sealing, known }));
     const returned = await Promise.all(
       given.returned.map(async (one) => ({ ...one, payload: await sealed(one.payload) })),
     );
@@ -177,7 +187,7 @@ export class AttemptValues {
         record.output && !isMarker(record.name) ? await sealed(record.output) : record.output;
       const own =
         request &&
-        (await this.patiently(attempt, (one) => sealMembers(request, { ...one, namesSecrets })));
+        (await this.#patiently(attempt, (one) => sealMembers(request, { ...one, namesSecrets })));
       return { ...given, record: { ...record, output }, request: own, returned };
     } catch (cause) {
       if (!isOfPayload(cause)) throw cause;

@@ -10,7 +10,9 @@ export interface PayloadField {
 }
 
 const NAMES: ReadonlySet<string> = new Set(
-  "input result output payload reply value variables details request".split(" "),
+  "input result output payload reply value variables details request chunks progress fields".split(
+    " ",
+  ),
 );
 const MARKER_BYTES = Buffer.from(OPAQUE_MARKER);
 
@@ -21,13 +23,18 @@ export function hasMarker(content: string | Buffer | undefined): boolean {
     : content.includes(MARKER_BYTES);
 }
 
-export function payloadFields(holder: unknown, found: PayloadField[] = []): PayloadField[] {
+/** @param list the name of `holder`, if that is a list */
+export function payloadFields(
+  holder: unknown,
+  found: PayloadField[] = [],
+  list?: string,
+): PayloadField[] {
   if (typeof holder !== "object" || holder === null || holder instanceof Uint8Array) return found;
   for (const [name, content] of Object.entries(holder)) {
-    if (NAMES.has(name) && (typeof content === "string" || Buffer.isBuffer(content))) {
+    if (NAMES.has(list ?? name) && (typeof content === "string" || Buffer.isBuffer(content))) {
       const type: unknown = name === "input" && Reflect.get(holder, "inputContentType");
       found.push({ holder, name, content, isBytes: Boolean(type) && type !== "application/json" });
-    } else payloadFields(content, found);
+    } else payloadFields(content, found, Array.isArray(content) ? name : undefined);
   }
   return found;
 }

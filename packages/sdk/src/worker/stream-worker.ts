@@ -79,7 +79,10 @@ class StreamWorker implements Worker {
   readonly #id = randomUUID();
   readonly #outbox = new Outbox();
   readonly #checkpoints = new CheckpointOutbox();
-  readonly #appends = new AppendOutbox(() => this.#planFlush());
+  readonly #appends = new AppendOutbox(
+    () => this.#planFlush(),
+    (attempt, chunks) => this.#values.sealChunks(attempt, chunks),
+  );
   readonly #logs = new LogBuffer();
   readonly #progress = new ProgressBuffer();
   readonly #lease = new Lease();

@@ -6,7 +6,8 @@ export const seen: unknown[] = [];
 export const echo = task({
   name: "pass-on",
   maxAttempts: 1,
-  run: (input: unknown) => {
+  run: (input: unknown, ctx) => {
+    if (JSON.stringify(input).length < 100_000) void ctx.stream("inputs").write(input);
     seen.push(input);
     return input;
   },

@@ -82,7 +82,10 @@ describe("opaque values", () => {
       const events = await (await http(`/jobs/${id}/events`)).text();
       results.push(input, result, JSON.parse(/^data: (.*)$/m.exec(events)?.[1] ?? "").result);
       for (const own of [client, secure]) {
-        results.push(await (await own.enqueue(echo, value)).result());
+        const job = await own.enqueue(echo, value);
+        results.push(await job.result());
+        for await (const event of job.stream("inputs"))
+          if (event.kind === "chunk") results.push(event.value);
         assert.deepEqual(await relayed(own, value), [value, value]);
       }
 
