@@ -98,7 +98,7 @@ it("nothing is stored or encrypted while a server of a release runs", async (t) 
   const { db, start } = await aSite(testCleanup(t));
   const { client, connect } = await start();
   await client.tasks.put({ name: "t" });
-  await db.query(sql`update baton.server set knows_values = default`);
+  await db.query(sql`update baton.server set has_messages = default`);
 
   await assert.rejects(client.enqueue("t", LARGE), { code: "payload_too_large" });
   await assert.rejects(connect({ codec }).enqueue("t", 1), /earlier release/);

@@ -28,6 +28,3 @@ create table baton.value_owner (
   since timestamptz not null default baton.clock(),
   primary key (value_id, owner_id)
 );
-
--- Earlier servers would give references to workers that take them for values.
-alter table baton.server add column knows_values boolean not null default false;

@@ -51,6 +51,7 @@ const PERMANENT_CODES: ReadonlySet<string> = new Set([
     "invalid_workflow",
     "malformed_json",
     "payload_too_large",
+    "opaque_value",
   ],
   ...["idempotency_conflict", "unique_conflict", "plugin_refused"],
   ...["run_not_found", "run_finished", "change_refused"],
@@ -65,6 +66,7 @@ const UNKNOWN_CODES: ReadonlySet<string> = new Set([
 /** Runs until the signal aborts, and then finishes the entries that it has claimed. Never throws. */
 export async function runRelay(relay: Relay): Promise<void> {
   const { services, logger, signal } = relay;
+  services.values.keepsEncoded = true;
   // An empty release shows whether Baton can take entries: none are claimed, and so none are delayed, while it cannot.
   let unreleased: string[] | undefined = [];
   const release = async (): Promise<void> => {
@@ -160,20 +162,25 @@ function mayPrecedeStart({ kind, name, attempts }: ClaimedEntry, code: string): 
 }
 
 async function send(services: Services, entry: ClaimedEntry, claimedAtMs: number): Promise<void> {
-  const request = await { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry }[entry.kind](
+  const given = await { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry }[entry.kind](
     entry,
   );
-  // Another relay may have finished the entry meanwhile, and a released receipt expires.
-  if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX) {
-    throw new BatonError("deadline_exceeded", "the relay was suspended after it claimed the entry");
-  }
-  const options = { ...CALL, requestId: entry.requestId };
-  if ("task" in request) await callUnary(services, services.jobs.submit, request, options);
-  else if ("runId" in request) await callUnary(services, services.runs.signal, request, options);
-  else if ("payload" in request) await callUnary(services, services.runs.send, request, options);
-  else if (request.uniqueKey)
-    await callUnary(services, services.runs.startUnique, { runs: [request] }, options);
-  else await callUnary(services, services.runs.start, request, options);
+  await services.values.sendOne(given, async (request) => {
+    // Another relay may have finished the entry meanwhile, and a released receipt expires.
+    if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX) {
+      throw new BatonError(
+        "deadline_exceeded",
+        "the relay was suspended after it claimed the entry",
+      );
+    }
+    const options = { ...CALL, requestId: entry.requestId };
+    if ("task" in request) await callUnary(services, services.jobs.submit, request, options);
+    else if ("runId" in request) await callUnary(services, services.runs.signal, request, options);
+    else if ("payload" in request) await callUnary(services, services.runs.send, request, options);
+    else if (request.uniqueKey)
+      await callUnary(services, services.runs.startUnique, { runs: [request] }, options);
+    else await callUnary(services, services.runs.start, request, options);
+  });
 }
 
 async function wasAccepted(

@@ -15,6 +15,7 @@ import { refuseTransaction } from "../outbox/misplaced.ts";
 import { isJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
 import type { LogLevel } from "../jobs/views.ts";
+import { escapeOpaque } from "../values/opaque.ts";
 import type { Attempt } from "./attempt.ts";
 import { ACTIVATION, type Activation } from "./checkpoints.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
@@ -147,7 +148,7 @@ export function toJobInfo(attempt: Attempt): HandlerJobInfo {
 /** @throws BatonError payload_too_large, invalid_argument */
 export function encodeProgress(value: unknown): Buffer {
   // A percentage of nothing is NaN, which must not fail the job.
-  const bytes = Buffer.from(lossyJson("progress", value ?? null));
+  const bytes = Buffer.from(escapeOpaque(lossyJson("progress", value ?? null)));
   if (bytes.length <= PROGRESS_BYTES_MAX) return bytes;
   throw new BatonError(
     "payload_too_large",

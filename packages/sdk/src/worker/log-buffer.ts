@@ -18,6 +18,7 @@ import {
 import { inspected } from "../base/shown.ts";
 import type { LogBatch, LogEntry } from "../gen/baton/v1/worker.ts";
 import type { LogLevel } from "../jobs/views.ts";
+import { escapeOpaque } from "../values/opaque.ts";
 import type { Attempt } from "./attempt.ts";
 import { truncateBytes } from "./truncate.ts";
 
@@ -151,7 +152,7 @@ export function encodeFields(fields: Readonly<Record<string, unknown>> | undefin
   if (fields === undefined || fields === null) return EMPTY;
   try {
     const text = JSON.stringify({ ...fields });
-    const bytes = Buffer.from(text);
+    const bytes = Buffer.from(escapeOpaque(text));
     if (bytes.length <= LOG_FIELDS_BYTES_MAX) return bytes;
     return encodeNote(
       `fields of ${bytes.length} bytes were left out, at most ${LOG_FIELDS_BYTES_MAX} fit`,

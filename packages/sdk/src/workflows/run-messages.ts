@@ -18,6 +18,7 @@ import {
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import type { Services } from "../transport/services.ts";
 import { callUnary, type CallLimits } from "../transport/unary.ts";
+import { encoded } from "../values/client-values.ts";
 import {
   checkRunMessage,
   readKeyAddress,
@@ -72,7 +73,8 @@ export function makeRunMessages(
   limits: CallLimits,
   { startRequest, withWorkflow }: Starts,
 ): RunMessages {
-  const { runs, parseJson } = services;
+  const { runs, parseJson, values: opaque } = services;
+  const { codec, namespace } = services.connection;
   const repeated = { ...limits, repeat: "idempotent" } as const;
   const requestOf = async (
     to: RunAddress,
@@ -102,9 +104,11 @@ export function makeRunMessages(
   ): Promise<SentMessage | OutboxHandle> {
     const request = await requestOf(to, message);
     if (hasTransaction(options))
-      return writeEntry(options.tx, entryOfMessage(request, services.connection.namespace));
+      return writeEntry(options.tx, entryOfMessage(await encoded(request, codec), namespace));
     refuseTransaction("send", options);
-    return withWorkflow(workflowOf(to), () => callUnary(services, runs.send, request, repeated));
+    return opaque.sendOne(request, (sealed) =>
+      withWorkflow(workflowOf(to), () => callUnary(services, runs.send, sealed, repeated)),
+    );
   }
   return {
     send,
@@ -115,12 +119,18 @@ export function makeRunMessages(
       const answer = await withTimeout(wait, async (signal) => {
         const call = { ...repeated, signal, timeoutMs: limits.timeoutMs + WAIT_MS };
         try {
-          for (;;) {
-            const asked = await withWorkflow(workflowOf(to), () =>
-              callUnary(services, runs.ask, request, call),
-            );
-            if (asked.isReplied) return asked;
-          }
+          return await opaque.send(
+            [request],
+            async ([sealed = request]) => {
+              for (;;) {
+                const asked = await withWorkflow(workflowOf(to), () =>
+                  callUnary(services, runs.ask, sealed, call),
+                );
+                if (asked.isReplied) return asked;
+              }
+            },
+            signal,
+          );
         } catch (error) {
           if (signal.aborted) return undefined;
           throw error;

@@ -66,5 +66,5 @@ export async function aSite(
       skipTime: (ms: number) => server.skipTime(ms),
     };
   };
-  return { db, start };
+  return { db, connection, start };
 }

@@ -22,6 +22,29 @@ export const GRAPH = {
   output: "${second.output}",
 };
 
+export const mirror = workflow({
+  name: "mirror",
+  async run(input: unknown, ctx) {
+    const { payload, reply } = await ctx.receive("show");
+    await ctx.publish("shown", payload);
+    await reply(payload);
+    return input;
+  },
+});
+
+export const asking = workflow({
+  name: "asking",
+  async run(input: unknown, ctx) {
+    const to = { workflow: mirror, key: ctx.run.id };
+    const reply = await ctx.ask(
+      "ask",
+      { ...to, start: { input } },
+      { name: "show", payload: input },
+    );
+    return [reply, await ctx.join("join", to)];
+  },
+});
+
 export const relay = workflow({
   name: "relay",
   async run(input: unknown, ctx): Promise<unknown> {
@@ -33,4 +56,4 @@ export const relay = workflow({
   },
 });
 
-export const WORK = { tasks: [echo], workflows: [relay] };
+export const WORK = { tasks: [echo], workflows: [relay, mirror, asking] };

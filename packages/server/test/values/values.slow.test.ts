@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { Fatal, task, workflow, type Client } from "@baton/sdk";
+import { createOutbox, Fatal, OUTBOX_SQL, task, workflow, type Client } from "@baton/sdk";
 import fc from "fast-check";
+import pg from "pg";
 import { z } from "zod";
 
 import { sql } from "../../src/db/sql.ts";
@@ -13,7 +14,7 @@ import { SEED } from "../seed.ts";
 import { suiteCleanup, testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aSite, DAY_MS } from "./a-site.ts";
-import { echo, GRAPH, relay, seen, WORK } from "./relay-work.ts";
+import { asking, echo, GRAPH, mirror, relay, seen, WORK } from "./relay-work.ts";
 
 const LIMITS = { BATON_PAYLOAD_BYTES_MAX: "4096", BATON_VALUE_BYTES_MAX: "3000000" };
 const LARGE = "ä€😀\n".repeat(1_000);
@@ -37,6 +38,16 @@ describe("opaque values", () => {
   const relayed = async (own: Client, value: unknown) => {
     const run = await own.runs.start(relay, value);
     await own.runs.signal(run.id, { name: "more", payload: value });
+    const to = { workflow: mirror, key: run.id };
+    const reply = await own.runs.ask(
+      { ...to, start: { input: value } },
+      { name: "show", payload: value },
+    );
+    const asked = await (await own.runs.start(asking, value)).result();
+    assert.deepEqual(
+      [reply, await own.runs.state(to, "shown"), asked],
+      [value, value, [value, value]],
+    );
     return run.result();
   };
 
@@ -257,6 +268,34 @@ describe("opaque values", () => {
     await assert.rejects(secure.enqueue(echo, "${secret.key}"), { code: "opaque_value" });
   });
 
+  it("pass through an outbox whose relay has no key", async (t) => {
+    const pool = new pg.Pool(site.connection);
+    t.after(() => pool.end());
+    await pool.query(OUTBOX_SQL);
+    const tx = await pool.connect();
+    await tx.query("begin");
+    for (const value of ["hidden", LARGE]) await secure.enqueue(echo, value, { tx });
+    await secure.enqueue(echo, Buffer.from("hidden"), { tx, inputContentType: "text/plain" });
+    await tx.query("commit");
+    tx.release();
+    const stop = new AbortController();
+    seen.length = 0;
+
+    assert.doesNotMatch(
+      JSON.stringify((await pool.query("table baton_outbox.entry")).rows),
+      /hidden|aGlkZGVu/,
+    );
+    const relaying = createOutbox(pool).relay({
+      address: server.address,
+      namespace: "secure",
+      signal: stop.signal,
+    });
+    await until(() => seen.length === 3).finally(() => stop.abort());
+    await relaying;
+
+    assert.deepEqual(new Set(seen), new Set(["hidden", LARGE, Buffer.from("hidden")]));
+  });
+
   it("hold work for a worker that lacks their key, without a failure or a compensation", async () => {
     const effects: string[] = [];
     const order = workflow({
@@ -336,8 +375,8 @@ it("a stored value lives exactly as long as a job or run refers to it", async (t
 
   const before = await count();
   await second.skipTime(3 * DAY_MS);
-  // The orphan, and the first result of each child run.
-  const third = await pruned(before - 3);
+  // The orphan, the first result of each child run, and the input of the first generation.
+  const third = await pruned(before - 4);
 
   await third.work(WORK);
   const outputs = [];

@@ -3,6 +3,7 @@ import { AppError } from "../../base/errors.ts";
 import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
+import { hasServerWithoutMessages } from "../../engine/store/old-server.ts";
 import * as store from "../store/stored-value.ts";
 import type { Bucket } from "./bucket.ts";
 import { Turns } from "./turns.ts";
@@ -31,7 +32,7 @@ export class ValueStore {
   }
 
   async isSupported(): Promise<boolean> {
-    return !(await withRetry(this.#db, () => store.hasServerWithoutValues(this.#db)));
+    return !(await withRetry(this.#db, () => hasServerWithoutMessages(this.#db)));
   }
 
   /** @throws AppError value_not_found, unavailable */

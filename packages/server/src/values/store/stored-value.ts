@@ -12,11 +12,18 @@ export interface PartKey {
 /** The time between an upload and the commit of its owner, with room for outages. */
 const GRACE_END = sql`(select baton.clock() - interval '1 hour')`;
 
-export async function hasServerWithoutValues(db: Db): Promise<boolean> {
-  const rows = await db.query(sql`
-    select from baton.server where stopped_at is null and not knows_values`);
-  return rows.length > 0;
-}
+/** An endless run lets go of the values of its earlier generations, unless it still has their references. */
+const RUN_STILL_REFERS = sql`
+  run.generation = 0 or since >= run.created_at or exists (
+    select from (select run.input union all select run.state::text
+                 union all select output from baton.function_record where run_id = run.id
+                 union all select value from baton.run_published where run_id = run.id
+                 union all select concat(payload, start, reply) from baton.run_message where run_id = run.id
+                 union all select request from baton.run_outgoing where run_id = run.id
+                 union all select input from baton.run_command where run_id = run.id
+                 union all select value from baton.run_value where run_id = run.id
+                 union all select changes::text from baton.run_step where run_id = run.id) as own(payload)
+     where strpos(payload, value_id::text) > 0)`;
 
 /**
  * Announces a part. The live job with the id `jobId` and its run become owners.
@@ -98,9 +105,9 @@ export function valueAbandon(
               where value_id = stored_value.id
                 and (since >= ${GRACE_END}
                      or exists (select from baton.job where id = owner_id offset 0)
-                     or exists (select from baton.run where id = owner_id offset 0)
                      or exists (select from baton.job_finished where id = owner_id offset 0)
-                     or exists (select from baton.run_finished where id = owner_id offset 0))
+                     or exists (select from baton.run_finished where id = owner_id offset 0)
+                     or exists (select from baton.run where id = owner_id and (${RUN_STILL_REFERS}) offset 0))
              offset 0)
     returning id, namespace_id as "namespaceId", object_count as "objectCount"`);
 }

@@ -2,12 +2,12 @@
 import { AppError } from "../../base/errors.ts";
 import { textArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../db/sql.ts";
+import { hasServerWithoutMessages } from "../../engine/store/old-server.ts";
 import { keyHashOf, type Address } from "../domain/messages/message.ts";
 
-/** Servers of earlier releases neither deliver messages nor respect unique keys. @throws AppError unavailable */
+/** @throws AppError unavailable */
 export async function requireNewServers(db: Db): Promise<void> {
-  const old = sql`select from baton.server where stopped_at is null and not has_messages`;
-  if ((await db.query(old, "server_without_messages")).length === 0) return;
+  if (!(await hasServerWithoutMessages(db))) return;
   const message =
     "Cannot use messages or unique keys of runs while a server of an older release is running. Finish the upgrade.";
   throw new AppError("unavailable", message);

@@ -1,6 +1,7 @@
 /** Statements about the messages and the published state of runs. Only a transaction that holds the run's lock changes them. */
 import { textArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
+import { valuesOwn } from "../../engine/store/value-owner.ts";
 import type { Mailbox } from "../domain/messages/mailbox.ts";
 import {
   keyHashOf,
@@ -57,6 +58,10 @@ export async function messageInsert(
             ${typeof to === "string" ? null : keyHashOf(namespaceId, to)}, ${row.name}, ${payload},
             ${row.is_start ? null : (JSON.stringify(startOf(to)) ?? null)})`,
     "message_insert",
+  );
+  await valuesOwn(
+    tx,
+    [payload, startOf(to)?.input].map((input) => ({ id: row.run_id, input })),
   );
 }
 
@@ -140,9 +145,15 @@ export async function messageNextStart(tx: Db, runId: string): Promise<KeyedStar
 
 /** Moves the unread messages that were addressed by key. */
 export async function messageForward(tx: Db, fromId: string, toId: string): Promise<void> {
-  await tx.query(sql`
+  const rows = await tx.query<{ payload: string; start: KeyedStart | null }>(sql`
     update baton.run_message set run_id = ${toId}, is_forwarded = true
-     where run_id = ${fromId} and read_in is null and reply is null and key_hash is not null`);
+     where run_id = ${fromId} and read_in is null and reply is null and key_hash is not null
+    returning payload, start::json`);
+  const inputs = rows.flatMap(({ payload, start }) => [payload, start?.input]);
+  await valuesOwn(
+    tx,
+    inputs.map((input) => ({ id: toId, input })),
+  );
 }
 
 /** Deletes the old messages that earlier generations of endless runs have read. @returns how many of at most `limit` */

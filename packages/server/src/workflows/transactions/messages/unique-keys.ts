@@ -6,6 +6,7 @@ import { validTraceParent } from "../../../base/trace-parent.ts";
 import type { Db } from "../../../db/sql.ts";
 import type { WhenFull } from "../../../engine/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../domain/messages/message.ts";
+import { opaqueRefusal } from "../../domain/opaque-input.ts";
 import { limitOfRun } from "../../domain/run-limit.ts";
 import { keyClaim, requireNewServers } from "../../store/run-key.ts";
 import type { RunRow } from "../../store/run.ts";
@@ -55,6 +56,8 @@ export async function prepareStart(
       version,
     });
   const program = await parts.programs.get(tx, found.program_id);
+  const refusal = opaqueRefusal(program, workflow, given.input);
+  if (refusal !== undefined) throw refusal;
   const [input = given.input] = await parts.checkInputs(namespaceId, [
     { workflow, schema: program.inputSchema, input: given.input },
   ]);
