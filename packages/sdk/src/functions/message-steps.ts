@@ -46,6 +46,10 @@ export function outgoingStep(
   message: RunMessage | undefined,
   options: StepTimeout = {},
 ): Omit<StepSpec, "name"> {
+  // A look ahead makes results up as functions. Anywhere else, the server refuses the step.
+  const parts = [to, typeof to === "object" && to?.key, message, message?.name, message?.id];
+  if (parts.some((part) => typeof part === "function"))
+    return { kind, work: { fillsSecrets: false } };
   if (message !== undefined) checkRunMessage(message);
   const { timeoutMs } = readOptions(options, ["timeoutMs"]);
   const request = Buffer.from(jsonText("step", { ...addressOf(to), ...message, timeoutMs }));
@@ -54,8 +58,6 @@ export function outgoingStep(
 
 function addressOf(to: RunAddress): object {
   if (typeof to === "string") return { runId: to };
-  // A result that a look ahead has made up.
-  if (typeof to === "function" || typeof to?.key === "function") return {};
   const keyed = readKeyAddress(to);
   if (to.start === undefined) return keyed;
   const { input, ...given } = to.start;

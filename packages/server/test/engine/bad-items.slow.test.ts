@@ -257,6 +257,24 @@ describe("one bad item", { concurrency: 3 }, () => {
     await heals(hasSucceeded(bad));
   });
 
+  it("does not stop the messages of other functions", async (t) => {
+    const { engine, db, trap, hasSetAside, heals } = await aBench(t);
+    const [bad, good] = [crypto.randomUUID(), crypto.randomUUID()];
+    for (const id of [bad, good])
+      await db.query(sql`
+        insert into baton.run_outgoing (id, run_id, namespace_id, request, due_at)
+        values (${id}, ${id}, 1, ${JSON.stringify({ kind: "join", to: id })}, baton.clock() + interval '1 hour')`);
+    await trap.set("run_outgoing", bad);
+    const isDone = (id: string) => async () =>
+      (await db.query(sql`select from baton.run_outgoing where id = ${id}`)).length === 0;
+
+    await engine.skipTime(HOUR_MS);
+
+    await soon(isDone(good));
+    await hasSetAside("messages", bad);
+    await heals(isDone(bad));
+  });
+
   describe("of schedules", () => {
     const hourly = (name: string, input = "1") => ({
       name,

@@ -200,7 +200,20 @@ describe("messages", { timeout: 60_000 }, () => {
     assert.match((await runs.wait(run.id)).warnings.join(), /1, named "other"/);
   });
 
-  it("start one further run at most if no run reads them", async () => {
+  it("are reported and kept if their wait has got them and the function has not", async () => {
+    const run = await other.runs.start(ledger, null, { uniqueKey: "unseen" });
+    await baton.suspendedAt(run.id, "signal:add");
+    await other.runs.pause(run.id);
+    await run.send(add("a"));
+
+    await run.cancel({ force: true });
+
+    assert.match((await run.get()).warnings.join(), /Unread/);
+    await other.runs.restart(run.id);
+    assert.deepEqual(await run.ask(add("b")), ["a", "b"]);
+  });
+
+  it("start no second run for a message that its own run leaves unread", async () => {
     await other.runs.send(at("junk"), { name: "junk" });
 
     const { runId } = await other.runs.send(at("junk"), add("a", "end"));

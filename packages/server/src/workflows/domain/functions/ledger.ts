@@ -36,6 +36,7 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
     run,
     (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []),
   );
+  if (state.mailbox !== undefined && !closing.isKept) returnSignals(run, unseenSteps(steps));
   if (end === undefined) {
     const earlier = unresolved.map((one) => {
       return { ...one, step: `${one.step} (generation ${run.generation})`, canUndo: false };
@@ -63,6 +64,12 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const isKnown = end.error?.code === COMPENSATION_FAILED;
   const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
   run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message } };
+}
+
+/** Those that have ended after the last one to which the function has reacted, as when it has no worker. */
+function unseenSteps(steps: ReadonlyMap<string, RecordedStep>): readonly RecordedStep[] {
+  const seen = steps.values().reduce((most, { after = 0 }) => Math.max(most, after), 0);
+  return [...steps.values()].filter(({ number }) => number > seen);
 }
 
 /** How the run would have ended without failed compensations. */
