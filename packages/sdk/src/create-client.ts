@@ -209,7 +209,7 @@ export class BatonClient implements Client {
       watch: (...given) => watchJob(this.#services, ...given),
       cancel: (id, reason) => this.#cancel(id, reason),
       logs: (id) => this.logs(id),
-      stream: (jobId) => (stream, options) => this.streams.read({ jobId }, stream, options),
+      stream: (jobId) => (stream, wanted) => this.streams.read({ jobId }, stream, wanted),
       onHold: (id, { kind, message }) =>
         this.#warnings.tell(message, { job: id }, PASSING_HOLDS.has(kind) ? "info" : "warn"),
     };

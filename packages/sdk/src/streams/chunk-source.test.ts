@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import { task, workflow } from "@baton/sdk";
 import fc from "fast-check";
 
-import { task, workflow } from "../index.ts";
 import { testContext, testFunction } from "../testing.ts";
 import { ChunkSource } from "./chunk-source.ts";
 

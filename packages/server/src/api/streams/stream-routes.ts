@@ -53,7 +53,7 @@ export function streamRoutes(app: HttpApp, options: RouteOptions): void {
       },
       handler: async ({ operations, params: { id, name }, query }, reply) => {
         await sendStream(reply, operations, { ...query, owner: ownerOf(id), name }, options);
-        return await reply;
+        return reply;
       },
     });
   }
