@@ -1,5 +1,5 @@
 /**
- * Sends submits and starts on a stream that stays open while they keep coming: the overhead of a gRPC call is most of their cost.
+ * Sends submits, starts and asks on a stream that stays open while they keep coming: the overhead of a gRPC call is most of their cost.
  * Calls of one turn of the event loop share a message. Each keeps its own request id, deadline, result and error, so retries and the
  * recovery of lost responses work as for unary calls, which are also the fallback for servers and proxies without the stream.
  */
@@ -11,7 +11,13 @@ import { status as Rpc, type Client, type Metadata } from "@grpc/grpc-js";
 import { encoderOf } from "../base/encoder.ts";
 import { TextReader } from "../base/text-reader.ts";
 import { JobServiceService, JobSpec, SubmitResponse } from "../gen/baton/v1/job.ts";
-import { RunServiceService, StartRunRequest, StartRunResponse } from "../gen/baton/v1/workflow.ts";
+import {
+  AskResponse,
+  RunServiceService,
+  SendMessageRequest,
+  StartRunRequest,
+  StartRunResponse,
+} from "../gen/baton/v1/workflow.ts";
 import { CallStream, rpcError, type StreamedCall } from "./call-stream.ts";
 import { isServerUnavailable } from "./rpc-error.ts";
 import { REQUEST_ID, type UnaryMethod } from "./unary.ts";
@@ -68,8 +74,15 @@ export class Multiplexer {
     StartRunResponse,
   );
 
+  readonly ask: UnaryMethod<SendMessageRequest, AskResponse> = this.#method(
+    "ask",
+    RunServiceService.ask.path,
+    encoderOf(SendMessageRequest),
+    AskResponse,
+  );
+
   #method<Request, Response>(
-    $case: "submit" | "start",
+    $case: "submit" | "start" | "ask",
     path: string,
     encode: (request: Request) => Buffer,
     responseType: { decode(reader: TextReader): Response },
@@ -164,7 +177,8 @@ export class Multiplexer {
     for (const first of this.#waiting) {
       if (this.#sentCount >= SENT_CALLS_MAX) return;
       if (this.#stream?.isUsedUp === true) {
-        if (this.#stream.isBehind) return;
+        // An ask without a result may only wait for its reply.
+        if (this.#stream.isBehind && first.message.request?.$case !== "ask") return;
         this.close();
       }
       const stream = (this.#stream ??= this.#open(first.metadata));

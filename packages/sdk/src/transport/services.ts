@@ -85,14 +85,17 @@ export function openServices(
   });
   const calls = new OpenCalls();
   const multiplexer = new Multiplexer(raw);
+  // Apart, because asks can wait long, and must not take the room of submits.
+  const asks = new Multiplexer(raw);
   const stubs = stubsOf(raw, (response) => values.marked.add(response));
   const parts = valueCalls({ connection, calls, serverSwitch }, stubs.valueParts, limits);
   const values: ClientValues = new ClientValues(parts, connection.codec);
   const jobs = { ...stubs.jobs, submit: multiplexer.submit };
-  const runs = { ...stubs.runs, start: multiplexer.start };
+  const runs = { ...stubs.runs, start: multiplexer.start, ask: asks.ask };
   const close = (): void => {
     calls.close();
     multiplexer.close();
+    asks.close();
     raw.close();
   };
   return { ...stubs, jobs, runs, connection, parseJson, calls, serverSwitch, values, close };

@@ -51,6 +51,7 @@ import { MESSAGES } from "./operations/messages.ts";
 import { messagePrune } from "./store/run-message.ts";
 import { outgoingNextDue } from "./store/run-outgoing.ts";
 import { relayDue } from "./transactions/messages/relay-outgoing.ts";
+import type { Db } from "../db/sql.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -96,6 +97,7 @@ export async function workflowModule(
     values: new ValueCache(),
     journals: new Journals(),
     feed: new HistoryFeed(),
+    awaitedReplies: new Map(),
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
     readEnvironment,
     untidy: engine.untidy,
@@ -177,12 +179,14 @@ export const pruneRuns: Prune = (db, retention) => {
       const beforeMs = (await clockMs(db)) - days * DAY_MS;
       await untilDone((limit) => recordPrune(db, beforeMs, limit));
     },
-    run_message: async () => {
-      const beforeMs = (await clockMs(db)) - days * DAY_MS;
-      await untilDone((limit) => messagePrune(db, beforeMs, limit));
-      for (const table of ["run_message", "run_published", "run_key"] as const)
-        await untilDone((limit) => recordPrune(db, beforeMs, limit, table));
-    },
+    run_message: async () => pruneMessages(db, (await clockMs(db)) - days * DAY_MS),
     run_tree: () => untilDone((limit) => runTreePrune(db, limit)),
   };
 };
+
+/** Also published state and keys. @param beforeMs later runs and messages stay */
+export async function pruneMessages(db: Db, beforeMs: number): Promise<void> {
+  await untilDone((limit) => messagePrune(db, beforeMs, limit));
+  for (const table of ["run_message", "run_published", "run_key"] as const)
+    await untilDone((limit) => recordPrune(db, beforeMs, limit, table));
+}

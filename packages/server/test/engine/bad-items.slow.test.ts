@@ -14,7 +14,16 @@ import { soon, until } from "../until.ts";
 import { aTrap, type Trap } from "./a-trap.ts";
 
 const HOUR_MS = 3_600_000;
-const TABLES = ["job", "timer", "schedule_due", "tick", "pause", "limit_key", "idempotency"];
+const TABLES = [
+  "job",
+  "timer",
+  "run_outgoing",
+  "schedule_due",
+  "tick",
+  "pause",
+  "limit_key",
+  "idempotency",
+];
 
 /** @param prepare runs before the engine starts */
 async function aBench(t: TestContext, prepare?: (db: Database, trap: Trap) => Promise<void>) {

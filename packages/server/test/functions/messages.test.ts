@@ -15,7 +15,10 @@ import {
 } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
+import type { Db } from "../../src/db/sql.ts";
 import { randomOf } from "../../src/torture/random.ts";
+import { readOutgoing } from "../../src/workflows/domain/messages/outgoing-request.ts";
+import { pruneMessages } from "../../src/workflows/module.ts";
 import { aServer } from "../cli.ts";
 import { SEED } from "../seed.ts";
 import { until } from "../until.ts";
@@ -79,7 +82,7 @@ const at = (key: string): KeyAddress => ({
 });
 const add = (text: string, next?: string) => ({ name: "add", payload: { text, next } });
 
-describe("messages", { timeout: 60_000 }, () => {
+describe("messages", { timeout: 120_000 }, () => {
   const baton = new TestedBaton(SETTINGS);
   let other: Client;
   before(async () => {
@@ -94,6 +97,13 @@ describe("messages", { timeout: 60_000 }, () => {
   });
   const runsOf = async (correlationId: string) =>
     (await Array.fromAsync(other.runs.list({ correlationId }))).toReversed();
+  const urlOf = (path: string) => `http://127.0.0.1:${baton.server.httpPort}/api/v1/${path}`;
+  const post = (path: string, body: object) =>
+    fetch(urlOf(path), {
+      method: "POST",
+      body: JSON.stringify(body),
+      headers: { "content-type": "application/json" },
+    });
   const pausedRun = async (uniqueKey: string) => {
     const run = await other.runs.start(ledger, null, { uniqueKey });
     await other.runs.pause(run.id);
@@ -236,6 +246,36 @@ describe("messages", { timeout: 60_000 }, () => {
     await assert.rejects(run.send({ name: "other" }), { code: "resource_exhausted" });
   });
 
+  it("are refused while a server of an older release runs", async (t) => {
+    await baton.pool.query("update baton.server set has_messages = false");
+    t.after(() => baton.pool.query("update baton.server set has_messages = true"));
+
+    const answers = await Promise.all([
+      post("messages", { to: at("old"), name: "add" }),
+      post("runs", { workflow: "ledger", uniqueKey: "old" }),
+    ]);
+
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      [503, 503],
+    );
+  });
+
+  it("need a worker that may send them and start their runs", () => {
+    const sent = { request: { ...at("k"), name: "add" }, idempotencyKey: "key" };
+    const all = ["runs:change", "runs:start", "payloads:read"] as const;
+    const askWithout = (lacking?: string) =>
+      readOutgoing(
+        "ask",
+        sent,
+        { name: "w", permissions: new Set(all.filter((one) => one !== lacking)) },
+        100,
+      );
+
+    assert.equal(askWithout().outgoing.kind, "ask");
+    for (const one of all) assert.throws(() => askWithout(one), { code: "permission_denied" });
+  });
+
   it("go from function to function", async () => {
     const run = await other.runs.start(caller, at("called"));
 
@@ -273,17 +313,13 @@ describe("messages", { timeout: 60_000 }, () => {
   });
 
   it("are asked and read over REST", async () => {
-    const url = `http://127.0.0.1:${baton.server.httpPort}/api/v1`;
-    const body = JSON.stringify({ to: { ...at("rest"), start: { input: ["a"] } }, ...add("b") });
-
-    const asked = await fetch(`${url}/messages/ask`, {
-      method: "POST",
-      body,
-      headers: { "content-type": "application/json" },
+    const asked = await post("messages/ask", {
+      to: { ...at("rest"), start: { input: ["a"] } },
+      ...add("b"),
     });
 
     assert.partialDeepStrictEqual(await asked.json(), { isReplied: true, reply: ["a", "b"] });
-    const state = await fetch(`${url}/state?workflow=ledger&key=rest`);
+    const state = await fetch(urlOf("state?workflow=ledger&key=rest"));
     assert.partialDeepStrictEqual(await state.json(), { values: { texts: ["a", "b"] } });
   });
 
@@ -327,6 +363,34 @@ describe("messages", { timeout: 60_000 }, () => {
 
     assert.deepEqual(await other.runs.ask(at("started"), add("c")), ["a", "b", "c"]);
     assert.deepEqual(await other.runs.ask(at("sent"), add("d")), ["a", "b", "c", "d"]);
+  });
+
+  it("are deleted with their runs, and stay with those that go on", async () => {
+    const count = async (table: string, id: string) =>
+      (await baton.pool.query(`select from baton.${table} where run_id = $1`, [id])).rowCount;
+    const counts = (id: string) =>
+      Promise.all(["run_message", "run_published", "run_key"].map((table) => count(table, id)));
+    const { runId: gone } = await other.runs.send(at("gone"), add("a", "end"));
+    const { runId: live } = await other.runs.send(at("live"), add("a", "continue"));
+    for (const next of ["continue", ""]) await other.runs.ask(live, add("b", next));
+    await other.runs.wait(gone);
+    await baton.pool.query("delete from baton.run_finished where id = $1", [gone]);
+    const db: Db = {
+      query: async (statement) => {
+        const { text, values } = statement.compile();
+        return (await baton.pool.query(text, [...values])).rows;
+      },
+    };
+
+    await pruneMessages(db, Date.now() + 60_000);
+
+    assert.deepEqual(
+      [await counts(gone), await counts(live)],
+      [
+        [0, 0, 0],
+        [2, 1, 1],
+      ],
+    );
   });
 
   it("work in testFunction", async () => {

@@ -17,6 +17,7 @@ export const NO_PARTS: RunParts = {
   values: new ValueCache(),
   journals: new Journals(),
   feed: new HistoryFeed(),
+  awaitedReplies: new Map(),
   knownTask: () => undefined,
   readEnvironment: () => Promise.resolve([]),
   deciderOf,

@@ -20,7 +20,11 @@ import { messageOf, type Method, type MethodContext, type Reply } from "./method
 type Stream = ServerDuplexStream<Decoded<CallBatch>, CallResults>;
 
 const PATH = CallServiceService.multiplex.path;
-const PATHS = { submit: JobServiceService.submit.path, start: RunServiceService.start.path };
+const PATHS = {
+  submit: JobServiceService.submit.path,
+  start: RunServiceService.start.path,
+  ask: RunServiceService.ask.path,
+};
 
 const BATCH_CALLS_MAX = 1_000;
 /** With this many calls whose results are not sent, a stream is not read. */
@@ -91,7 +95,7 @@ class CallStream {
     this.#openCount += 1;
     const handle = request && unaries.get(PATHS[request.$case]);
     if (request !== undefined && handle !== undefined) return handle(request.value, call, reply);
-    const error = new AppError("invalid_argument", "A call needs the field submit or start.");
+    const error = new AppError("invalid_argument", "A call needs the field submit, start or ask.");
     reply(errorStatus(error, PATH, logger));
   }
 

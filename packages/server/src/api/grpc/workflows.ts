@@ -126,10 +126,13 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       send: (request, operations, call) =>
         operations.messageSend(messageOf(request, payloadBytesMax), requestIdOf(call)),
       ask: async (request, operations) => {
-        const { reply = "", ...asked } = await operations.messageAsk(
-          messageOf(request, payloadBytesMax),
-          { waitMs: request.waitMs },
-        );
+        const message = messageOf(request, payloadBytesMax);
+        // A shutdown ends the wait.
+        const wait = new AbortController();
+        context.openStreams.add(wait);
+        const { reply = "", ...asked } = await operations
+          .messageAsk(message, { waitMs: request.waitMs, signal: wait.signal })
+          .finally(() => context.openStreams.delete(wait));
         return { ...asked, reply: Buffer.from(reply) };
       },
       getState: async ({ to, name }, operations) => {

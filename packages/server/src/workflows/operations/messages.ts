@@ -82,6 +82,7 @@ async function ask(
   options: AskOptions = {},
 ): Promise<Asked> {
   const { db, namespaceId, watchers } = context;
+  const { awaitedReplies } = context.runs;
   const { waitMs = ASK_WAIT_MS.default, signal, requestId, isSent } = options;
   if (!(waitMs >= 0 && waitMs <= ASK_WAIT_MS.max))
     refuse({ field: "waitMs", message: `waitMs must be 0 to ${ASK_WAIT_MS.max}, got ${waitMs}` });
@@ -100,7 +101,16 @@ async function ask(
     if (error !== undefined) throw error;
     const leftMs = untilMs - performance.now();
     if (leftMs <= 0 || signal?.aborted === true) return { runId, isReplied: false };
-    if (!listen(message)) await hints.wait(leftMs, signal);
+    if (listen(message)) continue;
+    const hint = replyHint(runId, message.arrival);
+    awaitedReplies.set(hint, undefined);
+    try {
+      await hints.wait(leftMs, signal);
+      const handed = awaitedReplies.get(hint);
+      if (handed !== undefined) return { runId, isReplied: true, reply: handed };
+    } finally {
+      awaitedReplies.delete(hint);
+    }
   }
   throw addressNotFound(delivery.to);
 }

@@ -118,7 +118,7 @@ export async function messagesUnread(db: Db, runId: string): Promise<Unread> {
   return row ?? { count: 0, bytes: 0, names: [] };
 }
 
-/** The first reply to a message stays. */
+/** The first reply to a message stays. The statement gives a row only for that one. */
 export async function messageReply(
   tx: Db,
   runId: string,
@@ -126,7 +126,7 @@ export async function messageReply(
   reply: string,
 ): Promise<void> {
   await tx.query(
-    sql`update baton.run_message set reply = ${reply} where run_id = ${runId} and arrival = ${arrival} and reply is null`,
+    sql`update baton.run_message set reply = ${reply} where run_id = ${runId} and arrival = ${arrival} and reply is null returning arrival`,
     "message_reply",
   );
 }

@@ -40,6 +40,8 @@ export interface RunParts extends Translations {
   readonly values: ValueCache;
   readonly journals: Journals;
   readonly feed: HistoryFeed;
+  /** By `replyHint`, the replies that asks on this server wait for. A commit here fills them in, which saves a read. */
+  readonly awaitedReplies: Map<string, string | undefined>;
   /** A task's definition, as far as this server knows it. */
   readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
   /** See `RunHost`. */

@@ -23,6 +23,7 @@ export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   streams: STREAM_CASES,
   webhooks: WEBHOOK_CASES,
   workflows: WORKFLOW_CASES,
+  messages: MESSAGE_CASES,
   journals: JOURNAL_CASES,
   workers: WORKER_CASES,
   access: ACCESS_CASES,

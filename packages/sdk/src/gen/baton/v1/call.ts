@@ -38,6 +38,9 @@ export interface MultiplexedCall {
     | //
     /** A StartRunRequest. The response is a StartRunResponse. */
     { $case: "start"; value: Buffer }
+    | //
+    /** A SendMessageRequest. The response is an AskResponse. */
+    { $case: "ask"; value: Buffer }
     | undefined;
 }
 
@@ -134,6 +137,9 @@ export const MultiplexedCall: MessageFns<MultiplexedCall> = {
       case "start":
         writer.uint32(34).bytes(message.request.value);
         break;
+      case "ask":
+        writer.uint32(42).bytes(message.request.value);
+        break;
     }
     return writer;
   },
@@ -183,6 +189,14 @@ export const MultiplexedCall: MessageFns<MultiplexedCall> = {
             message.request = { $case: "start", value: Buffer.from(reader.bytes()) };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.request = { $case: "ask", value: Buffer.from(reader.bytes()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -212,6 +226,12 @@ export const MultiplexedCall: MessageFns<MultiplexedCall> = {
       case "start": {
         if (object.request?.value !== undefined && object.request?.value !== null) {
           message.request = { $case: "start", value: object.request.value };
+        }
+        break;
+      }
+      case "ask": {
+        if (object.request?.value !== undefined && object.request?.value !== null) {
+          message.request = { $case: "ask", value: object.request.value };
         }
         break;
       }
@@ -396,7 +416,7 @@ export const CallServiceDefinition = {
   fullName: "baton.v1.CallService",
   methods: {
     /**
-     * Carries calls of JobService.Submit and RunService.Start. Each is authenticated, limited, audited and answered as if it had
+     * Carries calls of JobService.Submit, RunService.Start and RunService.Ask. Each is authenticated, limited, audited and answered as if it had
      * come alone, with the headers of the stream. The server first sends an empty message. See docs/grpc.md.
      */
     multiplex: {
@@ -413,7 +433,7 @@ export const CallServiceDefinition = {
 export type CallServiceService = typeof CallServiceService;
 export const CallServiceService = {
   /**
-   * Carries calls of JobService.Submit and RunService.Start. Each is authenticated, limited, audited and answered as if it had
+   * Carries calls of JobService.Submit, RunService.Start and RunService.Ask. Each is authenticated, limited, audited and answered as if it had
    * come alone, with the headers of the stream. The server first sends an empty message. See docs/grpc.md.
    */
   multiplex: {
@@ -429,7 +449,7 @@ export const CallServiceService = {
 
 export interface CallServiceServer extends UntypedServiceImplementation {
   /**
-   * Carries calls of JobService.Submit and RunService.Start. Each is authenticated, limited, audited and answered as if it had
+   * Carries calls of JobService.Submit, RunService.Start and RunService.Ask. Each is authenticated, limited, audited and answered as if it had
    * come alone, with the headers of the stream. The server first sends an empty message. See docs/grpc.md.
    */
   multiplex: handleBidiStreamingCall<CallBatch, CallResults>;
@@ -437,7 +457,7 @@ export interface CallServiceServer extends UntypedServiceImplementation {
 
 export interface CallServiceClient extends Client {
   /**
-   * Carries calls of JobService.Submit and RunService.Start. Each is authenticated, limited, audited and answered as if it had
+   * Carries calls of JobService.Submit, RunService.Start and RunService.Ask. Each is authenticated, limited, audited and answered as if it had
    * come alone, with the headers of the stream. The server first sends an empty message. See docs/grpc.md.
    */
   multiplex(): ClientDuplexStream<CallBatch, CallResults>;

@@ -89,7 +89,7 @@ export const FUNCTION_DECIDER: Decider = {
     }
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
-    let effects = run.state.mailbox && (await settleMessages(tx, row, run));
+    let effects = run.state.mailbox && (await settleMessages(tx, parts, row, run));
     for (const [id, request] of run.outgoing) {
       await outgoingInsert(tx.unawaited(), row, id, request);
       effects = { ...effects, dueInMs: 0 };

@@ -77,8 +77,8 @@ export async function sendMessage(
   const [row, first] = await Promise.all([
     runLockOne(tx, namespaceId, runIdAt(namespaceId, to)),
     messageFind(tx, namespaceId, to, id),
-    requireNewServers(tx),
   ]);
+  if (row?.state.mailbox === undefined) await requireNewServers(tx);
   if (first !== undefined) {
     if (first.name !== name) {
       const message = `The message id ${show(id)} was used with another name. Use another id.`;

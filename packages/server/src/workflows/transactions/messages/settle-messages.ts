@@ -23,6 +23,7 @@ const UNREAD = "Unread messages at the end of the run:";
 /** For a function with a mailbox. Replies commit with all that was published before them. */
 export async function settleMessages(
   tx: Transaction,
+  { awaitedReplies }: RunParts,
   row: RunRow,
   run: FunctionDraft,
 ): Promise<Effects> {
@@ -37,7 +38,17 @@ export async function settleMessages(
         ? store.publishedDelete(unawaited, row.id, target)
         : store.publishedPut(unawaited, row.id, target, output));
     if (kind !== "reply" || arrival === undefined) continue;
-    await store.messageReply(unawaited, row.id, arrival, output ?? "null");
+    const [hint, reply] = [replyHint(row.id, arrival), output ?? "null"];
+    let isFirst = false;
+    await store.messageReply(
+      tx.unawaited((rows) => void (isFirst = rows.length > 0)),
+      row.id,
+      arrival,
+      reply,
+    );
+    tx.onCommit(
+      () => void (isFirst && awaitedReplies.has(hint) && awaitedReplies.set(hint, reply)),
+    );
     replied.push(arrival);
   }
   if (anew !== undefined && anew.input === undefined) {
