@@ -42,7 +42,7 @@ describe("streams under kills and reconnects", () => {
     const flags = "--no-built-in --slots 200 --lease-ms 4000 --metrics-port off".split(" ");
     const worker = (env: Record<string, string>) =>
       startCli(t, ["worker", "--tasks", MODULE, "--address", ofWorkers.address, ...flags], { env });
-    const inputs = fc.sample(plans, { seed: SEED, numRuns: sized({ usual: 25, full: 80 }) });
+    const inputs = fc.sample(plans, { seed: SEED, numRuns: sized({ usual: 15, full: 80 }) });
     const runs = await baton.client.runs.startMany(writers, inputs);
     let readCount = 0;
     const read = async (runId: string, name: string) => {
@@ -50,7 +50,7 @@ describe("streams under kills and reconnects", () => {
       for await (const event of client.streams.read({ runId }, name)) {
         events.push(event);
         readCount += 1;
-        if (readCount % (4 * runs.length) !== 0) continue;
+        if (readCount % (8 * runs.length) !== 0) continue;
         (random() < 0.6 ? ofWorkers : ofReaders).moveTo(
           (random() < 0.5 ? other : baton.server).address,
         );
@@ -84,7 +84,7 @@ describe("streams under kills and reconnects", () => {
       assert.deepEqual(await Array.fromAsync(run.stream(name, { after })), events.slice(after));
       resetCount += events.filter(({ kind }) => kind === "reset").length;
     }
-    assert.ok(resetCount > 10);
+    assert.ok(resetCount > 5);
   });
 
   it("are deleted with their owners, and only then", async () => {

@@ -28,11 +28,12 @@ export interface ResumePoint {
 /**
  * Answers a request with events until they end, the signal aborts or the reader stalls. Never rejects.
  *
+ * @param events a string is the finished text of some events
  * @param signal aborts when the client is gone or the server stops
  */
 export async function sendEvents(
   reply: FastifyReply,
-  events: AsyncIterable<ServerSentEvent | ResumePoint>,
+  events: AsyncIterable<ServerSentEvent | ResumePoint | string>,
   signal: AbortSignal,
   { heartbeatMs, stallMsMax }: RouteOptions,
 ): Promise<void> {
@@ -55,7 +56,7 @@ export async function sendEvents(
   try {
     for await (const event of events) {
       if (signal.aborted) break;
-      const text = eventText(event);
+      const text = typeof event === "string" ? event : eventText(event);
       if (needsInlining(reply.request, text)) {
         for await (const part of inlined(reply.request, text)) {
           state.isInEvent = true;

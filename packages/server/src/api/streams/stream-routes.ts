@@ -5,10 +5,15 @@ import type { FastifyReply } from "fastify";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { refTo, resource } from "../../base/schema.ts";
-import { StreamInfo, type StreamPage, type StreamQuery } from "../../streams/domain/stream.ts";
+import {
+  StreamInfo,
+  type StreamEntry,
+  type StreamPage,
+  type StreamQuery,
+} from "../../streams/domain/stream.ts";
 import type { HttpApp } from "../http/app.ts";
 import type { RouteOptions } from "../http/routes.ts";
-import { sendEvents, type ServerSentEvent } from "../http/sse.ts";
+import { sendEvents } from "../http/sse.ts";
 import { refusals } from "../rest/refusals.ts";
 import { routesOf } from "../rest/route.ts";
 
@@ -82,20 +87,20 @@ export async function sendStream(
   await sendEvents(reply, eventsOf({ [Symbol.asyncIterator]: () => pages }), signal, options);
 }
 
-async function* eventsOf(pages: AsyncIterable<StreamPage>): AsyncGenerator<ServerSentEvent> {
+/** One text for each page, which saves a write for each chunk. */
+async function* eventsOf(pages: AsyncIterable<StreamPage>): AsyncGenerator<string> {
   for await (const { entries, endState: state } of pages) {
-    for (const { position: first, source, chunks, resetFrom } of entries) {
-      const eventOf = (kind: string, position: number, rest: string): ServerSentEvent => ({
-        event: kind,
-        id: String(position),
-        data: `{"kind":"${kind}","position":${position},"source":${JSON.stringify(source)},${rest}}`,
-      });
-      if (resetFrom !== undefined) yield eventOf("reset", first, `"from":${resetFrom}`);
-      for (const [index, chunk] of chunks.entries())
-        yield eventOf("chunk", first + index, `"value":${chunk}`);
-    }
-    if (state !== undefined) yield { event: "end", data: JSON.stringify({ kind: "end", state }) };
+    const end = state && `event: end\ndata: ${JSON.stringify({ kind: "end", state })}\n\n`;
+    yield entries.map(entryText).join("") + (end ?? "");
   }
+}
+
+function entryText({ position: first, source, chunks, resetFrom }: StreamEntry): string {
+  const sourceJson = JSON.stringify(source);
+  const text = (kind: string, position: number, rest: string): string =>
+    `event: ${kind}\nid: ${position}\ndata: {"kind":"${kind}","position":${position},"source":${sourceJson},${rest}}\n\n`;
+  if (resetFrom !== undefined) return text("reset", first, `"from":${resetFrom}`);
+  return chunks.map((chunk, index) => text("chunk", first + index, `"value":${chunk}`)).join("");
 }
 
 function positionOf(header: string | readonly string[] | undefined): number | undefined {

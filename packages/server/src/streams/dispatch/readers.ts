@@ -98,7 +98,7 @@ export class Readers {
     for (const reader of this.#byStream.get(ownerId + name) ?? []) {
       reader.localAt = performance.now();
       const isTaken = entry !== undefined && reader.bytes < PAGE_BYTES && take(reader, entry);
-      reader.dueAt = isTaken ? nextTick(reader.localAt + POLL_MS / 2, POLL_MS) : 0;
+      reader.dueAt = isTaken ? nextTick(reader.localAt + POLL_MS, POLL_MS) : 0;
       reader.wake?.();
     }
   }
