@@ -9,10 +9,9 @@ const { paths }: { readonly paths: Paths } = JSON.parse(await openApiDocument())
 export function routeTable(): string {
   const sorted = Object.entries(paths).toSorted(([one], [other]) => (one < other ? -1 : 1));
   const rows = sorted.flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, { summary }]) => [
-      `\`${method.toUpperCase()} ${path}\``,
-      summary,
-    ]),
+    Object.entries(methods)
+      .filter(([method]) => method !== "parameters")
+      .map(([method, { summary }]) => [`\`${method.toUpperCase()} ${path}\``, summary]),
   );
   return markdownTable(["route", "what it does"], rows);
 }

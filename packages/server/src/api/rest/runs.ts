@@ -27,6 +27,7 @@ import { listCompiler, readList } from "./jobs/bulk-items.ts";
 import { reason } from "./jobs/job-change.ts";
 import { eventStream } from "./jobs/job-events.ts";
 import { traceOf } from "./jobs/job-submit.ts";
+import { requestId, writeOnce } from "./jobs/receipts.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
@@ -70,20 +71,27 @@ function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest 
   };
 }
 
+function workflowOf(run: RunRequest): unknown {
+  return "workflow" in run ? run.workflow : memberOf(run.definition, "name");
+}
+
 export function runRoutes(app: HttpApp, options: RouteOptions): void {
   const route = routesOf(app, "runs");
   route("POST /runs", {
     operationId: "startRun",
     summary: "Starts a run of a stored workflow or an inline definition",
     calls: ["runStart"],
-    body: RunBody,
+    body: closed({ ...RunBody.properties, requestId }),
     response: { 200: Started, 201: Started, ...refusals(400, 404, 409, 413, 415, 429) },
     handler: async (request, reply) => {
       const body = exactJson(request.body, request.bodyText);
-      const started = await request.operations.runStart({
-        ...runRequestOf(request.body, body),
-        ...traceOf(request),
+      const run = { ...runRequestOf(request.body, body), ...traceOf(request) };
+      const [started] = await writeOnce(request.body.requestId, {
+        targets: () => [workflowOf(run)],
+        write: async (id) => [await request.operations.runStart(run, id)],
+        recover: (id) => request.operations.runStartRecover(id, true),
       });
+      if (started === undefined) throw new Error("a start answered nothing for one run");
       return reply
         .code(started.isDuplicate ? 200 : 201)
         .header("location", `/api/v1/runs/${started.runId}`)
@@ -109,6 +117,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           tags: ["runs"],
           body: closed({
             runs: Type.Unsafe<readonly unknown[]>({ type: "array", items: RunBody }),
+            requestId,
           }),
           response: {
             201: Type.Object({
@@ -125,7 +134,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           ...runRequestOf(run, exact),
           ...trace,
         }));
-        const started = await request.operations.runStartMany(specs, unread);
+        const started = await writeOnce(request.body.requestId, {
+          targets: () => [specs.map(workflowOf), unread.length],
+          write: (id) => request.operations.runStartMany(specs, unread, id),
+          recover: (id) => request.operations.runStartRecover(id, true),
+        });
         return reply.code(201).send({ runs: [...started] });
       },
     );

@@ -59,8 +59,9 @@ export const JOB_CHANGES = {
     run: async (
       { db, namespaceId }: EngineContext,
       requestId: string,
+      staysOpen?: boolean,
     ): Promise<readonly SubmitResult[]> => {
-      const items = await settleRequest(db, namespaceId, requestId);
+      const items = await settleRequest(db, namespaceId, requestId, staysOpen);
       const ids = items.map(({ id }) => id);
       const jobs = await withRetry(db, () => jobPresent(db, ids));
       const states = new Map(jobs.map(({ id, state }) => [id, state]));

@@ -15,14 +15,18 @@ import {
 /**
  * What a request has created. An empty answer means that it was not committed and never will be.
  *
+ * @param staysOpen leaves no tombstone, so an empty answer only means that it is not committed yet
  * @throws AppError invalid_argument, outcome_unknown, unavailable
  */
 export async function settleRequest(
   db: Database,
   namespaceId: number,
   requestId: string,
+  staysOpen = false,
 ): Promise<readonly Required<ReceiptItem>[]> {
   checkRequestId(requestId);
+  if (staysOpen && !(await withRetry(db, () => receiptExists(db, namespaceId, requestId))))
+    return [];
   const items = await withRetry(db, () => receiptSettle(db, namespaceId, requestId));
   if (items !== undefined) return items;
   throw new AppError(

@@ -102,8 +102,9 @@ export const RUN_STARTS = {
     run: async (
       { db, namespaceId }: WorkflowContext,
       requestId: string,
+      staysOpen?: boolean,
     ): Promise<readonly StartedRun[]> =>
-      (await settleRequest(db, namespaceId, requestId)).map(({ id, isDuplicate }) => ({
+      (await settleRequest(db, namespaceId, requestId, staysOpen)).map(({ id, isDuplicate }) => ({
         runId: id,
         isDuplicate,
       })),

@@ -7,13 +7,14 @@ import { show } from "../../../base/json/schema-fault.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { compileShape, requireShape, shapeError } from "../../http/shape.ts";
 import { readEach, type ReadSpecs } from "../../read-each.ts";
+import { requestId } from "./receipts.ts";
 
 /** Checks a body with one list, but not the items in it. @param name of the list @param bounds `minItems` and `maxItems` */
 export function listCompiler(
   name: string,
   bounds: object = {},
 ): () => (body: unknown) => true | { readonly error: AppError } {
-  const properties = { [name]: { type: "array", ...bounds } };
+  const properties = { [name]: { type: "array", ...bounds }, requestId };
   const schema = { type: "object", properties, required: [name], additionalProperties: false };
   return () => {
     const check = compileShape(schema);

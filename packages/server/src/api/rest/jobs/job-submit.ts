@@ -1,7 +1,7 @@
 /** POST /jobs and POST /jobs/bulk. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
-import { AppError } from "../../../base/errors.ts";
+import { AppError, type BadJob } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { BULK_JOBS_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import { orNull, refTo } from "../../../base/schema.ts";
@@ -14,6 +14,7 @@ import { refusals } from "../refusals.ts";
 import { closed, routesOf } from "../route.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
 import { JobBody, jobSpecOf } from "./job-body.ts";
+import { requestId, writeOnce } from "./receipts.ts";
 
 export const Submitted = Type.Object(
   {
@@ -41,6 +42,7 @@ const BulkBody = closed({
     maxItems: BULK_JOBS_MAX,
     items: refTo(JobBody),
   }),
+  requestId,
 });
 
 export function submitRoutes(app: HttpApp): void {
@@ -51,7 +53,7 @@ export function submitRoutes(app: HttpApp): void {
       "Responds after the commit: 201, or 200 if a key matched an existing job. The " +
       "header Idempotency-Key does the same as the property idempotencyKey.",
     calls: ["submit"],
-    body: JobBody,
+    body: closed({ ...JobBody.properties, requestId }),
     response: {
       200: refTo(Submitted),
       201: refTo(Submitted),
@@ -61,7 +63,7 @@ export function submitRoutes(app: HttpApp): void {
       const exact = exactJson(request.body, request.bodyText);
       const body = withIdempotencyKey(request, request.body);
       const spec = { ...jobSpecOf(body, memberOf(exact, "input")), ...traceOf(request) };
-      const [result] = await request.operations.submit([spec]);
+      const [result] = await submit(request, request.body.requestId, [spec]);
       if (result === undefined) throw new Error("submit answered one job with no result");
       return reply
         .code(result.isDuplicate ? 200 : 201)
@@ -108,13 +110,28 @@ export function submitRoutes(app: HttpApp): void {
           jobSpecOf(job, memberOf(exact, "input")),
         );
         const trace = traceOf(request);
-        const results = await request.operations.submit(
+        const results = await submit(
+          request,
+          request.body.requestId,
           trace === undefined ? specs : specs.map((spec) => ({ ...spec, ...trace })),
           unread,
         );
         return reply.code(201).send({ jobs: results.map(submittedOf) });
       },
     );
+  });
+}
+
+function submit(
+  { operations }: Pick<FastifyRequest, "operations">,
+  id: string | null | undefined,
+  specs: readonly JobSpec[],
+  unread?: readonly BadJob[],
+): Promise<readonly SubmitResult[]> {
+  return writeOnce(id, {
+    targets: () => ({ tasks: specs.map(({ task }) => task), unread: unread?.length }),
+    write: (receiptId) => operations.submit(specs, unread, receiptId),
+    recover: (receiptId) => operations.submitRecover(receiptId, true),
   });
 }
 
