@@ -12,11 +12,25 @@ import { createRequire } from "node:module";
 if (import.meta.url) globalThis.require ??= createRequire(import.meta.url);
 `;
 
+/** They also run without Node. Each becomes one ES module, which a page can load without a bundler too. */
+const WEB_ENTRIES: ReadonlySet<string> = new Set(["./browser", "./fetch", "./react"]);
+
 /** The SDK is compiled to CommonJS alone, so `import` and `require` share one copy. Bundlers take the condition "module". */
 export async function writeSdkEntries(dist: string): Promise<void> {
   await writeFile(join(dist, "package.json"), '{ "type": "commonjs" }\n');
   await writeFile(join(dist, "provide-require.mjs"), PROVIDE_REQUIRE);
-  for (const entry of Object.values(sdk.exports)) {
+  for (const [path, entry] of Object.entries(sdk.exports)) {
+    if (WEB_ENTRIES.has(path)) {
+      await build({
+        entryPoints: [join(dist, "..", entry.source)],
+        outfile: join(dist, basename(entry.module)),
+        bundle: true,
+        external: ["react"],
+        platform: "neutral",
+        target: "es2022",
+      });
+      continue;
+    }
     await writeFile(
       join(dist, basename(entry.module)),
       `import "./provide-require.mjs";\nexport * from "./${basename(entry.default)}";\n`,

@@ -115,6 +115,12 @@ export async function tryBundles(connected: Project): Promise<void> {
     );
     await trySdk(connected, file);
   }
+  const forBrowsers = ["--bundle", "--platform=browser", "--format=esm", "--outfile=../web.mjs"];
+  await mustRun(ROOT, ["esbuild", "web.mjs", ...forBrowsers], { directory: connected.cwd });
+  for (const file of ["web.mjs", "../web.mjs"])
+    assert.equal(await run(connected, "node", file), "7 7");
+  const hook = ["@baton/sdk/react", "--bundle", "--platform=browser", "--external:react"];
+  await mustRun(ROOT, ["esbuild", ...hook], { directory: connected.cwd });
 }
 
 async function checkDashboard(url: string): Promise<void> {

@@ -118,7 +118,8 @@ export const SUITES: readonly Suite[] = [
     tests: ["packages/dashboard/test/*.slow.test.ts"],
     inputs: [
       "packages/dashboard/**",
-      "packages/sdk/src/portable/**",
+      "packages/sdk/src/{portable,web}/**",
+      "packages/sdk/src/{browser,react}.ts",
       `${SERVER}/api/{rest,http}/**`,
       "scripts/build/dashboard.ts",
       "node_modules/{react*,@tanstack/*,@codemirror/*,vite,playwright-core}",

@@ -40,6 +40,7 @@ import type { InTransaction, OutboxHandle } from "./outbox/transaction.ts";
 import type { Calendars, Schedules } from "./schedules/schedules.ts";
 import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
+import type { RunTokens } from "./workflows/run-tokens.ts";
 import type { Runs } from "./workflows/runs.ts";
 import type { Workflows } from "./workflows/workflows.ts";
 import type { Streams } from "./streams/streams.ts";
@@ -198,6 +199,8 @@ export interface Client {
   readonly runs: Runs;
   readonly keys: ApiKeys;
   readonly roles: Roles;
+  /** For browsers. */
+  readonly tokens: RunTokens;
   readonly audit: Audit;
   /** The identity that this client calls with, and what it may do. */
   whoAmI(): Promise<IdentityView>;

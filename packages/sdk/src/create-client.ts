@@ -97,6 +97,7 @@ import { checkMessage } from "./transport/check-message.ts";
 import { resolveConnection } from "./transport/connection.ts";
 import { openServices, type Calls, type Services } from "./transport/services.ts";
 import { callUnary, type UnaryMethod, type UnaryOptions } from "./transport/unary.ts";
+import { makeRunTokens } from "./workflows/run-tokens.ts";
 import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
 import { makeStreams } from "./streams/streams.ts";
 
@@ -180,6 +181,7 @@ export class BatonClient implements Client {
   readonly runs: Client["runs"];
   readonly keys: Client["keys"];
   readonly roles: Client["roles"];
+  readonly tokens: Client["tokens"];
   readonly audit: Client["audit"];
 
   constructor(options: ClientOptions) {
@@ -245,6 +247,9 @@ export class BatonClient implements Client {
     this.runs = makeRuns(calls, this.#once);
     this.keys = makeKeys(calls);
     this.roles = makeRoles(calls);
+    this.tokens = makeRunTokens((runId, request) =>
+      this.#ask(this.#services.runs.createToken, { runId, ...request }),
+    );
     this.audit = makeAudit(calls);
     for (const part of Object.values(this)) refusingTransactions(Object(part));
   }

@@ -52,6 +52,10 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
   return {
     ...(refusing as Record<keyof Operations, () => never>),
     refusalOf: () => undefined,
+    runTokenOpen: async () => ({
+      ...{ namespace: "default", runId: JOB_ID, expiresAtMs: Date.now() + 60_000 },
+      ...{ streams: [], messages: [], state: ["t"] },
+    }),
     whoAmI: async () => ({ name: "test", roles: [], permissions: PERMISSIONS }),
     ...given,
   };

@@ -1,9 +1,8 @@
 /** Writes values as JSON, or says why that would fail or lose data, and where. */
-import { types } from "node:util";
-
 import { refuseTransactionIn } from "../outbox/misplaced.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { BatonError } from "./errors.ts";
+import { types } from "./runtime.ts";
 import { shown } from "./shown.ts";
 import { tolerate } from "./untidy.ts";
 

@@ -1,5 +1,6 @@
-import { inspect } from "node:util";
 import type { InspectOptions } from "node:util";
+
+import { inspect } from "./runtime.ts";
 
 const CHARACTERS_MAX = 100;
 

@@ -1,6 +1,7 @@
 /** Finds what JavaScript did wrong with references and values before they reached a step of `workflow()`. */
 import { COMPUTE, isReference, MARKED, withoutMarks } from "../workflows/reference.ts";
 import { BatonError } from "./errors.ts";
+import { emitWarning } from "./runtime.ts";
 import { shown } from "./shown.ts";
 
 const REFERENCE = /\$\{(?:"(?:[^"\\]|\\.)*"|[^}])*\}/g;
@@ -102,7 +103,7 @@ export class TemplateCheck {
 
 /** Emits a process warning about the code of a workflow. */
 export function warn(workflow: string, message: string): void {
-  process.emitWarning(`workflow "${workflow}": ${message}`, { code: "BATON_WORKFLOW" });
+  emitWarning(`workflow "${workflow}": ${message}`, "BATON_WORKFLOW");
 }
 
 function isJson(value: unknown): boolean {

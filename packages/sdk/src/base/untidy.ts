@@ -1,5 +1,6 @@
 /** Untidy input that a release accepted: it keeps working with a warning, unless `BATON_STRICT` is true. */
 import { BatonError } from "./errors.ts";
+import { emitWarning, environmentVariable } from "./runtime.ts";
 
 const WARNINGS_MAX = 100;
 const warned = new Set<string>();
@@ -21,9 +22,9 @@ export function tolerate(
   const kind = problem.replaceAll(/\[\d+\]/g, "[]");
   if (warned.has(kind) || warned.size === WARNINGS_MAX) return;
   warned.add(kind);
-  process.emitWarning(`${problem}. ${outcome}`, { code: "BATON_UNTIDY" });
+  emitWarning(`${problem}. ${outcome}`, "BATON_UNTIDY");
 }
 
 export function isStrict(): boolean {
-  return process.env["BATON_STRICT"]?.toLowerCase() === "true";
+  return environmentVariable("BATON_STRICT")?.toLowerCase() === "true";
 }

@@ -1,6 +1,4 @@
 /** Writes an outbox entry through the transaction object of a driver or an ORM, without depending on any. */
-import assert from "node:assert/strict";
-
 import { BatonError } from "../base/errors.ts";
 
 type Method = (...parameters: never[]) => unknown;
@@ -59,7 +57,7 @@ export function takeTransaction<Options>(given: Options | InTransaction): {
 /** @throws as {@link writeEntries} */
 export async function writeEntry(tx: unknown, entry: NewEntry): Promise<OutboxHandle> {
   const [handle] = await writeEntries(tx, [entry]);
-  assert(handle !== undefined);
+  if (handle === undefined) throw new Error("the outbox answered one entry with no id");
   return handle;
 }
 

@@ -1,8 +1,8 @@
 /** The validator of a workflow's input. The server has only its JSON Schema, so what that cannot express is reported. */
-import { isDeepStrictEqual } from "node:util";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { jsonText } from "../base/json-text.ts";
+import { isDeepStrictEqual } from "../base/runtime.ts";
 import { invalidInput, jsonSchemaOf, validate } from "../base/schema.ts";
 import { warn } from "../base/template-check.ts";
 

@@ -32,6 +32,7 @@ import type { WorkflowParts } from "./operations/context.ts";
 import { RUN_CHANGES } from "./operations/run-changes.ts";
 import { RUN_READS } from "./operations/run-reads.ts";
 import { RUN_STARTS } from "./operations/run-starts.ts";
+import { RUN_TOKENS } from "./operations/run-tokens.ts";
 import { WORKFLOWS } from "./operations/workflows.ts";
 import { linkKey } from "./store/link-key.ts";
 import { runTreePrune } from "./store/run-tree.ts";
@@ -56,6 +57,7 @@ import type { Db } from "../db/sql.ts";
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
   ...RUN_STARTS,
+  ...RUN_TOKENS,
   ...RUN_READS,
   ...RUN_LISTS,
   ...RUN_HISTORIES,
@@ -105,7 +107,7 @@ export async function workflowModule(
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };
   const parts: WorkflowParts = {
-    ...{ runs, runInputs, idempotencyMs },
+    ...{ runs, runInputs, idempotencyMs, signingKey: key },
     runStarts: new RunStarts({ ...core, runs, announce }),
     checkpoints: new Checkpoints({ ...core, runs, announce }),
     workflowLookup: new WorkflowLookup(db, runs.programs),

@@ -118,7 +118,7 @@ const FIELD_EXCEPTIONS: Exceptions = {
 };
 
 const ONLY_REST: Exceptions = {
-  "browser sessions": ["sessionOpen"],
+  "the credentials of browsers": ["sessionOpen", "runTokenOpen"],
   "the dashboard's editors and triage": [
     "calendarGet",
     "workflowCheck",
@@ -140,11 +140,7 @@ const ONLY_GRPC: Exceptions = {
     "streamWrite",
     "stepRecordList",
   ],
-  "the SDK's recovery of lost answers; REST has idempotency keys": [
-    "submitRecover",
-    "receiptRelease",
-    "runStartRecover",
-  ],
+  "the relay of the outbox": ["receiptRelease"],
   "the health service; HTTP has /ready": ["isReady"],
 };
 

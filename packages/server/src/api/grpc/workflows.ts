@@ -164,6 +164,7 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
           reason: presentText(reason),
         });
       },
+      createToken: (request, operations) => operations.runTokenCreate(request),
       getApprovalLink: ({ runId, step }, operations) => operations.runApprovalLink(runId, step),
     },
     custom,

@@ -6,6 +6,7 @@ import type { FastifyRequest } from "fastify";
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import { isLoopback } from "../../config/config.ts";
+import { isLivePath } from "../rest/live/cors.ts";
 
 /** Probes name a pod or a machine by its address, which no setting can know; the answers tell nothing but health. */
 const OPEN_ROUTES = new Set(["/health", "/ready", "/actuator/health"]);
@@ -29,6 +30,7 @@ export function createHostCheck(
     if (OPEN_ROUTES.has(routeOptions.url ?? "")) return;
     if (host !== undefined && !names.has("*") && !isAllowed(nameOf(host))) throw badHost(host);
     if (origin === undefined || READING_METHODS.has(method)) return;
+    if (isLivePath(routeOptions.url ?? "")) return;
     // Pages cannot set this header. It tells apart what a strict referrer policy makes "null".
     if (headers["sec-fetch-site"] === "same-origin") return;
     const from = URL.parse(origin)?.host;

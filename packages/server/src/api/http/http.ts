@@ -29,6 +29,9 @@ import { jobCountRoutes } from "../rest/jobs/job-counts.ts";
 import { jobEventRoutes } from "../rest/jobs/job-events.ts";
 import { submitRoutes } from "../rest/jobs/job-submit.ts";
 import { jobRoutes } from "../rest/jobs/jobs.ts";
+import { allowOrigins, corsHeadersFor } from "../rest/live/cors.ts";
+import { liveRoutes } from "../rest/live/live-routes.ts";
+import { tokenRoutes } from "../rest/live/token-routes.ts";
 import { limitRoutes } from "../rest/limits.ts";
 import { namespaceRoutes } from "../rest/namespaces.ts";
 import { queueRoutes } from "../rest/queues.ts";
@@ -137,7 +140,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     routerOptions: { maxParamLength: PATH_PARAMETER_CHARACTERS_MAX },
     frameworkErrors: (error, request, reply) => {
       void reply.headers(SECURITY_HEADERS).header("x-request-id", request.id);
-      answerError(error, request, reply);
+      answerError(error, request, reply.headers(corsHeadersFor(request.url)));
     },
     clientErrorHandler: answerBrokenRequest,
   }).withTypeProvider<TypeBoxTypeProvider>();
@@ -153,9 +156,11 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   const checkAllowed = createHostCheck(options.allowedHosts ?? []);
   app.addHook("onRequest", async (request, reply) => {
     void reply.headers(SECURITY_HEADERS).header("x-request-id", request.id);
+    if (allowOrigins(request, reply)) return reply;
     checkHost(request);
     checkAllowed(request);
     checkQueryText(request.url);
+    return undefined;
   });
   if (options.proxies !== undefined) restoreForwardedPrefix(app, options.proxies);
   // HTTP lets a server ignore what it does not know; Node would refuse it without a word.
@@ -195,13 +200,14 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   );
   addPart(app, (scope) => compat?.ownRoutes(scope, { ...options, longRequests }), "/api");
   addPart(app, (scope) => sessionRoutes(scope, options.entrance, options), "/api/v1");
+  const routeOptions = {
+    longRequests,
+    heartbeatMs: options.heartbeatMs ?? EVENT_STREAM_HEARTBEAT_MS,
+    stallMsMax: options.stallMsMax ?? EVENT_STREAM_STALL_MS_MAX,
+  };
+  addPart(app, (scope) => liveRoutes(scope, options.entrance, routeOptions), "/api/v1");
   addPart(app, (scope) => {
     enterNamespaces(scope, options.entrance);
-    const routeOptions = {
-      longRequests,
-      heartbeatMs: options.heartbeatMs ?? EVENT_STREAM_HEARTBEAT_MS,
-      stallMsMax: options.stallMsMax ?? EVENT_STREAM_STALL_MS_MAX,
-    };
     const native = (api: HttpApp): void => {
       const { payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT, valueBytesMax = 0 } = options;
       refuseFirst(api);
@@ -251,6 +257,7 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   workerRoutes(app);
   namespaceRoutes(app);
   accessRoutes(app);
+  tokenRoutes(app);
   auditRoutes(app);
   limitRoutes(app);
   bulkChangeRoutes(app);

@@ -39,6 +39,10 @@ interface Document {
   };
 }
 
+const REQUIRED_QUERIES: Readonly<Record<string, string>> = {
+  "/api/v1/search": "q=1",
+  "/api/v1/live/state": "name=t",
+};
 const AT = new Date("2026-11-22T10:00:00.000Z");
 const ERROR = { code: "Error", message: "no" };
 
@@ -519,7 +523,7 @@ describe("the OpenAPI document", () => {
     // Releases in which these had no query ignored every parameter.
     const open = new Set(["/api/v1/runs/x", "/api/v1/runs/x/events"]);
     for (const [path] of withQuery.filter(([one]) => !open.has(one))) {
-      const response = await app.inject(`${path}?zzz=1${path.endsWith("/search") ? "&q=1" : ""}`);
+      const response = await app.inject(`${path}?zzz=1&${REQUIRED_QUERIES[path] ?? ""}`);
 
       assert.match(
         problemLine(response),
@@ -542,7 +546,7 @@ describe("the answers of routes that look at something", () => {
       const schema = get?.responses["200"]?.content?.["application/json"]?.schema;
       if (schema === undefined) continue;
       const url = path.replace("{id}", JOB_ID).replace("{name}", "t");
-      const response = await app.inject(url.replace(/search$/, "search?q=1"));
+      const response = await app.inject(`${url}?${REQUIRED_QUERIES[path] ?? ""}`);
       const resolved: object = JSON.parse(JSON.stringify(schema).replaceAll('"#/', '"openapi#/'));
       const check = ajv.compile(resolved);
 

@@ -33,6 +33,7 @@ export function serveOpenApi(app: HttpApp, version: string): void {
         { name: "tasks" },
         { name: "schedules", description: "Schedules, their ticks, and calendars." },
         { name: "cluster", description: "Workers, servers and namespaces." },
+        { name: "live", description: "For browsers. A run token names namespace and run." },
         { name: "health" },
         { name: "compatibility", description: "For clients of other schedulers." },
       ],

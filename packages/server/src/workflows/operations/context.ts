@@ -22,6 +22,8 @@ export interface WorkflowParts {
   readonly stepPlaces: Map<number, StepPlaces>;
   /** How long idempotency keys are kept. */
   readonly idempotencyMs: number;
+  /** Only the servers of one database know it. */
+  readonly signingKey: string;
 }
 
 export type WorkflowContext = EngineContext & WorkflowParts;

@@ -1,0 +1,80 @@
+/** `@baton/sdk/fetch`: a client for runtimes without gRPC. Nothing that it imports may import Node or a package. See docs/fetch.md. */
+import { refuse } from "./base/errors.ts";
+import type { JsonOf } from "./base/json-type.ts";
+import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+import type { Task } from "./jobs/task.ts";
+import type { Job } from "./jobs/views.ts";
+import type { StreamOwner, Streams } from "./streams/streams.ts";
+import { readOptions } from "./time/time-options.ts";
+import { enqueue, jobHandle, type FetchJobHandle } from "./web/fetch-jobs.ts";
+import { makeFetchRuns, pathOf, type FetchRuns } from "./web/fetch-runs.ts";
+import { Http, type HttpOptions } from "./web/http.ts";
+import type { Named } from "./web/named.ts";
+import { listStreams, streamsAt } from "./web/read-stream.ts";
+import { bodyOf, segment } from "./web/request-text.ts";
+import { makeRunTokens, type RunTokens } from "./workflows/run-tokens.ts";
+
+export { BatonError, JobFailedError } from "./base/errors.ts";
+export { stream } from "./streams/stream.ts";
+export type { FetchRunHandle } from "./web/fetch-runs.ts";
+export { named } from "./web/named.ts";
+export { RunFailedError } from "./workflows/run-handle.ts";
+export type { FetchJobHandle, FetchRuns, Named };
+
+export interface FetchClientOptions extends HttpOptions {
+  readonly apiKey?: string | undefined;
+  /** @default "default" */
+  readonly namespace?: string | undefined;
+}
+
+/** Each method does what that of the gRPC client does. A call is repeated until `timeoutMs`, and takes effect at most once. */
+export interface FetchClient {
+  enqueue<Input, Output>(
+    task: Task<Input, Output> | Named<Task<Input, Output>>,
+    input: NoInfer<Input>,
+    options?: EnqueueOptions,
+  ): Promise<FetchJobHandle<JsonOf<Output>>>;
+  enqueue<Output = unknown>(
+    task: string,
+    input?: unknown,
+    options?: EnqueueOptions,
+  ): Promise<FetchJobHandle<Output>>;
+  job<Output = unknown>(id: string): FetchJobHandle<Output>;
+  getJob<Output = unknown>(id: string): Promise<Job<Output>>;
+  readonly runs: FetchRuns;
+  readonly streams: Pick<Streams, "read" | "list">;
+  readonly tokens: RunTokens;
+}
+
+/** Requests nothing until it is used, and needs no closing. @throws BatonError invalid_argument */
+export function createFetchClient(given: FetchClientOptions): FetchClient {
+  const options = readOptions(given, ["url", "apiKey", "namespace", "fetch", "timeoutMs"]);
+  const { apiKey = "", namespace = "default" } = options;
+  // The error of `fetch` would quote the key.
+  if (/[^ -~]/.test(apiKey.trim() + namespace)) refuse("apiKey and namespace must be printable ASCII");
+  const headers = {
+    "baton-namespace": namespace,
+    ...(apiKey !== "" && { authorization: `Bearer ${apiKey.trim()}` }),
+  };
+  const http = new Http(options, { headers: async () => headers });
+  const job = <Output>(id: string) =>
+    jobHandle<Output>(http, { id, isDuplicate: false, state: undefined });
+  return {
+    enqueue: <Output>(task: Task | Named<unknown> | string, input?: unknown, own?: EnqueueOptions) =>
+      enqueue<Output>(http, task, input, own),
+    job,
+    getJob: async <Output>(id: string) => job<Output>(id).get(),
+    runs: makeFetchRuns(http),
+    streams: {
+      read: (owner, name, own) => streamsAt(http, ownerPath(owner))(name, own),
+      list: async (owner) => listStreams(http, ownerPath(owner)),
+    },
+    tokens: makeRunTokens((runId, request) =>
+      http.call("POST", `${pathOf(runId)}/tokens`, { body: bodyOf(request) }),
+    ),
+  };
+}
+
+function ownerPath(owner: StreamOwner): string {
+  return "runId" in owner ? pathOf(owner.runId) : `/jobs/${segment("jobId", owner.jobId)}`;
+}

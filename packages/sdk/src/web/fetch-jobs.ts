@@ -1,0 +1,131 @@
+/** The part of the fetch client that is about jobs. */
+import { JobFailedError, BatonError, lacksDefinition, refuse } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
+import { invalidInput } from "../base/schema.ts";
+import { shown } from "../base/shown.ts";
+import { readEnqueueOptions, toWireDebounce, type EnqueueOptions } from "../jobs/enqueue-options.ts";
+import type { JobHandle } from "../jobs/job-handle.ts";
+import { optionsAt } from "../jobs/option-table.ts";
+import { pickOptions } from "../jobs/option.ts";
+import { isTask, stepsOf, type Task } from "../jobs/task.ts";
+import type { Job, JobState } from "../jobs/views.ts";
+import type { ReadStream } from "../streams/stream.ts";
+import { checkText } from "../transport/check-message.ts";
+import type { Http } from "./http.ts";
+import type { Named } from "./named.ts";
+import { streamsAt } from "./read-stream.ts";
+import { bodyOf, newId, segment } from "./request-text.ts";
+import { toJob } from "./views.ts";
+import { waitWithin } from "./watchdog.ts";
+
+export interface FetchJobHandle<Output = unknown> extends Pick<
+  JobHandle<Output>,
+  "id" | "isDuplicate" | "state" | "result" | "get" | "watch" | "cancel"
+> {
+  readonly stream: ReadStream;
+}
+
+type Submitted = Pick<JobHandle, "id" | "isDuplicate" | "state">;
+
+const FINAL: readonly JobState[] = ["succeeded", "dead", "cancelled"];
+
+export async function enqueue<Output>(
+  http: Http,
+  task: Task | Named<unknown> | string,
+  input: unknown,
+  given: EnqueueOptions = {},
+): Promise<FetchJobHandle<Output>> {
+  const options = readEnqueueOptions(given);
+  const own = isTask(task) ? task : undefined;
+  const name = typeof task === "string" ? task : isTask(task) ? task.name : task?.named;
+  checkText("task", name);
+  const isJson = /^(?:application\/json)?$/i.test(options.inputContentType ?? "");
+  if (isJson && input instanceof Uint8Array)
+    refuse("input must be JSON; to send bytes, set the option inputContentType");
+  const bytes = isJson ? undefined : bytesOf(input);
+  const json = bytes ? base64Json(bytes) : jsonText("input", input ?? null);
+  const validation = own && (await stepsOf(own).validate(bytes ?? JSON.parse(json)));
+  if (validation?.kind === "invalid") throw invalidInput(name, validation);
+  const fields = {
+    ...options,
+    task: name,
+    queue: options.queue ?? own?.queue,
+    debounce: toWireDebounce(options.debounce),
+    requestId: newId(),
+  };
+  const body = bodyOf(fields, { input: bytes ? json : await http.encode(json) });
+  const submit = () => http.call<Submitted>("POST", "/jobs", { body });
+  const submitted = await submit().catch(async (error: unknown) => {
+    if (own === undefined || !lacksDefinition(error, "task")) throw error;
+    await http.call("PUT", `/tasks/${segment("task", name)}`, { body: definitionOf(own) });
+    return submit();
+  });
+  return jobHandle<Output>(http, submitted);
+}
+
+export function jobHandle<Output>(
+  http: Http,
+  { id, isDuplicate, state }: Submitted,
+): FetchJobHandle<Output> {
+  const path = `/jobs/${segment("jobId", id)}`;
+  const handle: FetchJobHandle<Output> = {
+    ...{ id, isDuplicate, state },
+    stream: streamsAt(http, path),
+    get: async () => toJob(await http.call<Job<Output>>("GET", path)),
+    async *watch({ signal } = {}) {
+      for await (const job of http.events<Job<Output>>(() => `${path}/events`, { signal })) {
+        yield toJob(job);
+        if (FINAL.includes(job.state)) return;
+      }
+    },
+    result: (options = {}) =>
+      waitWithin(options, { missing: `job ${id} has not ended`, jobId: id }, async (signal) => {
+        for await (const job of handle.watch({ signal })) {
+          if (job.state === "succeeded" && job.result !== undefined) return job.result;
+          if (FINAL.includes(job.state)) throw new JobFailedError(job);
+        }
+        throw signal.reason;
+      }),
+    cancel: async (reason) => {
+      const body = bodyOf({ reason });
+      const answer = await http
+        .call<{ state: "cancelled" | "running" }>("POST", `${path}/cancel`, { body })
+        .catch((error: unknown) => unlessCancelled(error, () => handle.get()));
+      return answer?.state ?? "cancelled";
+    },
+  };
+  return handle;
+}
+
+/** Throws the error of a cancel, unless it only says that an earlier try has succeeded. */
+export async function unlessCancelled(
+  error: unknown,
+  get: () => Promise<{ readonly state: string }>,
+): Promise<undefined> {
+  const isRepeat = error instanceof BatonError && error.details["mayHaveHappened"] === true;
+  if (!isRepeat || !error.code.endsWith("_finished")) throw error;
+  if ((await get().catch(() => undefined))?.state !== "cancelled") throw error;
+  return undefined;
+}
+
+function definitionOf(task: Task): string {
+  const { description, notify, inputSchema } = task;
+  const limits = task.limits?.map(({ name = "limit", permits, weight, ...limit }) => ({
+    ...limit,
+    ...{ name, permits: permits?.toString(), weight: weight?.toString() },
+  }));
+  const options = pickOptions(optionsAt("task"), task);
+  return bodyOf({ ...options, description, notify, inputSchema, limits });
+}
+
+function bytesOf(input: unknown): Uint8Array {
+  if (input instanceof Uint8Array) return input;
+  if (typeof input !== "string")
+    refuse(`input with a content type must be a Uint8Array or a string, got ${shown(input)}`);
+  checkText("input", input);
+  return new TextEncoder().encode(input);
+}
+
+function base64Json(bytes: Uint8Array): string {
+  return `"${btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))}"`;
+}

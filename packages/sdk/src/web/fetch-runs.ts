@@ -1,0 +1,217 @@
+/** The part of the fetch client that is about runs. */
+import { BatonError, lacksDefinition, refuse } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
+import { checkOptionNames } from "../base/option-names.ts";
+import { shown } from "../base/shown.ts";
+import { readEnqueueOptions, toWireDebounce } from "../jobs/enqueue-options.ts";
+import { RUN_OPTIONS } from "../jobs/option-table.ts";
+import { refuseTransaction } from "../outbox/misplaced.ts";
+import type { ReadStream } from "../streams/stream.ts";
+import { readOptions } from "../time/time-options.ts";
+import { RunFailedError, type CancelRunOptions, type RunHandle, type WaitOptions } from "../workflows/run-handle.ts";
+import type { Runs, RunSignal, StartRunOptions } from "../workflows/runs.ts";
+import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
+import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
+import { validatedInput } from "../workflows/workflow-input.ts";
+import type { Run, StepRange } from "../workflows/workflow-views.ts";
+import { unlessCancelled } from "./fetch-jobs.ts";
+import type { Http } from "./http.ts";
+import { awaitReply, encodeMessage, messageBody, readState } from "./messages.ts";
+import type { Named } from "./named.ts";
+import { streamsAt } from "./read-stream.ts";
+import { bodyOf, newId, queryOf, segment } from "./request-text.ts";
+import { toRun } from "./views.ts";
+import { waitWithin } from "./watchdog.ts";
+
+export interface FetchRunHandle<Output = unknown> extends Pick<
+  RunHandle<Output>,
+  "id" | "isDuplicate" | "result" | "get" | "watch" | "cancel"
+> {
+  readonly stream: ReadStream;
+}
+
+/** The id of a run, or its key. With `start`, a key that has no unfinished run gets one. */
+type Address<Input = never> =
+  | string
+  | {
+      readonly workflow: string | Workflow<Input> | Named<Workflow<Input>>;
+      readonly key: string;
+      readonly start?:
+        | (StartRunOptions & { readonly input?: [Input] extends [never] ? unknown : NoInfer<Input> })
+        | undefined;
+    };
+
+interface Sent {
+  readonly runId: string;
+  readonly isStarted: boolean;
+}
+
+/** Each method does what that of {@link Runs} does. */
+export interface FetchRuns extends Pick<Runs, "get" | "watch" | "wait" | "cancel"> {
+  start<Input, Output>(
+    workflow: Workflow<Input, Output> | Named<Workflow<Input, Output>>,
+    input: NoInfer<Input>,
+    options?: StartRunOptions,
+  ): Promise<FetchRunHandle<Output>>;
+  start<Output = unknown>(
+    workflow: string | { readonly definition: WorkflowDefinition },
+    input?: unknown,
+    options?: StartRunOptions,
+  ): Promise<FetchRunHandle<Output>>;
+  handle<Output = unknown>(id: string): FetchRunHandle<Output>;
+  signal(id: string, signal: RunSignal): Promise<void>;
+  send<Input = never>(to: Address<Input>, message: RunSignal): Promise<Sent>;
+  ask<Reply = unknown, Input = never>(to: Address<Input>, message: RunSignal, options?: WaitOptions): Promise<Reply>;
+  state<Value = unknown>(to: Address, name: string): Promise<Value | undefined>;
+}
+
+type Target = string | Workflow | Named<unknown> | { readonly definition: WorkflowDefinition };
+
+export function makeFetchRuns(http: Http): FetchRuns {
+  const handle = <Output>(id: string, isDuplicate = false): FetchRunHandle<Output> => ({
+    id,
+    isDuplicate,
+    get: (range) => runs.get<Output>(id, range),
+    watch: (options) => runs.watch<Output>(id, options),
+    cancel: (options) => runs.cancel(id, options),
+    stream: streamsAt(http, pathOf(id)),
+    result: async (options) => {
+      const run = await runs.wait<Output>(id, options);
+      if (run.state === "succeeded" && run.output !== undefined) return run.output;
+      throw new RunFailedError(run);
+    },
+  });
+  const addressed = async (to: Address, message: RunSignal) => ({
+    ...(await encodeMessage(http, message)),
+    to: await addressText(http, to),
+  });
+  const runs: FetchRuns = {
+    handle: <Output>(id: string) => handle<Output>(id),
+    start: async <Output>(target: Target, input?: unknown, options: StartRunOptions = {}) => {
+      const fields = { ...fieldsOf(target), ...startOptions(options), requestId: newId() };
+      const body = bodyOf(fields, { input: await inputText(http, target, input) });
+      const { runId, isDuplicate } = await withWorkflow(http, target, () =>
+        http.call<{ runId: string; isDuplicate: boolean }>("POST", "/runs", { body }),
+      );
+      return handle<Output>(runId, isDuplicate);
+    },
+    get: async <Output>(id: string, range?: StepRange) =>
+      toRun(await http.call<Run<Output>>("GET", pathOf(id) + queryOf({ ...range }))),
+    async *watch<Output>(id: string, options: StepRange & Pick<WaitOptions, "signal"> = {}) {
+      const { signal, ...range } = options;
+      const path = `${pathOf(id)}/events${queryOf(range)}`;
+      for await (const run of http.events<Run<Output>>(() => path, { signal })) {
+        yield toRun(run);
+        if (run.state !== "running") return;
+      }
+    },
+    wait: <Output>(runId: string, options: WaitOptions = {}) =>
+      waitWithin(options, { missing: `run ${runId} has not ended`, runId }, async (signal) => {
+        // A repair can come between the end and the read.
+        for (;;) {
+          for await (const { state } of runs.watch(runId, { signal, stepLimit: 0 }))
+            if (state !== "running") break;
+          const run = await http.call<Run<Output>>("GET", pathOf(runId), { signal });
+          if (run.state !== "running") return toRun(run);
+        }
+      }),
+    cancel: async (id: string, given: string | CancelRunOptions = {}) => {
+      const body = bodyOf(typeof given === "string" ? { reason: given } : given);
+      await http
+        .call("POST", `${pathOf(id)}/cancel`, { body })
+        .catch((error: unknown) => unlessCancelled(error, () => runs.get(id, { stepLimit: 0 })));
+    },
+    signal: async (runId: string, signal: RunSignal, misplaced?: unknown) => {
+      refuseTransaction("the fetch client", misplaced);
+      const { name, id, payload } = await encodeMessage(http, signal);
+      // Its id does not count, so a repeat could decide the step's next request.
+      if (name.startsWith("approval:")) refuse("the fetch client cannot decide an approval");
+      const path = `${pathOf(runId)}/signals/${segment("name", name)}`;
+      await http.call("POST", path, { body: bodyOf({ id }, { payload }) });
+    },
+    send: async (to: Address, message: RunSignal, misplaced?: unknown) => {
+      refuseTransaction("the fetch client", misplaced);
+      const body = messageBody(await addressed(to, message));
+      return withWorkflow(http, startedBy(to), () => http.call<Sent>("POST", "/messages", { body }));
+    },
+    ask: async <Reply>(to: Address, given: RunSignal, options?: WaitOptions) => {
+      const message = await addressed(to, given);
+      const ask = () => awaitReply<Reply>(http, "/messages/ask", message, options);
+      return withWorkflow(http, startedBy(to), ask);
+    },
+    state: async <Value>(to: Address, name: string) => {
+      if (typeof to === "string") return readState<Value>(http, "/state", name, { runId: to });
+      const { workflow } = fieldsOf(to.workflow);
+      return readState<Value>(http, "/state", name, { workflow, key: to.key });
+    },
+  };
+  return runs;
+}
+
+export function pathOf(runId: string): string {
+  return `/runs/${segment("runId", runId)}`;
+}
+
+function isWorkflow(target: unknown): target is Workflow {
+  return WORKFLOW in Object(target);
+}
+
+function fieldsOf(target: Target): { readonly workflow?: string; readonly definition?: object } {
+  if (typeof target === "string") return { workflow: target };
+  if (typeof target !== "object" || target === null)
+    refuse(`expected a workflow or its name, got ${shown(target)}`);
+  if (isWorkflow(target)) return { workflow: target.name };
+  return "named" in target ? { workflow: target.named } : { definition: target.definition };
+}
+
+function startOptions(given: StartRunOptions): object {
+  refuseTransaction("the fetch client", given);
+  const options = readOptions(given, Object.keys(RUN_OPTIONS));
+  // In JSON, NaN and an invalid date would become null, which means absent.
+  if (!Number.isFinite(options.version ?? 0))
+    refuse(`option version must be an integer, got ${shown(options.version)}`);
+  const times = readEnqueueOptions({ delayMs: options.delayMs, runAt: options.runAt });
+  return { ...options, ...times, debounce: toWireDebounce(options.debounce) };
+}
+
+async function inputText(http: Http, target: Target, input: unknown): Promise<string> {
+  const json = jsonText("input", input ?? null);
+  if (!isWorkflow(target)) return http.encode(json);
+  const { schema, function: code } = target[WORKFLOW];
+  return http.encode(
+    schema ? await validatedInput(target.name, schema, json, code !== undefined) : json,
+  );
+}
+
+async function addressText(http: Http, to: Address): Promise<string> {
+  if (typeof to === "string") return JSON.stringify(to);
+  checkOptionNames(to, ["workflow", "key", "start"]);
+  const { input, ...options } = to.start ?? {};
+  const start =
+    to.start && bodyOf(startOptions(options), { input: await inputText(http, to.workflow, input) });
+  return bodyOf({ ...fieldsOf(to.workflow), key: to.key }, { start });
+}
+
+function startedBy(to: Address): Target | undefined {
+  return typeof to === "string" ? undefined : to.start && to.workflow;
+}
+
+/** Gives the server the workflow when it does not know it yet. */
+async function withWorkflow<Answer>(
+  http: Http,
+  target: Target | undefined,
+  send: () => Promise<Answer>,
+): Promise<Answer> {
+  try {
+    return await send();
+  } catch (error) {
+    if (!isWorkflow(target) || !lacksDefinition(error, "workflow")) throw error;
+    const call = { body: jsonText("definition", target), headers: { "if-none-match": "*" } };
+    await http
+      .call("PUT", `/workflows/${segment("workflow", target.name)}`, call)
+      .catch((refusal: unknown) => {
+        if (!(refusal instanceof BatonError) || refusal.code !== "precondition_failed") throw refusal;
+      });
+    return send();
+  }
+}

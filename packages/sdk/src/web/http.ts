@@ -1,0 +1,241 @@
+/** Requests and event streams over `fetch`. Every request must be safe to repeat: it reads, or it has an id. */
+import { BatonError, refuse } from "../base/errors.ts";
+import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
+import { shown } from "../base/shown.ts";
+import type { Durations } from "../time/duration.ts";
+import { eventParser } from "./event-parser.ts";
+import { checkTimeout, pause, Watchdog } from "./watchdog.ts";
+
+export interface HttpOptions extends Durations<"timeout"> {
+  /** Of the server's HTTP port, without `/api/v1`. */
+  readonly url: string;
+  /** @default the global one */
+  readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined;
+  /** Of one call, repetitions included. @default 30,000 */
+  readonly timeoutMs?: number | undefined;
+}
+
+interface Credentials {
+  headers(): Promise<Readonly<Record<string, string>>>;
+  /** Drops a credential that the server has refused. Absent: there is no other. */
+  readonly renew?: (() => void) | undefined;
+}
+
+interface Call {
+  readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly signal?: AbortSignal | undefined;
+  /** How long the server may hold the request. */
+  readonly waitMs?: number;
+  /** An earlier call has delivered the same request. */
+  readonly isSent?: boolean;
+}
+
+export interface Watch {
+  readonly signal?: AbortSignal | undefined;
+  /** How long to reconnect without success. @default the timeout of a call */
+  readonly outageMsMax?: number;
+  /** Asked when the server closes the stream. @default it is opened again */
+  readonly isComplete?: () => boolean;
+  readonly onConnect?: () => void;
+  readonly onDisconnect?: (error: BatonError) => void;
+}
+
+/** Of the first try, and doubled after each timeout: a response can be lost without the connection closing. */
+const RESPONSE_MS_MAX = 10_000;
+/** An upload at 1 MB/s is not taken for a lost one. */
+const UPLOAD_CHARACTERS_PER_MS = 1_000;
+/** Servers send a keep-alive every 15 s. */
+const SILENCE_MS_MAX = 35_000;
+const REPEAT_DELAY_MS = 100;
+const REPEAT_DELAY_MS_MAX = 5_000;
+/** After these, the request may have been committed. */
+const LOST = ["connection_failed", "deadline_exceeded", "unavailable", "request_timeout"];
+const TRANSIENT = [...LOST, "resource_exhausted", "query_timed_out", "internal"];
+
+export class Http {
+  readonly #base: string;
+  readonly #fetch: NonNullable<HttpOptions["fetch"]>;
+  readonly #timeoutMs: number;
+  readonly #credentials: Credentials;
+
+  /** @throws BatonError invalid_argument */
+  constructor(options: HttpOptions, credentials: Credentials) {
+    const { url, fetch: given, timeoutMs = CALL_TIMEOUT_MS_DEFAULT } = options;
+    if (typeof url !== "string" || !/^(?:https?:\/\/[^/?#@\s]+)?(?:\/[^?#]*)?$/i.test(url))
+      refuse("url must be an address such as https://baton.example.com, without user or query");
+    checkTimeout(timeoutMs);
+    this.#base = `${url.replace(/\/$/, "")}/api/v1`;
+    // Browsers refuse `fetch` as a method of another object.
+    this.#fetch = (address, init) => (given ?? fetch)(address, init);
+    this.#timeoutMs = timeoutMs;
+    this.#credentials = credentials;
+  }
+
+  /** The JSON text that is sent for a payload. Every payload passes here, once for all tries. */
+  async encode(json: string): Promise<string> {
+    return json;
+  }
+
+  /** The text of every response and event passes here. The shape is trusted. */
+  async parse<Value>(text: string): Promise<Value> {
+    try {
+      const value: Value = JSON.parse(text);
+      return value;
+    } catch (cause) {
+      const message = `expected JSON from ${this.#base}, got ${shown(text)}`;
+      throw new BatonError("connection_failed", message, {}, { cause });
+    }
+  }
+
+  /** @throws BatonError with `details.mayHaveHappened` if a try of a change got no answer; the reason of the signal */
+  async call<Answer>(
+    method: "GET" | "POST" | "PUT",
+    path: string,
+    call: Call = {},
+  ): Promise<Answer> {
+    const { signal, waitMs = 0, body = "" } = call;
+    // The wall clock, which also counts the time for which the runtime is frozen.
+    const startMs = Date.now();
+    const leftMs = (): number => startMs + this.#timeoutMs + waitMs - Date.now();
+    let tryMs =
+      Math.min(this.#timeoutMs / 3, RESPONSE_MS_MAX) + body.length / UPLOAD_CHARACTERS_PER_MS;
+    let isInDoubt = call.isSent === true;
+    let isRenewed = false;
+    for (let failures = 0; ; failures += 1) {
+      const watchdog = new Watchdog(signal);
+      try {
+        return await watchdog.within(Math.ceil(Math.min(tryMs + waitMs, leftMs())), async () => {
+          const response = await this.#open(method, path, call, watchdog.signal);
+          return this.parse<Answer>(response.status === 204 ? "null" : await response.text());
+        });
+      } catch (cause) {
+        signal?.throwIfAborted();
+        const error = this.#errorOf(cause);
+        if (error.code === "deadline_exceeded") tryMs *= 2;
+        isInDoubt ||= LOST.includes(error.code);
+        isRenewed = this.#renews(error, isRenewed);
+        const delayMs = repeatDelayMs(failures);
+        if ((isRenewed || (isInDoubt && TRANSIENT.includes(error.code))) && delayMs < leftMs()) {
+          await pause(delayMs, signal);
+          // Later, the receipt of the first try may have expired.
+          if (leftMs() > 0 && Math.abs(Date.now() - startMs) < RECOVERY_MS_MAX) continue;
+        }
+        if (!isInDoubt || method === "GET" || error.code === "no_reply") throw error;
+        const details = { ...error.details, mayHaveHappened: true };
+        throw new BatonError(error.code, error.message, details, { cause });
+      } finally {
+        watchdog.close();
+      }
+    }
+  }
+
+  /** The data of events, through reconnects, until the reader leaves or the signal aborts. @param path for each connection */
+  async *events<Data>(path: () => string, watch: Watch): AsyncGenerator<Data, void, undefined> {
+    const { signal, outageMsMax = this.#timeoutMs } = watch;
+    let failures = 0;
+    let lostAtMs: number | undefined = Date.now();
+    let isRenewed = false;
+    for (;;) {
+      const watchdog = new Watchdog(signal);
+      try {
+        const open = () => this.#openEvents(path(), watchdog.signal);
+        const reader = await watchdog.within(Math.min(SILENCE_MS_MAX, outageMsMax), open);
+        isRenewed = false;
+        watch.onConnect?.();
+        const openedAtMs = Date.now();
+        const parse = eventParser();
+        for (;;) {
+          const { value } = await watchdog.within(SILENCE_MS_MAX, () => reader.read());
+          if (value === undefined && watch.isComplete?.() === true) return;
+          if (value === undefined) throw new Error("the stream was closed");
+          // A connection that fails at once does not end an outage.
+          if (Date.now() - openedAtMs > REPEAT_DELAY_MS_MAX) [failures, lostAtMs] = [0, undefined];
+          for (const { event, data } of parse(value)) {
+            if (event === "problem") throw await this.#problemOf(data);
+            const parsed = await this.parse<Data>(data);
+            signal?.throwIfAborted();
+            [failures, lostAtMs] = [0, undefined];
+            yield parsed;
+          }
+        }
+      } catch (cause) {
+        if (signal?.aborted === true) return;
+        const error = this.#errorOf(cause);
+        isRenewed = this.#renews(error, isRenewed);
+        lostAtMs ??= Date.now();
+        const isTransient = isRenewed || TRANSIENT.includes(error.code);
+        if (!isTransient || Date.now() - lostAtMs >= outageMsMax) throw error;
+        watch.onDisconnect?.(error);
+      } finally {
+        watchdog.close();
+      }
+      await pause(repeatDelayMs(failures), signal);
+      failures += 1;
+    }
+  }
+
+  async #openEvents(
+    path: string,
+    signal: AbortSignal,
+  ): Promise<{ read(): Promise<{ readonly value?: Uint8Array | undefined }> }> {
+    const accept = "text/event-stream";
+    const { body, headers } = await this.#open("GET", path, { headers: { accept } }, signal);
+    if (body && headers.get("content-type")?.startsWith(accept)) return body.getReader();
+    throw new Error("the response is no event stream");
+  }
+
+  async #open(method: string, path: string, call: Call, signal: AbortSignal): Promise<Response> {
+    const { body = null } = call;
+    const headers = {
+      ...(await this.#credentials.headers()),
+      ...(body !== null && { "content-type": "application/json" }),
+      ...call.headers,
+    };
+    // A redirect can turn a POST into a GET, which then succeeds.
+    const init = { method, headers, body, signal, redirect: "manual" } as const;
+    const response = await this.#fetch(this.#base + path, init);
+    if (response.ok) return response;
+    if (response.headers.get("content-type")?.startsWith("application/problem+json"))
+      throw await this.#problemOf(await response.text());
+    const { status } = response;
+    const code = CODE_BY_STATUS[status] ?? (status >= 500 ? "unavailable" : "route_not_found");
+    const message = `${this.#base} answered with the status ${status}, but not as Baton does; check the url and your proxy`;
+    throw new BatonError(code, message, { status });
+  }
+
+  async #problemOf(text: string): Promise<BatonError> {
+    const problem = await this.parse<Pick<BatonError, "code" | "details"> & { detail: string }>(
+      text,
+    );
+    return new BatonError(problem.code, problem.detail, problem.details);
+  }
+
+  #errorOf(cause: unknown): BatonError {
+    if (cause instanceof BatonError) return cause;
+    const message = `the request to ${this.#base} failed: ${String(cause)}`;
+    return new BatonError("connection_failed", message, {}, { cause });
+  }
+
+  /** Whether to try again with a new credential: not if a new one has just been refused. */
+  #renews({ code }: BatonError, wasRenewed: boolean): boolean {
+    const { renew } = this.#credentials;
+    if (code !== "unauthenticated" || renew === undefined) return false;
+    renew();
+    return !wasRenewed;
+  }
+}
+
+/** For the responses of proxies. */
+const CODE_BY_STATUS: Readonly<Record<number, string>> = {
+  401: "unauthenticated",
+  403: "permission_denied",
+  408: "request_timeout",
+  413: "payload_too_large",
+  429: "resource_exhausted",
+};
+
+/** Exponential with jitter, so that readers do not all return at once after a restart. */
+function repeatDelayMs(failures: number): number {
+  return (Math.min(REPEAT_DELAY_MS * 2 ** failures, REPEAT_DELAY_MS_MAX) * (1 + Math.random())) / 2;
+}

@@ -1,0 +1,67 @@
+/** Messages and state, as the fetch client and the browser client share them. */
+import { jsonText } from "../base/json-text.ts";
+import { checkOptionNames } from "../base/option-names.ts";
+import type { ResultOptions } from "../jobs/job-handle.ts";
+import { checkText } from "../transport/check-message.ts";
+import type { RunSignal } from "../workflows/runs.ts";
+import type { Http } from "./http.ts";
+import { bodyOf, newId, queryOf } from "./request-text.ts";
+import { waitWithin } from "./watchdog.ts";
+
+/** Below the idle timeouts of proxies. */
+const POLL_MS = 20_000;
+
+interface EncodedMessage {
+  readonly name: string;
+  /** Makes repeats safe. */
+  readonly id: string;
+  /** JSON text, as is `to`. */
+  readonly payload: string;
+  readonly to?: string;
+}
+
+/** @throws BatonError invalid_argument */
+export async function encodeMessage(http: Http, message: RunSignal): Promise<EncodedMessage> {
+  checkOptionNames(message, ["name", "payload", "id"]);
+  const { name, payload = null } = message;
+  const id = message.id === "" ? newId() : (message.id ?? newId());
+  checkText("name", name);
+  return { name, id, payload: await http.encode(jsonText("payload", payload)) };
+}
+
+export function messageBody({ name, id, ...texts }: EncodedMessage, waitMs?: number): string {
+  return bodyOf({ name, id, waitMs }, texts);
+}
+
+export function awaitReply<Reply>(
+  http: Http,
+  path: string,
+  message: EncodedMessage,
+  options: ResultOptions = {},
+): Promise<Reply> {
+  const missing = `the run has not replied to ${JSON.stringify(message.name)}`;
+  return waitWithin(options, { missing, messageId: message.id }, async (signal) => {
+    const call = { body: messageBody(message, POLL_MS), waitMs: POLL_MS, signal };
+    for (let isSent = false; ; isSent = true) {
+      const answer = await http.call<Asked<Reply>>("POST", path, { ...call, isSent });
+      if (answer.isReplied) return answer.reply;
+    }
+  });
+}
+
+interface Asked<Reply> {
+  readonly isReplied: boolean;
+  readonly reply: Reply;
+}
+
+export async function readState<Value>(
+  http: Http,
+  path: string,
+  name: string,
+  address: Parameters<typeof queryOf>[0] = {},
+): Promise<Value | undefined> {
+  checkText("name", name);
+  const query = queryOf({ ...address, name });
+  const { values } = await http.call<{ values: Record<string, Value> }>("GET", path + query);
+  return Object.hasOwn(values, name) ? values[name] : undefined;
+}

@@ -1,0 +1,70 @@
+/** Admits the holders of run tokens, and no other callers. */
+import type { FastifyRequest } from "fastify";
+
+import type { Entrance } from "../../../app/entrance.ts";
+import { AppError } from "../../../base/errors.ts";
+import { show } from "../../../base/names.ts";
+import type { Caller } from "../../../base/scope.ts";
+import { permissionsFor, tokenExpired, type GrantKind, type RunGrant } from "../../../workflows/domain/run-token.ts";
+import type { HttpApp } from "../../http/app.ts";
+import { memberOf } from "../../http/json-body.ts";
+
+interface Holder extends RunGrant {
+  /** Aborts when the token expires. */
+  readonly ended: AbortSignal;
+}
+
+const UNVERIFIED: Caller = { name: "run token", permissions: new Set() };
+/** Of one token on one server: a single visitor must not take all event streams. */
+const OPEN_REQUESTS_MAX = 100;
+
+const holders = new WeakMap<object, Holder>();
+
+/** For all routes of `app`, before their bodies are read. */
+export function admitHolders(app: HttpApp, entrance: Entrance): void {
+  const open = new Map<string, Set<object>>();
+  app.decorateRequest("operations");
+  app.addHook("onRequest", async (request, reply) => {
+    const token = tokenOf(request);
+    const operations = await entrance.enterAs(UNVERIFIED);
+    const grant = await operations.runTokenOpen(token);
+    const requests = open.get(token) ?? new Set<object>();
+    if (requests.size >= OPEN_REQUESTS_MAX) {
+      const message = `A token can have at most ${OPEN_REQUESTS_MAX} open requests. Create one for each visitor.`;
+      throw new AppError("resource_exhausted", message);
+    }
+    open.set(token, requests.add(request));
+    const ending = new AbortController();
+    const leftMs = Math.max(grant.expiresAtMs - Date.now(), 0);
+    const timer = setTimeout(() => ending.abort(tokenExpired()), leftMs).unref();
+    reply.raw.once("close", () => {
+      clearTimeout(timer);
+      requests.delete(request);
+      if (requests.size === 0) open.delete(token);
+    });
+    // With it, a payload could refer to the stored values of other runs.
+    delete request.raw.headers["baton-values"];
+    const { namespace, subject } = grant;
+    const as: Caller = {
+      name: subject === undefined ? "run token" : `run token of ${show(subject)}`,
+      permissions: new Set(permissionsFor(grant)),
+      namespaces: new Set([namespace]),
+      ended: ending.signal,
+    };
+    holders.set(request, { ...grant, ended: ending.signal });
+    request.operations = await entrance.enter({ namespace, as, from: { address: request.ip } });
+  });
+}
+
+/** The only way for a route to learn its run. @throws AppError permission_denied */
+export function holderOf(request: object, kind: GrantKind, name: string): Holder {
+  const holder = holders.get(request);
+  if (holder?.[kind].includes(name) === true) return holder;
+  const message = `The token does not grant ${show(name)}. Add it to ${kind} when you create the token.`;
+  throw new AppError("permission_denied", message);
+}
+
+function tokenOf({ headers, method, query }: FastifyRequest): string {
+  const token = headers.authorization ?? (method === "GET" ? memberOf(query, "token") : undefined);
+  return typeof token === "string" ? token.replace(/^bearer +/i, "") : "";
+}

@@ -1,0 +1,101 @@
+/** Tokens that open named streams, messages and state of one run. They are signed, and not stored. */
+import { createHash, createHmac, timingSafeEqual } from "node:crypto";
+
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
+import { show, type SpecProblem } from "../../base/names.ts";
+import type { Permission } from "../../base/scope.ts";
+import { approvedStep } from "./approval-link.ts";
+
+const KINDS = ["streams", "messages", "state"] as const;
+export type GrantKind = (typeof KINDS)[number];
+
+interface Names extends Readonly<Record<GrantKind, readonly string[]>> {
+  readonly runId: string;
+  readonly subject?: string | undefined;
+}
+
+export interface TokenRequest extends Names {
+  readonly expiresInMs?: number | undefined;
+}
+
+export interface RunGrant extends Names {
+  readonly namespace: string;
+  /** Real Unix time, as for other credentials. */
+  readonly expiresAtMs: number;
+}
+
+export const TOKEN_MS_DEFAULT = 15 * 60_000;
+/** A token cannot be revoked. */
+const TOKEN_MS_MAX = 24 * 3_600_000;
+/** Keeps a token within the 8 KiB that proxies allow for a header or a URL. */
+const NAMES_BYTES_MAX = 4_096;
+const PREFIX = "run_";
+
+export function checkTokenRequest(request: TokenRequest): SpecProblem | undefined {
+  const { expiresInMs = TOKEN_MS_DEFAULT, messages, subject } = request;
+  if (expiresInMs < 1 || expiresInMs > TOKEN_MS_MAX) {
+    const message = `expiresInMs must be 1 to ${TOKEN_MS_MAX} (24 hours), got ${expiresInMs}`;
+    return { field: "expiresInMs", message };
+  }
+  const names = KINDS.flatMap((kind) => request[kind]);
+  if (names.length === 0)
+    return { field: "streams", message: "A token needs a name in streams, messages or state." };
+  const field = KINDS.find((kind) => request[kind].some((name) => name === "" || name === "*"));
+  if (field !== undefined) return { field, message: `${field} must be exact names, not "" or "*"` };
+  if (subject === "") return { field: "subject", message: "subject must not be empty" };
+  if (messages.some((name) => approvedStep(name) !== undefined))
+    return { field: "messages", message: "A token cannot approve. Use an approval link." };
+  const bytes = Buffer.byteLength(JSON.stringify([subject, names]));
+  const message = `The names and the subject of a token must have at most ${NAMES_BYTES_MAX} bytes, got ${bytes}.`;
+  return bytes > NAMES_BYTES_MAX ? { field: "streams", message } : undefined;
+}
+
+/** What the holder acts with, and so what the creator needs. */
+export function permissionsFor({ messages }: Names): readonly Permission[] {
+  const reads = ["runs:read", "payloads:read"] as const;
+  return messages.length > 0 ? [...reads, "runs:change"] : reads;
+}
+
+/** @param key only the servers of one database know it */
+export function sealToken(key: string, grant: RunGrant): string {
+  return signed(key, Buffer.from(JSON.stringify(grant)).toString("base64url"));
+}
+
+/** @throws AppError unauthenticated */
+export function openToken(key: string, token: string, nowMs: number): RunGrant {
+  const [said = ""] = token.slice(PREFIX.length).split(".", 1);
+  const [given, right] = [Buffer.from(token), Buffer.from(signed(key, said))];
+  if (given.length !== right.length || !timingSafeEqual(given, right)) {
+    const message = "This route needs a run token of this server. Create one with tokens.create.";
+    throw new AppError("unauthenticated", message, { reason: token ? "unknown" : "missing" });
+  }
+  const grant: RunGrant = JSON.parse(Buffer.from(said, "base64url").toString());
+  if (grant.expiresAtMs <= nowMs) throw tokenExpired();
+  return grant;
+}
+
+export function tokenExpired(): AppError {
+  return new AppError("unauthenticated", "The run token has expired.", { reason: "expired" });
+}
+
+/**
+ * The id under which a holder's message is stored. A message's id gives its reply, so it must never equal that of another sender.
+ * It does not depend on the token, which may be renewed between two tries.
+ *
+ * @throws AppError invalid_argument
+ */
+export function messageIdOf({ runId, subject }: RunGrant, name: string, id: string): string {
+  if (id === "" || (subject === undefined && !isUuid(id))) {
+    const message = `id must be a random UUID, or any text if the token has a subject, got ${show(id)}`;
+    throw new AppError("invalid_argument", message, { field: "id" });
+  }
+  const parts = JSON.stringify([runId, subject, name, id]);
+  return `token:${createHash("sha256").update(parts).digest("base64url")}`;
+}
+
+/** With a key of its own, so that no approval link is a token, nor the reverse. */
+function signed(key: string, said: string): string {
+  const signature = createHmac("sha256", `run token ${key}`).update(said).digest("base64url");
+  return `${PREFIX}${said}.${signature}`;
+}
