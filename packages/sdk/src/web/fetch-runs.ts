@@ -124,10 +124,10 @@ export function makeFetchRuns(http: Http): FetchRuns {
     signal: async (runId: string, signal: RunSignal, misplaced?: unknown) => {
       refuseTransaction("the fetch client", misplaced);
       const { name, id, payload } = await encodeMessage(http, signal);
-      // Its id does not count, so a repeat could decide the step's next request.
-      if (name.startsWith("approval:")) refuse("the fetch client cannot decide an approval");
+      // A run remembers only its latest signal ids, so a repeat needs a receipt.
+      const fields = { ...(id === signal.id && { id }), requestId: newId() };
       const path = `${pathOf(runId)}/signals/${segment("name", name)}`;
-      await http.call("POST", path, { body: bodyOf({ id }, { payload }) });
+      await http.call("POST", path, { body: bodyOf(fields, { payload }) });
     },
     send: async (to: Address, message: RunSignal, misplaced?: unknown) => {
       refuseTransaction("the fetch client", misplaced);

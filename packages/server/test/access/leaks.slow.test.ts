@@ -43,6 +43,7 @@ const STATIC_ROUTE =
   /^\S+ \/(health|ui(\/\*)?|api\/v1\/(docs(\/.*)?|openapi\.json|session\/ways))?$/;
 /** The secret part of any API key or session, also of those that the calls create. */
 const ANY_CREDENTIAL = /baton_[0-9a-f]{16}_([0-9a-f]{48})/g;
+const ANY_RUN_TOKEN = /run_eyJ[\w-]+\.([\w-]+)/g;
 const ANY_APPROVAL_LINK = /\/approvals\/[\w-]+\.([\w-]+)/g;
 /** Streams have no deadline, and a test that hangs does not say where. */
 const ANSWER_MS_MAX = 300_000;
@@ -91,6 +92,8 @@ describe("payloads and credentials", () => {
   const watchTokens = (text: string): void => {
     for (const [, secret = ""] of text.matchAll(ANY_CREDENTIAL))
       watchFor("a credential", secret, CREDENTIAL);
+    for (const [, secret = ""] of text.matchAll(ANY_RUN_TOKEN))
+      watchFor("a run token", secret, CREDENTIAL);
     for (const [, secret = ""] of text.matchAll(ANY_APPROVAL_LINK)) {
       watchFor("an approval token", secret, APPROVAL_TOKEN);
     }

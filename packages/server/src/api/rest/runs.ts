@@ -27,7 +27,7 @@ import { listCompiler, readList } from "./jobs/bulk-items.ts";
 import { reason } from "./jobs/job-change.ts";
 import { eventStream } from "./jobs/job-events.ts";
 import { traceOf } from "./jobs/job-submit.ts";
-import { requestId, writeOnce } from "./jobs/receipts.ts";
+import { changeOnce, requestId, writeOnce } from "./jobs/receipts.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
@@ -325,15 +325,19 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         }),
       ),
       execution,
+      requestId,
     }),
     response: done,
     handler: async (request) => {
-      await request.operations.runSignal(request.params.id, {
+      const signal = {
         name: request.params.name,
         payload: memberText(request, "payload") ?? "null",
         id: request.body.id ?? undefined,
         execution: request.body.execution ?? undefined,
-      });
+      };
+      await changeOnce(request.body.requestId, request.params, (id) =>
+        request.operations.runSignal(request.params.id, signal, id),
+      );
     },
   });
 

@@ -58,6 +58,7 @@ const CONFLICTS: ReadonlySet<string> = new Set([
   "unique_conflict",
   "job_limit_reached",
   "run_limit_reached",
+  "run_finished",
   "bulk_rejected",
 ] satisfies AppError["code"][]);
 

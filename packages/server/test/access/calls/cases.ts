@@ -5,6 +5,7 @@ import type { Case, Cases } from "./call.ts";
 import { JOURNAL_CASES } from "./conductor.ts";
 import { JOB_CASES } from "./jobs.ts";
 import { QUEUE_CASES } from "./queues.ts";
+import { RUN_TOKEN_CASES } from "./run-tokens.ts";
 import { SCHEDULE_CASES } from "./schedules.ts";
 import { SERVER_CASES } from "./servers.ts";
 import { SETTING_CASES } from "./settings.ts";
@@ -26,6 +27,7 @@ export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   messages: MESSAGE_CASES,
   journals: JOURNAL_CASES,
   workers: WORKER_CASES,
+  "run tokens": RUN_TOKEN_CASES,
   access: ACCESS_CASES,
   servers: SERVER_CASES,
   values: VALUE_CASES,
@@ -42,6 +44,7 @@ export const CASES: Readonly<Record<OperationName, Case>> = {
   ...MESSAGE_CASES,
   ...JOURNAL_CASES,
   ...WORKER_CASES,
+  ...RUN_TOKEN_CASES,
   ...ACCESS_CASES,
   ...SERVER_CASES,
   ...VALUE_CASES,

@@ -32,11 +32,7 @@ export async function writeOnce<Item>(
   { targets, write, recover }: Submission<Item>,
 ): Promise<readonly Item[]> {
   if (id === undefined || id === null) return write();
-  if (!isUuid(id.toLowerCase())) {
-    const message = `requestId must be a UUID, got ${show(id)}`;
-    throw new AppError("invalid_argument", message, { field: "requestId" });
-  }
-  const receiptId = receiptIdOf([id.toLowerCase(), targets()]);
+  const receiptId = receiptIdOf(id, targets());
   try {
     return await write(receiptId);
   } catch (error) {
@@ -49,8 +45,26 @@ export async function writeOnce<Item>(
   }
 }
 
+/** The same for a change without an answer. */
+export async function changeOnce(
+  id: string | null | undefined,
+  targets: unknown,
+  change: (receiptId?: string) => Promise<unknown>,
+): Promise<void> {
+  try {
+    await change(typeof id === "string" ? receiptIdOf(id, targets) : undefined);
+  } catch (error) {
+    if (!(error instanceof AppError) || error.code !== "request_id_used") throw error;
+  }
+}
+
 /** The fixed digits give it the ordinary lifetime, whichever UUID the caller chose. */
-function receiptIdOf(parts: readonly unknown[]): string {
+function receiptIdOf(id: string, targets: unknown): string {
+  if (!isUuid(id.toLowerCase())) {
+    const message = `requestId must be a UUID, got ${show(id)}`;
+    throw new AppError("invalid_argument", message, { field: "requestId" });
+  }
+  const parts = [id.toLowerCase(), targets];
   const hex = createHash("sha256").update(JSON.stringify(parts)).digest("hex");
   return hex.replace(/^(.{7})(.{4})(.{3})(.{3})(.{12}).*/, "e$1-$2-4$3-8$4-$5");
 }
