@@ -9,7 +9,7 @@ import { Http, type HttpOptions } from "./web/http.ts";
 import { awaitReply, encodeMessage, messageBody, readState } from "./web/messages.ts";
 import { streamsAt } from "./web/read-stream.ts";
 import { subscribe, type StreamSnapshot } from "./web/subscribe.ts";
-import type { RunSignal } from "./workflows/runs.ts";
+import type { RunMessage } from "./workflows/run-address.ts";
 
 export { BatonError } from "./base/errors.ts";
 export { stream } from "./streams/stream.ts";
@@ -33,9 +33,9 @@ export interface RunConnection {
     listener: (snapshot: StreamSnapshot<JsonOf<Chunk>>) => void,
   ): () => void;
   /** Resolves after the commit. The run gets it once, also when the request is repeated. */
-  send(message: RunSignal): Promise<void>;
+  send(message: RunMessage): Promise<void>;
   /** Also waits for the reply. */
-  ask<Reply = unknown>(message: RunSignal, options?: ResultOptions): Promise<Reply>;
+  ask<Reply = unknown>(message: RunMessage, options?: ResultOptions): Promise<Reply>;
   /** Undefined until the run has published it. */
   state<Value = unknown>(name: string): Promise<Value | undefined>;
 }
@@ -62,7 +62,7 @@ export function connectRun(given: ConnectRunOptions): RunConnection {
       const body = messageBody(await encodeMessage(http, message));
       await http.call("POST", "/live/messages", { body });
     },
-    ask: async <Reply>(message: RunSignal, wait: ResultOptions = {}) =>
+    ask: async <Reply>(message: RunMessage, wait: ResultOptions = {}) =>
       awaitReply<Reply>(http, "/live/messages/ask", await encodeMessage(http, message), wait),
     state: (name) => readState(http, "/live/state", name),
   };

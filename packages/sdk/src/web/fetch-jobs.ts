@@ -9,7 +9,6 @@ import { optionsAt } from "../jobs/option-table.ts";
 import { pickOptions } from "../jobs/option.ts";
 import { isTask, stepsOf, type Task } from "../jobs/task.ts";
 import type { Job, JobState } from "../jobs/views.ts";
-import type { ReadStream } from "../streams/stream.ts";
 import { checkText } from "../transport/check-message.ts";
 import type { Http } from "./http.ts";
 import type { Named } from "./named.ts";
@@ -18,12 +17,7 @@ import { bodyOf, newId, segment } from "./request-text.ts";
 import { toJob } from "./views.ts";
 import { waitWithin } from "./watchdog.ts";
 
-export interface FetchJobHandle<Output = unknown> extends Pick<
-  JobHandle<Output>,
-  "id" | "isDuplicate" | "state" | "result" | "get" | "watch" | "cancel"
-> {
-  readonly stream: ReadStream;
-}
+export interface FetchJobHandle<Output = unknown> extends Omit<JobHandle<Output>, "logs"> {}
 
 type Submitted = Pick<JobHandle, "id" | "isDuplicate" | "state">;
 

@@ -1,13 +1,12 @@
 /** The part of the fetch client that is about runs. */
 import { BatonError, lacksDefinition, refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
-import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import { readEnqueueOptions, toWireDebounce } from "../jobs/enqueue-options.ts";
 import { RUN_OPTIONS } from "../jobs/option-table.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
-import type { ReadStream } from "../streams/stream.ts";
 import { readOptions } from "../time/time-options.ts";
+import { readKeyAddress, type KeyAddress, type RunMessage, type SentMessage } from "../workflows/run-address.ts";
 import { RunFailedError, type CancelRunOptions, type RunHandle, type WaitOptions } from "../workflows/run-handle.ts";
 import type { Runs, RunSignal, StartRunOptions } from "../workflows/runs.ts";
 import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
@@ -23,28 +22,12 @@ import { bodyOf, newId, queryOf, segment } from "./request-text.ts";
 import { toRun } from "./views.ts";
 import { waitWithin } from "./watchdog.ts";
 
-export interface FetchRunHandle<Output = unknown> extends Pick<
-  RunHandle<Output>,
-  "id" | "isDuplicate" | "result" | "get" | "watch" | "cancel"
-> {
-  readonly stream: ReadStream;
-}
+export interface FetchRunHandle<Output = unknown> extends Omit<RunHandle<Output>, "logs"> {}
 
-/** The id of a run, or its key. With `start`, a key that has no unfinished run gets one. */
-type Address<Input = never> =
+/** The id of a run, or its unique key. */
+type Address =
   | string
-  | {
-      readonly workflow: string | Workflow<Input> | Named<Workflow<Input>>;
-      readonly key: string;
-      readonly start?:
-        | (StartRunOptions & { readonly input?: [Input] extends [never] ? unknown : NoInfer<Input> })
-        | undefined;
-    };
-
-interface Sent {
-  readonly runId: string;
-  readonly isStarted: boolean;
-}
+  | (Omit<KeyAddress, "workflow"> & { readonly workflow: string | Workflow | Named<Workflow> });
 
 /** Each method does what that of {@link Runs} does. */
 export interface FetchRuns extends Pick<Runs, "get" | "watch" | "wait" | "cancel"> {
@@ -60,8 +43,8 @@ export interface FetchRuns extends Pick<Runs, "get" | "watch" | "wait" | "cancel
   ): Promise<FetchRunHandle<Output>>;
   handle<Output = unknown>(id: string): FetchRunHandle<Output>;
   signal(id: string, signal: RunSignal): Promise<void>;
-  send<Input = never>(to: Address<Input>, message: RunSignal): Promise<Sent>;
-  ask<Reply = unknown, Input = never>(to: Address<Input>, message: RunSignal, options?: WaitOptions): Promise<Reply>;
+  send(to: Address, message: RunMessage): Promise<SentMessage>;
+  ask<Reply = unknown>(to: Address, message: RunMessage, options?: WaitOptions): Promise<Reply>;
   state<Value = unknown>(to: Address, name: string): Promise<Value | undefined>;
 }
 
@@ -74,6 +57,9 @@ export function makeFetchRuns(http: Http): FetchRuns {
     get: (range) => runs.get<Output>(id, range),
     watch: (options) => runs.watch<Output>(id, options),
     cancel: (options) => runs.cancel(id, options),
+    send: (message, ...misplaced) => runs.send(id, message, ...misplaced),
+    ask: (message, options) => runs.ask(id, message, options),
+    state: (name) => runs.state(id, name),
     stream: streamsAt(http, pathOf(id)),
     result: async (options) => {
       const run = await runs.wait<Output>(id, options);
@@ -81,7 +67,7 @@ export function makeFetchRuns(http: Http): FetchRuns {
       throw new RunFailedError(run);
     },
   });
-  const addressed = async (to: Address, message: RunSignal) => ({
+  const addressed = async (to: Address, message: RunMessage) => ({
     ...(await encodeMessage(http, message)),
     to: await addressText(http, to),
   });
@@ -129,21 +115,18 @@ export function makeFetchRuns(http: Http): FetchRuns {
       const path = `${pathOf(runId)}/signals/${segment("name", name)}`;
       await http.call("POST", path, { body: bodyOf(fields, { payload }) });
     },
-    send: async (to: Address, message: RunSignal, misplaced?: unknown) => {
+    send: async (to: Address, message: RunMessage, misplaced?: unknown) => {
       refuseTransaction("the fetch client", misplaced);
       const body = messageBody(await addressed(to, message));
-      return withWorkflow(http, startedBy(to), () => http.call<Sent>("POST", "/messages", { body }));
+      return withWorkflow(http, startedBy(to), () => http.call<SentMessage>("POST", "/messages", { body }));
     },
-    ask: async <Reply>(to: Address, given: RunSignal, options?: WaitOptions) => {
+    ask: async <Reply>(to: Address, given: RunMessage, options?: WaitOptions) => {
       const message = await addressed(to, given);
       const ask = () => awaitReply<Reply>(http, "/messages/ask", message, options);
       return withWorkflow(http, startedBy(to), ask);
     },
-    state: async <Value>(to: Address, name: string) => {
-      if (typeof to === "string") return readState<Value>(http, "/state", name, { runId: to });
-      const { workflow } = fieldsOf(to.workflow);
-      return readState<Value>(http, "/state", name, { workflow, key: to.key });
-    },
+    state: async <Value>(to: Address, name: string) =>
+      readState<Value>(http, "/state", name, typeof to === "string" ? { runId: to } : keyOf(to)),
   };
   return runs;
 }
@@ -185,11 +168,15 @@ async function inputText(http: Http, target: Target, input: unknown): Promise<st
 
 async function addressText(http: Http, to: Address): Promise<string> {
   if (typeof to === "string") return JSON.stringify(to);
-  checkOptionNames(to, ["workflow", "key", "start"]);
+  const key = keyOf(to);
   const { input, ...options } = to.start ?? {};
   const start =
     to.start && bodyOf(startOptions(options), { input: await inputText(http, to.workflow, input) });
-  return bodyOf({ ...fieldsOf(to.workflow), key: to.key }, { start });
+  return bodyOf(key, { start });
+}
+
+function keyOf(to: Exclude<Address, string>): ReturnType<typeof readKeyAddress> {
+  return readKeyAddress({ ...to, workflow: fieldsOf(to?.workflow).workflow ?? "" });
 }
 
 function startedBy(to: Address): Target | undefined {

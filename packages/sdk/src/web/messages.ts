@@ -1,9 +1,8 @@
 /** Messages and state, as the fetch client and the browser client share them. */
 import { jsonText } from "../base/json-text.ts";
-import { checkOptionNames } from "../base/option-names.ts";
 import type { ResultOptions } from "../jobs/job-handle.ts";
 import { checkText } from "../transport/check-message.ts";
-import type { RunSignal } from "../workflows/runs.ts";
+import { checkRunMessage, type RunMessage } from "../workflows/run-address.ts";
 import type { Http } from "./http.ts";
 import { bodyOf, newId, queryOf } from "./request-text.ts";
 import { waitWithin } from "./watchdog.ts";
@@ -21,11 +20,9 @@ interface EncodedMessage {
 }
 
 /** @throws BatonError invalid_argument */
-export async function encodeMessage(http: Http, message: RunSignal): Promise<EncodedMessage> {
-  checkOptionNames(message, ["name", "payload", "id"]);
-  const { name, payload = null } = message;
-  const id = message.id === "" ? newId() : (message.id ?? newId());
-  checkText("name", name);
+export async function encodeMessage(http: Http, message: RunMessage): Promise<EncodedMessage> {
+  checkRunMessage(message);
+  const { name, payload = null, id = newId() } = message;
   return { name, id, payload: await http.encode(jsonText("payload", payload)) };
 }
 

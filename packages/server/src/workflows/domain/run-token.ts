@@ -47,7 +47,7 @@ export function checkTokenRequest(request: TokenRequest): SpecProblem | undefine
   if (messages.some((name) => approvedStep(name) !== undefined))
     return { field: "messages", message: "A token cannot approve. Use an approval link." };
   const bytes = Buffer.byteLength(JSON.stringify([subject, names]));
-  const message = `The names and the subject of a token must have at most ${NAMES_BYTES_MAX} bytes, got ${bytes}.`;
+  const message = `streams, messages, state and subject must have at most ${NAMES_BYTES_MAX} bytes together, got ${bytes}`;
   return bytes > NAMES_BYTES_MAX ? { field: "streams", message } : undefined;
 }
 

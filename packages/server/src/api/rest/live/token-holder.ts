@@ -60,7 +60,7 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
 export function holderOf(request: object, kind: GrantKind, name: string): Holder {
   const holder = holders.get(request);
   if (holder?.[kind].includes(name) === true) return holder;
-  const message = `The token does not grant ${show(name)}. Add it to ${kind} when you create the token.`;
+  const message = `The token does not grant the name ${show(name)}. Add it to ${kind} when you create the token.`;
   throw new AppError("permission_denied", message);
 }
 
