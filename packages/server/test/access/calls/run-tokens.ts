@@ -2,14 +2,20 @@
 import { workflow } from "@baton/sdk";
 import { CreateRunTokenRequest, RunServiceService } from "@baton/sdk/contract";
 
-import { aRun, type BusyTenant } from "../two-namespaces.ts";
-import { issuing, rest, rpc, type Call, type Cases } from "./call.ts";
+import { aRun, type BusyTenant, type Tenant } from "../two-namespaces.ts";
+import { httpAnswer, issuing, rest, rpc, type Call, type Cases } from "./call.ts";
 
 const NAMES = { streams: ["out"], messages: ["live"], state: ["status"] };
 const NEEDS = ["runs:read", "payloads:read", "runs:change"] as const;
 
-function create(runId: string): Call {
-  return rest("POST /api/v1/runs/{id}/tokens", { param: () => runId, body: NAMES });
+/** Over the network: tests that alter injected requests must alter only the call with the token. */
+async function create(origin: string, { namespace, authorization }: Tenant, runId: string) {
+  const response = await fetch(`${origin}/api/v1/runs/${runId}/tokens?namespace=${namespace}`, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...(authorization && { authorization }) },
+    body: JSON.stringify(NAMES),
+  });
+  return httpAnswer(response.status, await response.text(), {});
 }
 
 /** Only a function takes an ask. No worker runs this one. */
@@ -21,7 +27,7 @@ async function aFunctionRun({ operations }: BusyTenant): Promise<string> {
 
 function withToken(call: Call, runOf: (theirs: BusyTenant) => string | Promise<string>) {
   const ask: Call["ask"] = async (as, theirs, doors) => {
-    const created = await create(await runOf(theirs)).ask(as, theirs, doors);
+    const created = await create(doors.origin, as, await runOf(theirs));
     if (created.outcome !== "ok") return created;
     const { token }: { token: string } = JSON.parse(created.text);
     const answer = await call.ask({ ...as, authorization: token }, theirs, doors);
