@@ -1,0 +1,199 @@
+/**
+ * Tools whose calls are steps. The library catches whatever `execute` throws, and shows it to the model. A stop must not end there, so
+ * `execute` returns it, and `toModelOutput`, which the library calls outside of that catch, throws it.
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+
+import type { InferToolInput, InferToolOutput, ToolExecutionOptions, ToolSet } from "ai";
+
+import { refuse } from "../base/errors.ts";
+import { checkOptionNames } from "../base/option-names.ts";
+import { StepFailed } from "../functions/step-failed.ts";
+import { trusted } from "../functions/step.ts";
+import type {
+  FunctionApprovalOptions,
+  FunctionStepOptions,
+  StepContext,
+  WorkflowContext,
+} from "../functions/workflow-context.ts";
+import type { AgentStream } from "./agent-chunk.ts";
+import { numbered, toolStepName } from "./step-names.ts";
+import { fromTagged, toTagged } from "./tagged-json.ts";
+import { askApproval } from "./tool-approval.ts";
+
+export interface ToolStepOptions<Output = unknown> extends FunctionStepOptions<Output> {
+  /** Waits for `ctx.approval` first. The model is told of a rejection or a timeout. @default the tool's `needsApproval` */
+  readonly approval?: boolean | FunctionApprovalOptions | undefined;
+  /** Runs `execute` as code of the function instead of as a step, so that it can use `ctx`, or be another agent. @default false */
+  readonly inline?: boolean | undefined;
+}
+
+type OptionsOf<Input, Output> =
+  | ToolStepOptions<Output>
+  | ((input: Input) => ToolStepOptions<Output>);
+
+export interface DurableToolsOptions<Tools extends ToolSet> {
+  /** Gets an `AgentChunk` when an approval is requested, and when it is decided. */
+  readonly stream?: AgentStream | undefined;
+  /** By tool: the options of its steps, or a function of its input that returns them. */
+  readonly steps?:
+    | {
+        readonly [Name in keyof Tools]?: OptionsOf<
+          InferToolInput<Tools[Name]>,
+          InferToolOutput<Tools[Name]>
+        >;
+      }
+    | undefined;
+}
+
+type Call = ToolExecutionOptions<unknown>;
+type Compensation = ToolStepOptions["compensate"];
+
+interface PlainTool {
+  readonly execute?: (input: unknown, call: Call) => unknown;
+  readonly needsApproval?: boolean | ((input: unknown, call: Call) => PromiseLike<boolean>);
+  readonly toModelOutput?: (result: { readonly output: unknown }) => unknown;
+}
+
+/** An error on its way past the library's catch. */
+class Interruption {
+  readonly error: unknown;
+
+  constructor(error: unknown) {
+    this.error = error;
+  }
+}
+
+/** The tool has had its effect. A model that is told of a failure would call it again. */
+const LOST_RESULT_CODES = ["invalid_result", "payload_too_large"];
+
+const runningStep = new AsyncLocalStorage<StepContext>();
+/** By the `messages` that the calls of one response share: under `toolCallConcurrency`, the library goes on with the queued ones. */
+const interruptions = new WeakMap<object, Interruption>();
+
+/** The step of the tool that is running, with its `idempotencyKey`. @throws BatonError invalid_argument: there is none */
+export function toolStep(): StepContext {
+  return (
+    runningStep.getStore() ??
+    refuse("toolStep() works only in a tool that durableTools() runs as a step")
+  );
+}
+
+/**
+ * Wraps tools, so that each call is a step with the name of the tool and the id of the call. Tools without `execute` stay as they are.
+ *
+ * @example durableTools(ctx, { refund }, { steps: { refund: ({ amount }) => ({ approval: amount > 50 }) } })
+ * @throws BatonError invalid_argument: `steps` names something that is no tool with `execute`
+ */
+export function durableTools<Tools extends ToolSet>(
+  ctx: WorkflowContext,
+  tools: Tools,
+  options: DurableToolsOptions<NoInfer<Tools>> = {},
+): Tools {
+  checkOptionNames(options, ["stream", "steps"]);
+  const own = Object.entries<PlainTool>(trusted(tools)).filter(([, tool]) => tool.execute);
+  const steps = new Map(Object.entries<OptionsOf<unknown, unknown>>(trusted(options.steps ?? {})));
+  checkOptionNames(
+    options.steps ?? {},
+    own.map(([name]) => name),
+  );
+  const wrapped = own.map(
+    ([name, tool]) => [name, durableTool(ctx, name, tool, steps.get(name), options.stream)] as const,
+  );
+  return { ...tools, ...Object.fromEntries(wrapped) };
+}
+
+function durableTool(
+  ctx: WorkflowContext,
+  toolName: string,
+  tool: PlainTool,
+  options: OptionsOf<unknown, unknown> | undefined,
+  stream: AgentStream | undefined,
+): PlainTool {
+  /** @returns a failure that the model is told of, or the output @throws what the function must see */
+  async function run(input: unknown, call: Call): Promise<StepFailed | { output: unknown }> {
+    const { toolCallId } = call;
+    const name = numbered(ctx, toolStepName(toolName, toolCallId));
+    const given: ToolStepOptions = (typeof options === "function" ? options(input) : options) ?? {};
+    const { approval = tool.needsApproval, inline = false, ...stepOptions } = given;
+    if (inline) checkOptionNames(given, ["approval", "inline"]);
+    if (typeof approval === "function" ? await approval(input, call) : approval) {
+      const request = typeof approval === "object" ? approval : {};
+      const refusal = await askApproval(ctx, { name, toolName, toolCallId, input }, request, stream);
+      if (refusal !== undefined) return refusal;
+    }
+    try {
+      if (inline) return { output: await outputOf(tool, input, call) };
+      const recorded: unknown = await ctx.step<unknown>(
+        name,
+        (step) => runningStep.run(step, () => attempt(tool, input, call, step)),
+        { ...stepOptions, compensate: withOutput(stepOptions.compensate) },
+      );
+      return { output: fromTagged(recorded) };
+    } catch (error) {
+      if (error instanceof StepFailed && !LOST_RESULT_CODES.includes(error.code)) return error;
+      throw error;
+    }
+  }
+
+  return {
+    ...tool,
+    needsApproval: false,
+    async execute(input, call) {
+      const ending =
+        interruptions.get(call.messages) ??
+        (await run(input, call).catch((error: unknown) => new Interruption(error)));
+      if (ending instanceof StepFailed) throw originalOf(ending);
+      if (!(ending instanceof Interruption)) return ending.output;
+      interruptions.set(call.messages, ending);
+      return ending;
+    },
+    toModelOutput(result) {
+      const { output } = result;
+      if (output instanceof Interruption) throw output.error;
+      if (tool.toModelOutput) return tool.toModelOutput(result);
+      // The library's default.
+      const value: unknown = JSON.parse(JSON.stringify(output) ?? "null");
+      return { type: typeof output === "string" ? "text" : "json", value };
+    },
+  };
+}
+
+async function attempt(
+  tool: PlainTool,
+  input: unknown,
+  call: Call,
+  { signal }: StepContext,
+): Promise<unknown> {
+  const abortSignal = AbortSignal.any([signal, call.abortSignal ?? signal]);
+  const output = await outputOf(tool, input, { ...call, abortSignal });
+  try {
+    return toTagged(output);
+  } catch {
+    // It has no JSON, so the step fails with `invalid_result`. A throw would repeat the effect.
+    return output;
+  }
+}
+
+/** The last value of a tool that yields several. */
+async function outputOf(tool: PlainTool, input: unknown, call: Call): Promise<unknown> {
+  const result = tool.execute?.(input, call);
+  if (!(Symbol.asyncIterator in Object(result))) return result;
+  const values: AsyncIterable<unknown> = trusted(result);
+  let last: unknown;
+  for await (const value of values) last = value;
+  return last;
+}
+
+/** Gives a compensation the tool's output in place of its JSON. */
+function withOutput(undo: Compensation): Compensation {
+  if (typeof undo === "function") return (json, step) => undo(fromTagged(json), step);
+  if (undo === undefined || !("input" in undo)) return undo;
+  return { ...undo, input: (json) => undo.input(fromTagged(json)) };
+}
+
+/** The model reads the error as the tool has thrown it. */
+function originalOf(cause: StepFailed): Error {
+  const message = cause.message.replace(`Step ${cause.step} failed: `, "");
+  return Object.assign(new Error(message, { cause }), { name: cause.code });
+}

@@ -1,0 +1,42 @@
+/** The names of an agent's steps. Histories depend on them. */
+import { createHash } from "node:crypto";
+
+import type { ModelRequest } from "./model-interface.ts";
+import { toTagged } from "./tagged-json.ts";
+
+/** By the `ctx` of a replay. */
+const counts = new WeakMap<object, Map<string, number>>();
+
+/** Numbers a name that repeats. The runtime does that only for steps in sequence. */
+export function numbered(ctx: object, name: string): string {
+  const own = counts.get(ctx) ?? new Map<string, number>();
+  const count = (own.get(name) ?? 0) + 1;
+  counts.set(ctx, own.set(name, count));
+  return count === 1 ? name : `${name} #${count}`;
+}
+
+/**
+ * Names a call by its last user message. With a number alone, a deployment or a retry that changes the order of two calls would give each
+ * the other's answer. Instructions, tools and settings are left out, so that they can change under live runs.
+ */
+export function modelStepName({ prompt }: ModelRequest): string {
+  const parts = prompt.findLast((message) => message.role === "user")?.content ?? [];
+  const contents = parts.map((part) => {
+    if (part.type === "text") return part.text;
+    const { data } = part;
+    if (data.type === "url") return data.url.href;
+    return data.type === "data" ? toTagged(data.data) : data;
+  });
+  return `model ${digest(JSON.stringify(contents))}`;
+}
+
+/** The model chooses the id, so it can be any text. */
+export function toolStepName(toolName: string, toolCallId: string): string {
+  return [toolName, toolCallId]
+    .map((text) => (/^[\w:-]{1,64}$/.test(text) ? text : digest(text)))
+    .join(" ");
+}
+
+function digest(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 10);
+}
