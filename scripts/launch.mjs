@@ -19,6 +19,7 @@ const COMMANDS = {
   // Paths that a user types are relative to where they type them; npm moves to the root and keeps that in INIT_CWD.
   baton: { file: BATON, runsWhereTyped: true },
   bench: { file: "bench/src/bench.ts" },
+  agent: { file: "examples/agent/start.ts" },
   demo: { file: "scripts/demo.ts" },
   test: { file: "scripts/test.ts" },
   "test-programs": { file: "scripts/test-programs.ts" },
@@ -58,8 +59,8 @@ if (!isSupported) {
     await ensureInstalled(root);
     const node = findNode(root);
     if (
-      command.file === BATON &&
-      SERVING.includes([...(command.arguments ?? []), ...rest][0] ?? "")
+      name === "agent" ||
+      (command.file === BATON && SERVING.includes([...(command.arguments ?? []), ...rest][0] ?? ""))
     ) {
       await ensureDashboard(root, node);
     }

@@ -127,6 +127,17 @@ export const SUITES: readonly Suite[] = [
     debianPackages: ["chromium-headless-shell"],
   },
   {
+    name: "example agent",
+    tests: ["test/agent/*.slow.test.ts"],
+    inputs: [
+      "{examples,test}/agent/**",
+      "packages/sdk/src/**",
+      `${SERVER}/{api,streams}/**`,
+      "node_modules/{ai,@ai-sdk/*,react*,playwright-core}",
+    ],
+    debianPackages: ["chromium-headless-shell"],
+  },
+  {
     name: "embedded PostgreSQL",
     tests: [`${SERVER}/db/embedded/*.slow.test.ts`],
     inputs: [

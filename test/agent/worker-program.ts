@@ -1,0 +1,9 @@
+/** The worker of the example agent, in a process that a test kills. */
+import { createWorker } from "@baton/sdk";
+
+import { chat } from "../../examples/agent/chat.ts";
+import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";
+
+onParentExit(() => process.exit(1));
+await createWorker({ address: process.argv[2] ?? "", workflows: [chat] }).start();
+process.send?.("ready");
