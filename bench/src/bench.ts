@@ -9,6 +9,7 @@ import { addBaseline } from "./baseline.ts";
 import { machineTime, stolenSince } from "./cpu.ts";
 import { figureTables } from "./figures.ts";
 import { openHouse } from "./house.ts";
+import { ASK } from "./live/scenarios.ts";
 import { ratioLines } from "./ratios.ts";
 import { runScenarios } from "./run-scenarios.ts";
 import { SCENARIOS } from "./scenarios/all.ts";
@@ -68,7 +69,7 @@ async function bench(): Promise<void> {
   const restate =
     restateDirectory === undefined ? undefined : await restateVersions(restateDirectory);
   const engines = settings.engines.filter((name) => name !== "restate" || restate !== undefined);
-  const hasEngines = settings.scenarios.some((one) => one === WORKFLOWS || one === WORKFLOW_SHAPES);
+  const hasEngines = [WORKFLOWS, WORKFLOW_SHAPES, ASK].some((one) => settings.scenarios.includes(one));
   const skipped =
     hasEngines && engines.length < settings.engines.length
       ? "SKIPPED: Restate, because --restate names no directory where it is installed. See bench/README.md."

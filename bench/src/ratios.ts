@@ -13,6 +13,7 @@ const COMPARISONS: readonly Comparison[] = [
   ["three-servers", "throughput", "three servers", "one server"],
   ["access", "throughput", "TLS, tokens, roles, audit", "all off"],
   ["access", "CPU time", "metrics", "all off"],
+  ["ask", "ask, p50", "Baton, functions", "Restate"],
   ...["Baton, graphs", "Baton, functions"].flatMap((row) =>
     [
       "one step",

@@ -1,3 +1,4 @@
+import { AGENT, ASK, LARGE_VALUES, STREAMS } from "../live/scenarios.ts";
 import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
 import { BURN_DOWN } from "./burn-down.ts";
@@ -57,6 +58,10 @@ export const SCENARIOS: readonly Scenario[] = [
   WORKFLOW_SCALING,
   WORKFLOW_BOUNDS,
   FUNCTIONS,
+  STREAMS,
+  ASK,
+  LARGE_VALUES,
+  AGENT,
   DASHBOARD,
   SEARCH,
   HISTORY,

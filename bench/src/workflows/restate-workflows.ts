@@ -22,7 +22,16 @@ interface Context {
   sleep(durationMs: number): PromiseLike<unknown>;
 }
 
+interface ObjectContext {
+  get(name: string): Promise<number | null>;
+  set(name: string, value: number): void;
+}
+
 interface Sdk {
+  object(definition: {
+    name: string;
+    handlers: { add: (context: ObjectContext, amount: number) => Promise<number> };
+  }): object;
   service(definition: {
     name: string;
     handlers: {
@@ -63,12 +72,7 @@ export async function openRestate(
   [directory, , adminUrl]: RestateTarget,
   mark: Mark,
 ): Promise<WorkflowEngine> {
-  // By default it logs lines for each invocation.
-  process.env["RESTATE_LOGGING"] = "ERROR";
-  const load: (name: "@restatedev/restate-sdk") => Sdk = createRequire(
-    resolve(directory, "package.json"),
-  );
-  const sdk = load("@restatedev/restate-sdk");
+  const sdk = loadRestate(directory);
   const run = (context: Context, input: ShapedRun): Promise<void> => {
     const durable: Durable = {
       step: (name, work) => context.run(name, work),
@@ -80,12 +84,28 @@ export async function openRestate(
   };
   const noop = (_context: Context, number: number) => Promise.resolve(mark(number));
   const service = sdk.service({ name: SERVICE, handlers: { run, noop } });
-  const port = await freePort();
-  const endpoint = createServer(sdk.createEndpointHandler({ services: [service] }));
-  await once(endpoint.listen(port, "127.0.0.1"), "listening");
-  await postAdmin(`${adminUrl}/deployments`, { uri: `http://127.0.0.1:${port}` });
+  const endpoint = await deployService(sdk, service, adminUrl);
   return {
     isIdle: async () => (await unfinishedCount(adminUrl)) === 0,
     close: () => Promise.resolve(void endpoint.close()),
   };
+}
+
+/** The SDK that is installed in a directory. */
+export function loadRestate(directory: string): Sdk {
+  // By default it logs lines for each invocation.
+  process.env["RESTATE_LOGGING"] = "ERROR";
+  const load: (name: "@restatedev/restate-sdk") => Sdk = createRequire(
+    resolve(directory, "package.json"),
+  );
+  return load("@restatedev/restate-sdk");
+}
+
+/** Serves a service or a virtual object on loopback, and registers it. @returns its HTTP/2 server */
+export async function deployService(sdk: Sdk, service: object, adminUrl: string) {
+  const port = await freePort();
+  const endpoint = createServer(sdk.createEndpointHandler({ services: [service] }));
+  await once(endpoint.listen(port, "127.0.0.1"), "listening");
+  await postAdmin(`${adminUrl}/deployments`, { uri: `http://127.0.0.1:${port}` });
+  return endpoint;
 }
