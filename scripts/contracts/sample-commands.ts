@@ -148,6 +148,9 @@ runs dismiss $SAGA book
 import conductor --dir conductor --to $ORIGIN
 
 logs $DONE
+streams list $DONE
+streams read $DONE copies
+runs token $ORDER --streams copies
 runs logs $ORDER
 runs rerun $ORDER pay
 workflows delete refund 1

@@ -9,7 +9,8 @@ export const copy = task({
   retry: { strategy: "exponential", baseMs: 1_000, maxMs: 2_000, jitter: "full" },
   attemptTimeoutMs: 600_000,
   cancelGraceMs: 1_000,
-  run: (input, ctx) => {
+  run: async (input, ctx) => {
+    await ctx.stream("copies").write(1);
     ctx.log.info("copied", { a: 1 });
     return input;
   },

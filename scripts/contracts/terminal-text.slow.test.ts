@@ -70,6 +70,7 @@ status $LATER
 status $QUEUED
 list --payloads
 logs $DONE
+streams read $DONE out
 watch $DEAD
 dlq list
 dlq errors
@@ -120,7 +121,8 @@ describe("users' text in the terminal", () => {
     const copy = task({
       name: "copy",
       description: TEXT,
-      run: (input, ctx) => {
+      run: async (input, ctx) => {
+        await ctx.stream("out").write(TEXT);
         ctx.log.info(TEXT, { [TEXT]: TEXT });
         ctx.progress(TEXT);
         return input;

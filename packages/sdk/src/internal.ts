@@ -11,6 +11,7 @@ export {
   type OptionValues,
   type RowsWith,
 } from "./jobs/option.ts";
+export { chunkText } from "./portable/chunk-text.ts";
 export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
 export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-characters.ts";
 export { valueText } from "./base/logger.ts";

@@ -46,6 +46,7 @@ const COMMANDS: Commands = {
   calendars: () => import("./commands/calendars.ts"),
   workflows: () => import("./commands/workflows.ts"),
   runs: () => import("./commands/runs.ts"),
+  streams: () => import("./commands/streams.ts"),
   webhooks: () => import("./commands/webhooks.ts"),
   explain: () => import("./commands/jobs/explain.ts"),
   pause: () => import("./commands/jobs/pause.ts"),

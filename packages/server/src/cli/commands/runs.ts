@@ -17,6 +17,7 @@ import { retryPlanText } from "../output/repair-text.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";
 import { commandName, printable } from "../output/terminal.ts";
 import { watchRun } from "../output/watch-run.ts";
+import { tokenCommand } from "./access/run-token.ts";
 import {
   approvalsCommand,
   changeCommand,
@@ -52,6 +53,7 @@ export function createCommand(): Command {
     .addCommand(approvalsCommand())
     .addCommand(approveCommand())
     .addCommand(approvalLinkCommand())
+    .addCommand(tokenCommand())
     .addCommand(rerunCommand())
     .addCommand(skipCommand())
     .addCommand(resolveCommand("undo", "Compensates an unresolved step."))

@@ -14,6 +14,11 @@ export async function writeRawLine(line: string): Promise<void> {
   if (!process.stdout.write(`${line}\n`)) await once(process.stdout, "drain");
 }
 
+/** Like {@link writeLine}, without a line end. */
+export async function writeText(text: string): Promise<void> {
+  if (!process.stdout.write(forTerminal(text))) await once(process.stdout, "drain");
+}
+
 /** One document: indented for people, on one line for programs. */
 export async function writeJson(value: unknown): Promise<void> {
   const indent = process.stdout.isTTY ? 2 : undefined;
