@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { openProgress } from "./progress.mjs";
 
-const SOURCES = ["packages/dashboard", "packages/sdk/src/portable"];
+const SOURCES = ["packages/dashboard", "packages/sdk/src/portable", "packages/sdk/src/values"];
 const STAMP = "packages/server/ui/dist/.sources";
 
 /**

@@ -120,6 +120,7 @@ export const SUITES: readonly Suite[] = [
       "packages/dashboard/**",
       "packages/sdk/src/{portable,web}/**",
       "packages/sdk/src/{browser,react}.ts",
+      "packages/sdk/src/values/opaque.ts",
       `${SERVER}/api/{rest,http}/**`,
       "scripts/build/dashboard.ts",
       "node_modules/{react*,@tanstack/*,@codemirror/*,vite,playwright-core}",

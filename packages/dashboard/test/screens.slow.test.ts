@@ -254,6 +254,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
       await page.getByRole("region", { name: "input", exact: true }).innerText(),
       /"deep"/,
     );
+    await page.unrouteAll({ behavior: "ignoreErrors" });
     await page.getByText(id).waitFor();
     await page.unrouteAll({ behavior: "ignoreErrors" });
   });

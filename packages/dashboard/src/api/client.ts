@@ -53,6 +53,9 @@ interface CallOptions {
   readonly onTag?: (tag: string | null) => void;
 }
 
+/** Lists that the page preloads. A link cannot send headers, and a browser may discard its response for a request with others. */
+const PRELOADED: readonly string[] = ["jobs", "jobs/errors", "queues", "workers"];
+
 /** How old a shared answer may be. */
 export const SHARED_MS = 4_000;
 let wroteAtMs = -Infinity;
@@ -69,6 +72,8 @@ export async function call(
   { query = {}, body, signal, isShared = false, replaces, onTag }: CallOptions = {},
 ): Promise<string> {
   const url = addressOf(path, query);
+  const isPreloaded = method === "GET" && PRELOADED.includes(path);
+  if (isPreloaded) url.searchParams.set("batonValues", "references");
   // As in the links by which the page of a list has started its first reads.
   url.searchParams.sort();
   const askedAtMs = performance.now();
@@ -76,6 +81,8 @@ export async function call(
     method,
     ...(body !== undefined && { body }),
     headers: {
+      // A value can have 100 MiB. A reference that is sent back stays a reference.
+      ...(!isPreloaded && { "baton-values": "references" }),
       ...(body !== undefined && { "content-type": "application/json" }),
       ...(isShared && !hasJustWritten() && { "cache-control": `max-age=${SHARED_MS / 1_000}` }),
       ...(replaces === null ? { "if-none-match": "*" } : replaces && { "if-match": replaces }),

@@ -13,7 +13,7 @@ import type { RunFilter } from "../run/run-address.ts";
 import { shownState } from "../run/step-tree.ts";
 import { call, get, parse, tagOf } from "./client.ts";
 import { pagesOf } from "./pages.ts";
-import { rawMembers } from "./raw-members.ts";
+import { rawItems, rawMembers } from "./raw-members.ts";
 
 const PAGE_ROWS = 50;
 const WATCH_MS = 1_500;
@@ -33,6 +33,7 @@ export interface RunDetails {
   readonly input: string;
   readonly output: string;
   readonly variables: string;
+  readonly steps: string;
 }
 
 async function readRun(
@@ -48,6 +49,7 @@ async function readRun(
     input: raw.get("input") ?? "null",
     output: raw.get("output") ?? "null",
     variables: raw.get("variables") ?? "{}",
+    steps: raw.get("steps") ?? "[]",
   };
 }
 
@@ -59,6 +61,25 @@ export const run = (id: string, stepOffset?: number) =>
     // A run with thousands of steps is read less often.
     refetchInterval: (query) =>
       Math.max(query.state.data?.run.state === "running" ? WATCH_MS : OVER_MS, costMs(query)),
+  });
+
+/** What a step has last reported, as JSON text. */
+export function progressOf(details: RunDetails, name: string): string | undefined {
+  const index = details.run.steps.findIndex((step) => step.name === name);
+  if ((details.run.steps[index]?.progress ?? null) === null) return undefined;
+  return rawMembers(rawItems(details.steps)[index] ?? "{}").get("progress");
+}
+
+/** The values that a run has published, as JSON text. They are read once more when it ends. */
+export const publishedState = ({ id, finishedAt }: Run) =>
+  queryOptions({
+    queryKey: ["published state", id, finishedAt],
+    queryFn: ({ queryKey, signal }) =>
+      measured(queryKey, async () => {
+        const text = await call("GET", "state", { query: { runId: id }, signal });
+        return rawMembers(text).get("values") ?? "{}";
+      }),
+    refetchInterval: (query) => Math.max(finishedAt === null ? WATCH_MS : OVER_MS, costMs(query)),
   });
 
 /** Running items that are searched for approvals: each costs a request. */

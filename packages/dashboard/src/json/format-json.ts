@@ -40,3 +40,10 @@ export function visibleText(text: string): string {
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
 }
+
+const CIPHERTEXT = /(\{\s*"\$baton":\s*"encoded:[\w.-]{1,64}:[\da-f]*:)[A-Za-z\d+/=]+(?="\s*\})/g;
+
+/** For display only: an encrypted value would use up all the characters that a view shows. */
+export function withoutCiphertexts(text: string): string {
+  return text.replace(CIPHERTEXT, "$1");
+}

@@ -15,6 +15,7 @@ import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemir
 import type { SyntaxNode } from "@lezer/common";
 import { tags } from "@lezer/highlight";
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
+import { hasOpaque } from "../../../sdk/src/values/opaque.ts";
 import { jsonFault } from "../json/json-fault.ts";
 import { schemaFaults } from "../json/schema-faults.ts";
 import styles from "./json-editor.module.css";
@@ -178,6 +179,8 @@ function diagnosticsOf(state: EditorState, schema: unknown): readonly Diagnostic
     const at = Math.min(fault.at, state.doc.length);
     return [{ ...lineAround(state.doc, at), severity: "error", message: fault.message }];
   }
+  // The schema describes the value, not what stands in for it.
+  if (hasOpaque(text)) return [];
   return schemaFaults(schema, JSON.parse(text)).map(({ path, message }) => ({
     ...rangeOf(state, path),
     severity: "error",

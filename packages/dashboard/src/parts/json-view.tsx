@@ -1,5 +1,7 @@
-import { useMemo, useState } from "react";
-import { formatJson, visibleText } from "../json/format-json.ts";
+import { Fragment, type ReactNode, useMemo, useState } from "react";
+import { type OpaqueValue, opaqueValuesIn, piecesOf } from "../../../sdk/src/values/opaque.ts";
+import { addressOf } from "../api/client.ts";
+import { formatJson, visibleText, withoutCiphertexts } from "../json/format-json.ts";
 import { Button } from "./button.tsx";
 import { Copy } from "./copy.tsx";
 import { JsonEditor } from "./json-editor.tsx";
@@ -19,12 +21,14 @@ interface JsonViewProps {
 export function JsonView({ text, what }: JsonViewProps) {
   const [isWhole, setWhole] = useState(false);
   const formatted = useMemo(
-    () => formatJson(text, isWhole ? undefined : SHOWN_CHARACTERS_MAX),
+    () => (isWhole ? formatJson(text) : formatJson(withoutCiphertexts(text), SHOWN_CHARACTERS_MAX)),
     [text, isWhole],
   );
   const isCut = formatted.length > SHOWN_CHARACTERS_MAX;
   // The editor draws only what is on the screen, of one long line, too.
   if (isWhole) return <JsonEditor label={what} value={formatted} />;
+  const shown = formatted.slice(0, SHOWN_CHARACTERS_MAX);
+  const behindCut = isCut ? opaqueValuesIn(text).slice(opaqueValuesIn(shown).length) : [];
   return (
     <div className={styles.frame}>
       <div className={styles.copy}>
@@ -32,8 +36,9 @@ export function JsonView({ text, what }: JsonViewProps) {
       </div>
       {/* Focusable, so that the keyboard can scroll it. */}
       <pre className={styles.text} tabIndex={0} role="region" aria-label={what}>
-        {coloured(formatted.slice(0, SHOWN_CHARACTERS_MAX))}
+        {withOpaqueValues(shown, coloured)}
         {isCut && "…"}
+        {withOpaqueValues(behindCut.map((value) => `\n${value.text} …`).join(""))}
       </pre>
       {isCut && (
         <Button look="quiet" onClick={() => setWhole(true)}>
@@ -44,8 +49,28 @@ export function JsonView({ text, what }: JsonViewProps) {
   );
 }
 
+/** JSON text, with a description in place of each stored or encrypted value. @param show draws the rest */
+export function withOpaqueValues(text: string, show: (text: string) => ReactNode = visibleText) {
+  return piecesOf(text).map((part, index) => (
+    <Fragment key={index}>{typeof part === "string" ? show(part) : <Opaque {...part} />}</Fragment>
+  ));
+}
+
+function Opaque({ stored, keyId }: OpaqueValue) {
+  if (stored === undefined || keyId !== "")
+    return <span className={styles.opaque}>Encrypted with key {visibleText(keyId)}</span>;
+  return (
+    <span className={styles.opaque}>
+      Stored value, {sizeText(stored.bytes)}{" "}
+      <a href={addressOf(`values/${stored.id}`).href} download={`${stored.id}.json`}>
+        Download
+      </a>
+    </span>
+  );
+}
+
 function coloured(text: string) {
-  const parts: React.ReactNode[] = [];
+  const parts: ReactNode[] = [];
   let at = 0;
   for (const match of text.matchAll(TOKENS)) {
     const [token, string, colon] = match;

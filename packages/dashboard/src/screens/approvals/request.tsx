@@ -2,6 +2,7 @@
 import { Check, X } from "lucide-react";
 import { useState, type ReactNode } from "react";
 
+import { hasOpaqueForm } from "../../../../sdk/src/values/opaque.ts";
 import { parse } from "../../api/client.ts";
 import { useIdentity } from "../../api/identity.ts";
 import { rawMembers } from "../../api/raw-members.ts";
@@ -11,6 +12,7 @@ import { formatJson, visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { Field } from "../../parts/dialog.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
+import { withOpaqueValues } from "../../parts/json-view.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import styles from "./request.module.css";
@@ -21,8 +23,8 @@ type Approval = ApprovalList["items"][number];
 export function RequestDetails({ text }: { readonly text: string | null }) {
   if (text === null) return null;
   const shown = (value: string) =>
-    visibleText(value.startsWith('"') ? parse<string>(value) : formatJson(value));
-  if (!text.startsWith("{")) return <p className={styles.value}>{shown(text)}</p>;
+    value.startsWith('"') ? visibleText(parse<string>(value)) : withOpaqueValues(formatJson(value));
+  if (hasOpaqueForm(text) || !text.startsWith("{")) return <p className={styles.value}>{shown(text)}</p>;
   return (
     <dl className={styles.details}>
       {[...rawMembers(text)].map(([name, value]) => (

@@ -1,7 +1,7 @@
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, Navigate, useParams } from "@tanstack/react-router";
 import { Ban, GitCompare, Pencil, RotateCw, Route } from "lucide-react";
-import { useState } from "react";
+import { type ComponentType, lazy, Suspense, useState } from "react";
 
 import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
@@ -28,13 +28,23 @@ import { JobLog } from "./job-log.tsx";
 import { ParentNote } from "../runs/parent-note.tsx";
 import { originalOf, RepairNote, useRepair, type Repair } from "./job-repair.tsx";
 import styles from "./job.module.css";
+import type { StreamsProps } from "./streams.tsx";
 import { UnknownId } from "./unknown-id.tsx";
+
+// The rest of the page must stay if this cannot be loaded, as after an upgrade of the server.
+const Streams = lazy<ComponentType<StreamsProps>>(() =>
+  import("./streams.tsx").then(
+    (loaded) => ({ default: loaded.Streams }),
+    () => ({ default: () => <p>Reload the page to see streams.</p> }),
+  ),
+);
 
 /** Everything about one job: what happened, why, and what can be done about it. */
 export function JobScreen() {
   const { id } = useParams({ from: "/jobs/$id" });
   const { data, error } = useQuery(jobQuery(id));
   const repair = useRepair(data?.job);
+  const mayReadRuns = !useLacks("runs:read");
   if (isGone(error)) return <Gone id={id} />;
   if (data === undefined) {
     return <Unread title="Job" error={error} />;
@@ -77,6 +87,15 @@ export function JobScreen() {
           </Section>
         )}
       </div>
+      {(job.runId === null || mayReadRuns) && (
+        <Suspense>
+          <Streams
+            key={id}
+            owner={job.runId === null ? `jobs/${job.id}` : `runs/${job.runId}`}
+            finishedAt={job.finishedAt}
+          />
+        </Suspense>
+      )}
       {job.attempts.length > 0 && <Attempts jobId={id} attempts={job.attempts} />}
       <JobLog id={id} isOver={FINAL_STATES.includes(job.state)} />
     </Page>

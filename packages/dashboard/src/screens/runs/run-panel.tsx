@@ -3,10 +3,11 @@ import { Link } from "@tanstack/react-router";
 import { X } from "lucide-react";
 import { type ReactNode, useEffect, useRef } from "react";
 
+import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import { useMay } from "../../api/identity.ts";
 import { FINAL_STATES, job as jobQuery } from "../../api/queries.ts";
 import { stepDetails } from "../../api/run-triage.ts";
-import type { RunDetails } from "../../api/runs.ts";
+import { progressOf, publishedState, type RunDetails } from "../../api/runs.ts";
 import type { RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass } from "../../parts/button.tsx";
@@ -36,7 +37,7 @@ interface RunPanelProps {
 /** Everything about the selected step; of the run itself while none is selected. */
 export function RunPanel({ details, step, onClose }: RunPanelProps) {
   if (step === undefined) return <WholeRun details={details} />;
-  return <StepDetails key={step.name} runId={details.run.id} step={step} onClose={onClose} />;
+  return <StepDetails key={step.name} details={details} step={step} onClose={onClose} />;
 }
 
 function WholeRun({
@@ -44,8 +45,13 @@ function WholeRun({
 }: {
   readonly details: RunDetails;
 }) {
+  // Only functions publish, and only their steps have pages.
+  const isFunction = run.steps[0]?.name === FUNCTION_STEP || run.steps.length < run.stepCount;
+  const enabled = useMay()("payloads:read") && isFunction;
+  const { data: published = "{}" } = useQuery({ ...publishedState(run), enabled });
   return (
     <aside className={styles.panel} aria-label="The run">
+      {published !== "{}" && <Payload title="Published state" text={published} />}
       <Payload title="Input" text={input} />
       {run.state === "succeeded" && <Payload title="Output" text={output} />}
       {Object.keys(run.variables).length > 0 && <Payload title="Variables" text={variables} />}
@@ -71,12 +77,14 @@ function Payload({ title, text }: { readonly title: string; readonly text: strin
 }
 
 interface StepDetailsProps {
-  readonly runId: string;
+  readonly details: RunDetails;
   readonly step: RunStep;
   readonly onClose: () => void;
 }
 
-function StepDetails({ runId, step, onClose }: StepDetailsProps) {
+function StepDetails({ details, step, onClose }: StepDetailsProps) {
+  const runId = details.run.id;
+  const progress = progressOf(details, step.name);
   const { name, state, error, jobId, childId, branches, outputBytes } = step;
   const query = useQuery({ ...stepDetails(runId, step), placeholderData: keepPreviousData });
   const { data, error: unread, isPending } = query;
@@ -116,6 +124,7 @@ function StepDetails({ runId, step, onClose }: StepDetailsProps) {
           </Link>
         )}
       </div>
+      {progress !== undefined && <Payload title="Progress" text={progress} />}
       {branches !== null && branches.failures.length > 0 && <Failures {...branches} />}
       {step.kind !== "step" && <StepExecutions runId={runId} step={step} />}
       {unread !== null && <Fault error={unread} title="The step could not be read" />}
@@ -214,12 +223,15 @@ function Failures({ failed, failures }: NonNullable<RunStep["branches"]>) {
 function StepJob({ id }: { readonly id: string }) {
   const { data } = useQuery(jobQuery(id));
   if (data === undefined) return null;
-  const { job, input, result } = data;
+  const { job, input, result, progress } = data;
   return (
     <>
       <JobHolds job={job} />
       {input !== undefined && <Payload title="Input" text={input} />}
       {result !== undefined && <Payload title="Output" text={result} />}
+      {result === undefined && progress !== undefined && (
+        <Payload title="Progress" text={progress} />
+      )}
       <JobLog id={id} isOver={FINAL_STATES.includes(job.state)} />
     </>
   );

@@ -17,6 +17,7 @@ import { ExactTime, Time, Took } from "../../parts/time.tsx";
 import { failureText } from "../../run/failure-text.ts";
 import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
 import { stepTree } from "../../run/step-tree.ts";
+import { Streams } from "../jobs/streams.tsx";
 import { UnknownId } from "../jobs/unknown-id.tsx";
 import { RunHolds } from "../queues/holds.tsx";
 import { nameOf } from "../workflows/run-list.tsx";
@@ -61,6 +62,7 @@ export function RunScreen() {
       <RunHolds run={run} />
       <StepPages run={run} offset={offset} />
       <Unresolved run={run} />
+      <Streams key={run.id} owner={`runs/${run.id}`} finishedAt={run.finishedAt} />
       <Views details={data} />
     </Page>
   );

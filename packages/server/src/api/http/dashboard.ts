@@ -128,9 +128,10 @@ function preloads(path: string, url: string): string {
       ...new URLSearchParams(search),
       ...new URLSearchParams(own),
     ]);
+    query.set("batonValues", "references");
     // The dashboard sorts, too.
     query.sort();
-    const text = query.size === 0 ? "" : `?${query.toString().replaceAll("&", "&amp;")}`;
+    const text = `?${query.toString().replaceAll("&", "&amp;")}`;
     return `<link rel="preload" as="fetch" crossorigin href="../api/v1/${route}${text}" />`;
   });
   return links.join("");
