@@ -31,6 +31,7 @@ export function aStep(
     attempt: null,
     jobStartedAt: null,
     signal: null,
+    action: null,
     dueAt: null,
     childId: null,
     error: null,

@@ -74,7 +74,8 @@ describe("live work in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("combobox", { name: "Shown stream" }).selectOption("rows");
     await shows(page, "Chunks", /^\{"row":1\}$/);
     await assertAccessible(page);
-    await page.goto(`${site.origin}/ui/runs/${runId}?step=think`);
+    await page.goto(`${site.origin}/ui/runs/${runId}?step=think&view=table`);
+    await page.getByRole("cell", { name: "publishes state", exact: true }).waitFor();
     await shows(page, "progress", /"done": 3/);
   });
 

@@ -2,7 +2,7 @@
 import type { RunStep } from "../gen/api.ts";
 import { numberText } from "../parts/count-text.ts";
 
-/** Words for kinds of steps. A newer server may know more of them. */
+/** Words for kinds and actions of steps. A newer server may know more of them. */
 const KINDS: Readonly<Record<string, string>> = {
   job: "job",
   run: "runs a workflow",
@@ -16,6 +16,11 @@ const KINDS: Readonly<Record<string, string>> = {
   end: "ends the run",
   pass: "built-in step",
   step: "runs code",
+  reply: "replies to a message",
+  publish: "publishes state",
+  send: "sends a message",
+  ask: "asks another run",
+  join: "waits for another run",
 };
 
 /** A compensation is named after what it undoes. One that repeats its step first, to learn the result, recovers it. */
@@ -30,7 +35,9 @@ export function stepWords(step: RunStep): string {
 }
 
 /** Without what a compensation undoes. */
-export function actionWords({ kind, task, branches, iteration, signal }: RunStep): string {
+export function actionWords(step: RunStep): string {
+  const { task, branches, iteration, signal } = step;
+  const kind = step.action ?? step.kind;
   if (branches !== null) {
     const count = numberText(branches.count);
     return task === null ? `${count} runs` : `${count} × ${task}`;

@@ -79,6 +79,8 @@ export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
     stepCount: run.stepCount || run.steps.length,
     unresolved: run.unresolved.map((step) => toView(step)),
     warnings: run.warnings,
+    uniqueKey: run.uniqueKey,
+    unreadCount: run.unreadCount,
   };
 }
 

@@ -67,6 +67,10 @@ export interface Run<Output = unknown> extends RunSummary {
   /** The first 1,000 steps whose effects may remain. A run in any state can have some. */
   readonly unresolved: readonly UnresolvedStep[];
   readonly warnings: readonly string[];
+  /** The key by which messages can address it. */
+  readonly uniqueKey?: string | undefined;
+  /** Its unread messages, if it has any. */
+  readonly unreadCount?: number | undefined;
 }
 
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */

@@ -10,6 +10,7 @@ import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
+import { numberText } from "../../parts/count-text.ts";
 import { Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -69,7 +70,8 @@ export function RunScreen() {
 }
 
 function Facts({ run }: { readonly run: Run }) {
-  const { workflow, workflowVersion: version, parentId, correlationId } = run;
+  const { workflow, workflowVersion: version, parentId, correlationId, uniqueKey } = run;
+  const unreadCount = run.unreadCount ?? 0;
   return (
     <p className={facts.id}>
       <code>{run.id}</code>
@@ -78,6 +80,12 @@ function Facts({ run }: { readonly run: Run }) {
         <Link to="/workflows/$name" params={{ name: workflow }} search={{ version: `${version}` }}>
           version {version}
         </Link>
+      )}
+      {uniqueKey && <span>key {visibleText(uniqueKey)}</span>}
+      {unreadCount > 0 && (
+        <span>
+          {numberText(unreadCount)} unread {unreadCount === 1 ? "message" : "messages"}
+        </span>
       )}
       {run.generation > 1 && <span>restarted {run.generation - 1} ×</span>}
       <span>

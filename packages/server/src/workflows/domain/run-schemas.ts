@@ -106,6 +106,9 @@ export const RunStep = resource(
       Type.Integer({ description: "The job's latest attempt; 0 before the first." }),
     ),
     jobStartedAt: optional(instant("When that attempt began. Before it, the job waited.")),
+    action: optional(
+      Type.String({ description: "Of these steps of a function: reply, publish, send, ask, join." }),
+    ),
     signal: optional(Type.String({ description: "The awaited signal." })),
     dueAt: optional(instant("When the wait expires.")),
     childId: optional(Type.String({ description: "Its latest child run." })),
@@ -210,6 +213,8 @@ export const Run = resource(
       { description: "The first 1,000 steps whose effects may remain. Undo or dismiss each." },
     ),
     warnings: Type.Array(Type.String()),
+    uniqueKey: optional(Type.String({ description: "The key by which messages can address it." })),
+    unreadCount: optional(Type.Integer({ description: "Its unread messages, if it has any." })),
   },
   { $id: "Run" },
 );

@@ -226,6 +226,8 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
     stepCount: steps.length,
     unresolved: state.unresolved ?? [],
     warnings: state.warnings ?? [],
+    uniqueKey: state.uniqueKey,
+    unreadCount: state.mailbox?.count || undefined,
   };
 }
 

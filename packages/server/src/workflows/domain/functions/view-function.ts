@@ -36,6 +36,9 @@ const KINDS: Readonly<Record<RecordKind, StepKind | undefined>> = {
   failure: undefined,
 };
 
+/** The kind of their steps does not say what they do. */
+const ACTIONS: ReadonlySet<RecordKind> = new Set(["reply", "publish", "send", "ask", "join"]);
+
 /** @param task of the function */
 export function viewFunction(
   run: Pick<RunSummary, "state" | "error">,
@@ -63,6 +66,7 @@ export function viewFunction(
     return {
       name,
       kind: KINDS[kind] ?? "pass",
+      action: ACTIONS.has(kind) ? kind : undefined,
       needs: before === undefined ? [] : [before],
       isFinally: step.compensates !== undefined,
       compensates: step.compensates,
