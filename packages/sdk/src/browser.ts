@@ -59,11 +59,11 @@ export function connectRun(given: ConnectRunOptions): RunConnection {
     subscribe: (stream, listener) =>
       subscribe((watch) => streamsAt(http, "/live", { ...forEver, ...watch })(stream), listener),
     send: async (message) => {
-      const body = messageBody(await encodeMessage(http, message));
+      const body = messageBody(encodeMessage(message));
       await http.call("POST", "/live/messages", { body });
     },
     ask: async <Reply>(message: RunMessage, wait: ResultOptions = {}) =>
-      awaitReply<Reply>(http, "/live/messages/ask", await encodeMessage(http, message), wait),
+      awaitReply<Reply>(http, "/live/messages/ask", encodeMessage(message), wait),
     state: (name) => readState(http, "/live/state", name),
   };
 }

@@ -6,8 +6,11 @@ import type { Task } from "./jobs/task.ts";
 import type { Job } from "./jobs/views.ts";
 import type { StreamOwner, Streams } from "./streams/streams.ts";
 import { readOptions } from "./time/time-options.ts";
+import { readCodec, type Codec } from "./values/codec.ts";
+import { VALUES_HEADER } from "./values/opaque.ts";
 import { enqueue, jobHandle, type FetchJobHandle } from "./web/fetch-jobs.ts";
 import { makeFetchRuns, pathOf, type FetchRuns } from "./web/fetch-runs.ts";
+import { httpCodec } from "./web/http-codec.ts";
 import { Http, type HttpOptions } from "./web/http.ts";
 import type { Named } from "./web/named.ts";
 import { listStreams, streamsAt } from "./web/read-stream.ts";
@@ -25,6 +28,8 @@ export interface FetchClientOptions extends HttpOptions {
   readonly apiKey?: string | undefined;
   /** @default "default" */
   readonly namespace?: string | undefined;
+  /** Encrypts payloads, as for the gRPC client. @default the environment's BATON_CODEC_KEYS */
+  readonly codec?: Codec | string | undefined;
 }
 
 /** Each method does what that of the gRPC client does. A call is repeated until `timeoutMs`, and takes effect at most once. */
@@ -48,15 +53,18 @@ export interface FetchClient {
 
 /** Requests nothing until it is used, and needs no closing. @throws BatonError invalid_argument */
 export function createFetchClient(given: FetchClientOptions): FetchClient {
-  const options = readOptions(given, ["url", "apiKey", "namespace", "fetch", "timeoutMs"]);
+  const options = readOptions(given, ["url", "apiKey", "namespace", "fetch", "timeoutMs", "codec"]);
   const { apiKey = "", namespace = "default" } = options;
   // The error of `fetch` would quote the key.
   if (/[^ -~]/.test(apiKey.trim() + namespace)) refuse("apiKey and namespace must be printable ASCII");
+  const codec = readCodec(options.codec);
   const headers = {
+    ...(codec && { [VALUES_HEADER]: "references" }),
     "baton-namespace": namespace,
     ...(apiKey !== "" && { authorization: `Bearer ${apiKey.trim()}` }),
   };
   const http = new Http(options, { headers: async () => headers });
+  http.codec = codec && httpCodec(http, codec);
   const job = <Output>(id: string) =>
     jobHandle<Output>(http, { id, isDuplicate: false, state: undefined });
   return {

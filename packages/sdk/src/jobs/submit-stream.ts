@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { BatonError } from "../base/errors.ts";
 import {
+  MESSAGE_BYTES_MAX,
   REFUSED_BATCHES_MAX,
   STREAM_BATCH_BYTES_MAX,
   STREAM_BATCH_JOBS_MAX,
@@ -73,6 +74,8 @@ export async function submitStream(
     } catch (error) {
       signal?.throwIfAborted();
       if (!isRefusal(error)) throw error;
+      if (error.code === "payload_too_large" && Number(error.details["bytes"]) > MESSAGE_BYTES_MAX)
+        throw new BatonError(error.code, error.message, { index: answeredCount, ...error.details });
       result.refusedBatchCount += 1;
       if (refused.length < REFUSED_BATCHES_MAX) {
         refused.push({ firstJobIndex: answeredCount, jobCount: jobs.length, error });

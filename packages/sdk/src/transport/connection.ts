@@ -81,7 +81,7 @@ export function resolveConnection(options: ConnectionOptions): Connection {
       encrypted?.askedName === undefined
         ? CHANNEL_OPTIONS
         : { ...CHANNEL_OPTIONS, "grpc.ssl_target_name_override": encrypted.askedName },
-    codec: readCodec(options.codec ?? (process.env["BATON_CODEC_KEYS"] || undefined)),
+    codec: readCodec(options.codec),
     metadata: () => {
       const metadata = new Metadata();
       metadata.set(VALUES_HEADER, "references");

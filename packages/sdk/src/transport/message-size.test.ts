@@ -102,8 +102,8 @@ describe("a message beyond 64 MiB", () => {
         index: 1,
         bytes: 67_108_904,
         bytesMax: MESSAGE_BYTES_MAX,
-        acceptedCount: 0,
-        answeredCount: 0,
+        acceptedCount: 1,
+        answeredCount: 1,
       },
     });
   });

@@ -11,11 +11,11 @@ interface ValueStubs {
 }
 
 /** @param limits of each part */
-export function valueCalls(target: CallTarget, stubs: ValueStubs, limits: CallLimits): ValueCalls {
+export function valueCalls(target: CallTarget, valueParts: ValueStubs, limits: CallLimits): ValueCalls {
   const options = { ...limits, repeat: "safe", waitsForRateLimit: true } as const;
   return {
     limits: () =>
-      callUnary(target, stubs.getLimits, {}, options).then(
+      callUnary(target, valueParts.getLimits, {}, options).then(
         (told) => (told.isSupported ? told : undefined),
         (error: unknown) => {
           if (error instanceof BatonError && error.code === "route_not_found") return undefined;
@@ -25,11 +25,11 @@ export function valueCalls(target: CallTarget, stubs: ValueStubs, limits: CallLi
     store: ({ signal, jobId, isImpatient = false }) => ({
       put: ({ data: { buffer, byteOffset, length }, ...part }) => {
         const request = { ...part, jobId, data: Buffer.from(buffer, byteOffset, length) };
-        return callUnary(target, stubs.putPart, request, { ...options, signal });
+        return callUnary(target, valueParts.putPart, request, { ...options, signal });
       },
       get: async (part) => {
         const own = { ...options, signal, repeat: isImpatient ? "once" : "safe" } as const;
-        return (await callUnary(target, stubs.getPart, part, own)).data;
+        return (await callUnary(target, valueParts.getPart, part, own)).data;
       },
     }),
   };

@@ -15,7 +15,7 @@ import {
 } from "./message-payloads.ts";
 import { hasOpaqueForm, opaqueValuesIn } from "./opaque.ts";
 import { open, type Opening } from "./open.ts";
-import { placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
+import { needsUpgrade, placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
 import type { PartStore } from "./stored-parts.ts";
 
 export interface PartOptions {
@@ -76,7 +76,7 @@ export class ClientValues {
       return this.#sealAll(items, signal).then(send);
     return send(items).catch(async (error: unknown) => {
       // The server's limit may be lower than assumed.
-      const limits = isTooLarge(error) ? await this.limits() : undefined;
+      const limits = isTooLarge(error) ? await this.limits().catch(() => undefined) : undefined;
       if (!limits?.valueBytesMax || limits.payloadBytesMax >= assumed) throw error;
       return send(await this.#sealAll(items, signal));
     });
@@ -200,7 +200,3 @@ function asItemError(error: unknown, index: number): unknown {
   );
 }
 
-function needsUpgrade(): BatonError {
-  const message = "encrypted payloads cannot be sent while a server of an earlier release runs";
-  return new BatonError("unavailable", message);
-}

@@ -88,7 +88,8 @@ async function deriveKey(
 }
 
 /** The option `codec`. @throws BatonError invalid_argument */
-export function readCodec(codec: Codec | string | undefined): Codec | undefined {
+export function readCodec(given: Codec | string | undefined): Codec | undefined {
+  const codec = given ?? (globalThis.process?.env["BATON_CODEC_KEYS"] || undefined);
   if (codec === undefined) return undefined;
   if (typeof codec === "string") return aesCodec(codec);
   const methods = ["encode", "decode", "fingerprint"];

@@ -28,8 +28,8 @@ const MEMBERS_STORED_MAX = 16;
 const SECRET_BEGIN = "${secret.";
 
 /** Members of requests that are users' JSON, and those that have such members. */
-export const PAYLOAD_NAMES: ReadonlySet<unknown> = new Set(["input", "payload", "value"]);
-export const CONTAINER_NAMES: ReadonlySet<unknown> = new Set(["jobs", "runs", "to", "start"]);
+const PAYLOAD_NAMES: ReadonlySet<unknown> = new Set(["input", "payload", "value"]);
+const CONTAINER_NAMES: ReadonlySet<unknown> = new Set(["jobs", "runs", "to", "start"]);
 
 /**
  * Of a large object only the largest members are stored, so that templates and limit keys can read the others.
@@ -121,4 +121,9 @@ function withoutSecretEscapes(json: Uint8Array): Uint8Array {
     );
   });
   return bytesOf(text);
+}
+
+export function needsUpgrade(): BatonError {
+  const message = "encrypted payloads cannot be sent while a server of an earlier release runs";
+  return new BatonError("unavailable", message);
 }

@@ -47,7 +47,7 @@ export async function enqueue<Output>(
     debounce: toWireDebounce(options.debounce),
     requestId: newId(),
   };
-  const body = bodyOf(fields, { input: bytes ? json : await http.encode(json) });
+  const body = bodyOf(fields, { input: json });
   const submit = () => http.call<Submitted>("POST", "/jobs", { body });
   const submitted = await submit().catch(async (error: unknown) => {
     if (own === undefined || !lacksDefinition(error, "task")) throw error;

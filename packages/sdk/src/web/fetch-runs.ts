@@ -68,14 +68,14 @@ export function makeFetchRuns(http: Http): FetchRuns {
     },
   });
   const addressed = async (to: Address, message: RunMessage) => ({
-    ...(await encodeMessage(http, message)),
-    to: await addressText(http, to),
+    ...(encodeMessage(message)),
+    to: await addressText(to),
   });
   const runs: FetchRuns = {
     handle: <Output>(id: string) => handle<Output>(id),
     start: async <Output>(target: Target, input?: unknown, options: StartRunOptions = {}) => {
       const fields = { ...fieldsOf(target), ...startOptions(options), requestId: newId() };
-      const body = bodyOf(fields, { input: await inputText(http, target, input) });
+      const body = bodyOf(fields, { input: await inputText(target, input) });
       const { runId, isDuplicate } = await withWorkflow(http, target, () =>
         http.call<{ runId: string; isDuplicate: boolean }>("POST", "/runs", { body }),
       );
@@ -109,7 +109,7 @@ export function makeFetchRuns(http: Http): FetchRuns {
     },
     signal: async (runId: string, signal: RunSignal, misplaced?: unknown) => {
       refuseTransaction("the fetch client", misplaced);
-      const { name, id, payload } = await encodeMessage(http, signal);
+      const { name, id, payload } = encodeMessage(signal);
       // A run remembers only its latest signal ids, so a repeat needs a receipt.
       const fields = { ...(id === signal.id && { id }), requestId: newId() };
       const path = `${pathOf(runId)}/signals/${segment("name", name)}`;
@@ -157,21 +157,19 @@ function startOptions(given: StartRunOptions): object {
   return { ...options, ...times, debounce: toWireDebounce(options.debounce) };
 }
 
-async function inputText(http: Http, target: Target, input: unknown): Promise<string> {
+async function inputText(target: Target, input: unknown): Promise<string> {
   const json = jsonText("input", input ?? null);
-  if (!isWorkflow(target)) return http.encode(json);
+  if (!isWorkflow(target)) return json;
   const { schema, function: code } = target[WORKFLOW];
-  return http.encode(
-    schema ? await validatedInput(target.name, schema, json, code !== undefined) : json,
-  );
+  return schema ? validatedInput(target.name, schema, json, code !== undefined) : json;
 }
 
-async function addressText(http: Http, to: Address): Promise<string> {
+async function addressText(to: Address): Promise<string> {
   if (typeof to === "string") return JSON.stringify(to);
   const key = keyOf(to);
   const { input, ...options } = to.start ?? {};
   const start =
-    to.start && bodyOf(startOptions(options), { input: await inputText(http, to.workflow, input) });
+    to.start && bodyOf(startOptions(options), { input: await inputText(to.workflow, input) });
   return bodyOf(key, { start });
 }
 

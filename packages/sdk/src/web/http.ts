@@ -21,8 +21,16 @@ interface Credentials {
   readonly renew?: (() => void) | undefined;
 }
 
+/** Encrypts the payloads of requests, and decrypts those of responses. */
+export interface HttpCodec {
+  seal(path: string, body: string): Promise<string>;
+  open(text: string): Promise<string>;
+}
+
+type Method = "GET" | "POST" | "PUT";
+
 interface Call {
-  readonly body?: string;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
   /** How long the server may hold the request. */
@@ -54,6 +62,7 @@ const LOST = ["connection_failed", "deadline_exceeded", "unavailable", "request_
 const TRANSIENT = [...LOST, "resource_exhausted", "query_timed_out", "internal"];
 
 export class Http {
+  codec: HttpCodec | undefined;
   readonly #base: string;
   readonly #fetch: NonNullable<HttpOptions["fetch"]>;
   readonly #timeoutMs: number;
@@ -72,13 +81,8 @@ export class Http {
     this.#credentials = credentials;
   }
 
-  /** The JSON text that is sent for a payload. Every payload passes here, once for all tries. */
-  async encode(json: string): Promise<string> {
-    return json;
-  }
-
-  /** The text of every response and event passes here. The shape is trusted. */
-  async parse<Value>(text: string): Promise<Value> {
+  /** The shape is trusted. */
+  #parse<Value>(text: string): Value {
     try {
       const value: Value = JSON.parse(text);
       return value;
@@ -89,11 +93,19 @@ export class Http {
   }
 
   /** @throws BatonError with `details.mayHaveHappened` if a try of a change got no answer; the reason of the signal */
-  async call<Answer>(
-    method: "GET" | "POST" | "PUT",
-    path: string,
-    call: Call = {},
-  ): Promise<Answer> {
+  async call<Answer>(method: Method, path: string, given: Call = {}): Promise<Answer> {
+    const { codec } = this;
+    const isSealed = codec !== undefined && method === "POST" && typeof given.body === "string";
+    const call = isSealed ? { ...given, body: await codec.seal(path, String(given.body)) } : given;
+    const [text, answer] = await this.exchange(method, path, call, async (response) => {
+      const read = response.status === 204 ? "null" : await response.text();
+      return [read, this.#parse<Answer>(read)] as const;
+    });
+    return codec === undefined ? answer : this.#parse(await codec.open(text));
+  }
+
+  /** The same for any kind of body. */
+  async exchange<Answer>(method: Method, path: string, call: Call, read: (response: Response) => Promise<Answer>): Promise<Answer> {
     const { signal, waitMs = 0, body = "" } = call;
     // The wall clock, which also counts the time for which the runtime is frozen.
     const startMs = Date.now();
@@ -105,10 +117,7 @@ export class Http {
     for (let failures = 0; ; failures += 1) {
       const watchdog = new Watchdog(signal);
       try {
-        return await watchdog.within(Math.ceil(Math.min(tryMs + waitMs, leftMs())), async () => {
-          const response = await this.#open(method, path, call, watchdog.signal);
-          return this.parse<Answer>(response.status === 204 ? "null" : await response.text());
-        });
+        return await watchdog.within(Math.ceil(Math.min(tryMs + waitMs, leftMs())), async () => read(await this.#open(method, path, call, watchdog.signal)));
       } catch (cause) {
         signal?.throwIfAborted();
         const error = this.#errorOf(cause);
@@ -152,8 +161,8 @@ export class Http {
           // A connection that fails at once does not end an outage.
           if (Date.now() - openedAtMs > REPEAT_DELAY_MS_MAX) [failures, lostAtMs] = [0, undefined];
           for (const { event, data } of parse(value)) {
-            if (event === "problem") throw await this.#problemOf(data);
-            const parsed = await this.parse<Data>(data);
+            if (event === "problem") throw this.#problemOf(data);
+            const parsed = this.#parse<Data>(this.codec ? await this.codec.open(data) : data);
             signal?.throwIfAborted();
             [failures, lostAtMs] = [0, undefined];
             yield parsed;
@@ -197,15 +206,15 @@ export class Http {
     const response = await this.#fetch(this.#base + path, init);
     if (response.ok) return response;
     if (response.headers.get("content-type")?.startsWith("application/problem+json"))
-      throw await this.#problemOf(await response.text());
+      throw this.#problemOf(await response.text());
     const { status } = response;
     const code = CODE_BY_STATUS[status] ?? (status >= 500 ? "unavailable" : "route_not_found");
     const message = `${this.#base} answered with the status ${status}, but not as Baton does; check the url and your proxy`;
     throw new BatonError(code, message, { status });
   }
 
-  async #problemOf(text: string): Promise<BatonError> {
-    const problem = await this.parse<Pick<BatonError, "code" | "details"> & { detail: string }>(
+  #problemOf(text: string): BatonError {
+    const problem = this.#parse<Pick<BatonError, "code" | "details"> & { detail: string }>(
       text,
     );
     return new BatonError(problem.code, problem.detail, problem.details);

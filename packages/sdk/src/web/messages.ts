@@ -20,10 +20,10 @@ interface EncodedMessage {
 }
 
 /** @throws BatonError invalid_argument */
-export async function encodeMessage(http: Http, message: RunMessage): Promise<EncodedMessage> {
+export function encodeMessage(message: RunMessage): EncodedMessage {
   checkRunMessage(message);
   const { name, payload = null, id = newId() } = message;
-  return { name, id, payload: await http.encode(jsonText("payload", payload)) };
+  return { name, id, payload: jsonText("payload", payload) };
 }
 
 export function messageBody({ name, id, ...texts }: EncodedMessage, waitMs?: number): string {

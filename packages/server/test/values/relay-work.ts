@@ -48,7 +48,7 @@ export const asking = workflow({
 export const relay = workflow({
   name: "relay",
   async run(input: unknown, ctx): Promise<unknown> {
-    if (ctx.run.generation === 0) return ctx.continueAsNew(input);
+    if (ctx.run.generation === 1) return ctx.continueAsNew(input);
     const stepped = await ctx.step("step", () => input);
     const called = await ctx.call("task", echo, stepped);
     const ofChild = await ctx.call("child", { workflow: GRAPH.name }, called);

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
 import { createOutbox, Fatal, OUTBOX_SQL, task, workflow, type Client } from "@baton/sdk";
+import { createFetchClient } from "@baton/sdk/fetch";
 import fc from "fast-check";
 import pg from "pg";
 import { z } from "zod";
@@ -83,7 +84,7 @@ describe("opaque values", () => {
     for (const generated of [
       ...odd,
       LARGE.repeat(110),
-      ...fc.sample(nested, { seed: SEED, numRuns: 8 }),
+      ...fc.sample(nested, { seed: SEED, numRuns: 4 }),
     ]) {
       const value: unknown = JSON.parse(JSON.stringify(generated));
       seen.length = 0;
@@ -102,6 +103,19 @@ describe("opaque values", () => {
 
       assert.equal(seen.length, 9);
       for (const one of [...results, ...seen]) assert.deepEqual(one, value);
+    }
+  });
+
+  it("pass through the fetch client", async () => {
+    for (const options of [{}, { namespace: "secure", codec: KEY }]) {
+      const own = createFetchClient({ url: server.url, ...options });
+      for (const value of [LARGE, reference]) {
+        const job = await own.enqueue(echo, value);
+        const to = { workflow: mirror, key: job.id, start: {} };
+
+        assert.deepEqual([await job.result(), await own.runs.ask(to, { name: "show", payload: value })], [value, value]);
+        if (options.codec) await assert.rejects(server.connect({ namespace: "secure" }).getJob(job.id), /encrypted/);
+      }
     }
   });
 

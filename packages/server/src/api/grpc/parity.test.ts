@@ -126,7 +126,8 @@ const ONLY_REST: Exceptions = {
     "errorUnmark",
     "stepExecutionList",
   ],
-  "the dashboard's charts, live counts and copy of a job": [
+  "the dashboard's charts, live counts, downloads and copy of a job": [
+    "valueRead",
     "jobHistory",
     "watchSummary",
     "jobSpecGet",

@@ -25,6 +25,7 @@ import {
   SecretServiceService,
   ServerServiceService,
   TaskServiceService,
+  ValueServiceService,
   WorkerServiceService,
   WorkflowServiceService,
 } from "@baton/sdk/contract";
@@ -41,6 +42,7 @@ const SERVICES = [
   ["baton.v1.CallService", CallServiceService],
   ["baton.v1.QueueService", QueueServiceService],
   ["baton.v1.StreamService", StreamServiceService],
+  ["baton.v1.ValueService", ValueServiceService],
   ["baton.v1.TaskService", TaskServiceService],
   ["baton.v1.ScheduleService", ScheduleServiceService],
   ["baton.v1.CalendarService", CalendarServiceService],

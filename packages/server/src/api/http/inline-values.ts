@@ -44,10 +44,12 @@ export function inlineValues(app: HttpApp): void {
 export async function* inlined(request: FastifyRequest, text: string): AsyncGenerator<Uint8Array> {
   // Absent on public routes.
   const operations: Operations | undefined = request.operations;
-  const pieces = piecesOf(text);
+  // One encrypted value must not fail a list, or the confirmation of a change.
+  const isIncidental = text.startsWith('{"items":') || request.routeOptions.url?.match(/\/(?:cancel|redrive)$/);
+  const pieces = piecesOf(text).map((one) => (isIncidental && typeof one !== "string" && one.keyId !== "" ? one.text : one));
   if (pieces.some((one) => typeof one !== "string" && (one.keyId !== "" || !operations))) {
     const message =
-      "The response has an encrypted value. Read it with a client that has the codec, or send the header Baton-Values: references.";
+      "The response has a value that is encrypted, or too large for this route. Read it with a client that has the codec, or send the header Baton-Values: references.";
     throw new AppError("opaque_value", message);
   }
   let before = "";

@@ -14,7 +14,7 @@ const GRACE_END = sql`(select baton.clock() - interval '1 hour')`;
 
 /** An endless run lets go of the values of its earlier generations, unless it still has their references. */
 const RUN_STILL_REFERS = sql`
-  run.generation = 0 or since >= run.created_at or exists (
+  run.generation = 1 or since >= run.created_at or exists (
     select from (select run.input union all select run.state::text
                  union all select output from baton.function_record where run_id = run.id
                  union all select value from baton.run_published where run_id = run.id

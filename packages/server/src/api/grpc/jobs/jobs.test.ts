@@ -277,7 +277,7 @@ describe("JobService.SubmitMany", () => {
         index: 2 * index + 1,
         code: "payload_too_large",
         message:
-          "input must be at most 10 bytes, got 12. Store large data elsewhere and pass a reference to it.",
+          "input must be at most 10 bytes, got 12. The setting is BATON_PAYLOAD_BYTES_MAX. Current clients store larger inputs by reference.",
       })),
     );
   });

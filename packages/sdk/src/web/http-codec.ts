@@ -1,0 +1,28 @@
+/** The codec of a client over `fetch`. Without one, the server handles large values. */
+import { bytesOf, unshared } from "../values/bytes.ts";
+import type { Codec } from "../values/codec.ts";
+import { open } from "../values/open.ts";
+import { needsUpgrade, sealMembers, type ValueLimits } from "../values/seal.ts";
+import type { PartStore } from "../values/stored-parts.ts";
+import type { Http, HttpCodec } from "./http.ts";
+
+export function httpCodec(http: Http, codec: Codec): HttpCodec {
+  const headers = { "content-type": "application/octet-stream" };
+  const store: PartStore = {
+    put: ({ id, index, data }) => http.call("PUT", `/values/${id}/parts/${index}`, { body: unshared(data), headers }),
+    get: async ({ id, index }) =>
+      new Uint8Array(await http.exchange("GET", `/values/${id}/parts/${index}`, {}, (one) => one.arrayBuffer())),
+  };
+  let limits: (ValueLimits & { readonly isSupported: boolean }) | undefined;
+  return {
+    open: (text) => open(text, { store, codec }),
+    seal: async (path, body) => {
+      // The server reads decisions.
+      if (path.includes("/signals/approval%3A")) return body;
+      if (limits?.isSupported !== true) limits = await http.call("GET", "/values/limits");
+      if (limits?.isSupported !== true) throw needsUpgrade();
+      const isCompared = body.includes('"idempotencyKey":');
+      return sealMembers(bytesOf(body), { ...limits, store, codec, isCompared, namesSecrets: path === "/jobs" });
+    },
+  };
+}
