@@ -260,6 +260,7 @@ export type {
   RaceOptions,
   RaceResult,
   StepContext,
+  StepLimit,
   FunctionWaitOptions,
   WorkflowContext,
   ReceivedMessage,

@@ -94,6 +94,7 @@ async function recover(
       () => undefined,
     );
   }
+  const { limits } = work;
   const idempotencyKey = keyOf(name);
   const resultOf: StepCode["run"] = async (own) => {
     const known = await late.resultOf(idempotencyKey);
@@ -104,13 +105,13 @@ async function recover(
   const run: StepCode["run"] =
     undo.by === "call" ? async (own) => undo.input(trusted(await resultOf(own))) : resultOf;
   try {
-    const value = await replay.begin({ ...again, work: { run, maxAttempts: 1, timeoutMs } });
+    const value = await replay.begin({ ...again, work: { run, maxAttempts: 1, timeoutMs, limits } });
     return undo.by === "call" ? undo.call(value) : compensationOf(undoing, step, undo, value);
   } catch (failure) {
     if (undo.by === "call" || !(failure instanceof StepFailed) || !UNSTORABLE.has(failure.code))
       return undefined;
     // No record can hold the result, so the compensation gets it in memory.
     const both: StepCode["run"] = async (own) => undo.run(trusted(await resultOf(own)), own);
-    return { kind: "step", work: { ...undo.policy, timeoutMs, run: both } };
+    return { kind: "step", work: { ...undo.policy, timeoutMs, limits, run: both } };
   }
 }

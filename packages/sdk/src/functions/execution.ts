@@ -19,6 +19,7 @@ import type { LateResults } from "./late-results.ts";
 import type { Replay } from "./replay.ts";
 import { StepAttempt } from "./step-attempt.ts";
 import { isOutgoing, isPost, isReceive, markerRecord, type Step, type StepCode } from "./step.ts";
+import { permitRelease, permitRequest } from "./step-permits.ts";
 
 /** The server's limits. Further waits queue here. */
 const WAITS_MAX = 1_000;
@@ -194,12 +195,37 @@ export class Execution {
     }
     if (recorded?.state === "waiting" || this.#running.has(step) || this.#requests.has(step))
       return undefined;
-    if ("run" in work) return work;
+    if ("run" in work) {
+      // If a deployment has removed its limits, it still gives up its place in their lines.
+      const limits = work.limits ?? (recorded?.waitsFor === undefined ? undefined : "[]");
+      if (limits === undefined) return work;
+      this.#askForPermits(step, limits, recorded?.state === "due");
+      return undefined;
+    }
     if (isPost(kind))
       return void this.#outbox.push(step.record({ state: "succeeded", output: work.request }));
     const idempotencyKey = kind === "task" || isOutgoing(kind) ? this.#keyOf(step) : undefined;
     this.#requests.set(step, step.record({ state: "waiting" }, { ...work, idempotencyKey }));
     return undefined;
+  }
+
+  /** @param isDue it has just left room among the waits, and must not lose that to a later step */
+  #askForPermits(step: Step, limits: string, isDue: boolean): void {
+    const record = permitRequest(step, limits, this.replay.history, {
+      isSupported: this.host.supports?.("step-limits") ?? true,
+      lossesMax: step.spec.isRecovery === true ? RECOVERIES_MAX : undefined,
+    });
+    if (isDue) this.#outbox.push(record);
+    else this.#requests.set(step, record);
+  }
+
+  /** Starts a step that has just got its permits, or else gives them back. */
+  #usePermits(step: Step, isInDoubt: boolean): void {
+    const { work } = step.spec;
+    const { state, attempts = 0 } = this.replay.history.steps.get(step.name) ?? {};
+    if (!this.#hasLease()) return;
+    if (state === "running" && "run" in work) this.#attempt(step, work, isInDoubt, true);
+    else this.#outbox.push(permitRelease(step, attempts));
   }
 
   /** Records the start of a step or a compensation whose effect must be accounted for, whatever happens to this worker. */
@@ -220,7 +246,7 @@ export class Execution {
     return this.#course.keyOf(isRecovery === true ? compensates : name);
   }
 
-  #attempt(step: Step, code: StepCode, isInDoubt: boolean): void {
+  #attempt(step: Step, code: StepCode, isInDoubt: boolean, hasPermits = false): void {
     const { history, changed } = this.replay;
     const { log, resultBytesMax, late, signal, runId } = this.host;
     const { attempts = 0, failures = 0, state } = history.steps.get(step.name) ?? {};
@@ -236,6 +262,7 @@ export class Execution {
       idempotencyKey: this.#keyOf(step),
       onEnd: (record) => {
         this.#running.delete(step);
+        if (hasPermits) this.#outbox.push(permitRelease(step, attempts, attempt.closesLimitsMs));
         if (!this.#hasLease()) attempt.keepResult();
         if (record === undefined || step.cancellation !== undefined) changed.add(step);
         if (record?.request !== undefined) this.#requests.set(step, record);
@@ -281,8 +308,14 @@ export class Execution {
   async #exchange(): Promise<void> {
     const { replay } = this;
     const begun: Step[] = [];
+    /** The steps that ask for permits, and whether they were in doubt before. */
+    let asking: Map<string, boolean> | undefined;
     for (let records = takeBatch(this.#outbox), hasMore = true; hasMore; records = []) {
-      const isIdle = this.#running.size + this.#announced.size === 0;
+      for (const { record, limits } of records) {
+        if (record !== undefined && limits !== undefined)
+          (asking ??= new Map<string, boolean>()).set(record.name, replay.history.isInDoubt(record.name));
+      }
+      const isIdle = this.#running.size + this.#announced.size === 0 && asking === undefined;
       const ack = await this.host.checkpoint(
         replay.history.revision,
         records,
@@ -305,6 +338,8 @@ export class Execution {
     }
     // Even if a stop has come meanwhile: a step that is recorded as running and does not run would be in doubt.
     for (const step of begun) {
+      const wasInDoubt = asking?.get(step.name);
+      if (wasInDoubt !== undefined) this.#usePermits(step, wasInDoubt);
       const code = this.#announced.get(step);
       this.#announced.delete(step);
       if (code !== undefined && this.#hasLease()) this.#attempt(step, code, false);

@@ -7,6 +7,8 @@ export interface RecordedStep extends StepRecord {
   readonly firstNumber: number;
   /** Attempts that have failed. */
   readonly failures: number;
+  /** Attempts of a limited step after which it had to ask for permits again, without an outcome. */
+  readonly losses: number;
 }
 
 const RECORD_BYTES = 512;
@@ -64,6 +66,7 @@ export class History {
 function merged(record: StepRecord, before: RecordedStep | undefined): RecordedStep {
   const { name, state, number, atMs, kind, durationMs, output, error, round, arrival } = record;
   const { target, after, isUndoable, compensates, isAdded, dueMs } = before ?? record;
+  const isAnswer = state === "running" || record.waitsFor !== undefined;
   return {
     name,
     state,
@@ -81,6 +84,8 @@ function merged(record: StepRecord, before: RecordedStep | undefined): RecordedS
     compensates,
     isAdded,
     dueMs,
+    waitsFor: record.waitsFor ?? before?.waitsFor,
+    losses: (before?.losses ?? 0) + Number(isAnswer && before?.state === "running"),
     firstNumber: before?.firstNumber ?? record.number,
     attempts: Math.max(record.attempts, before?.attempts ?? 0),
     isInDoubt: record.isInDoubt ?? before?.isInDoubt,

@@ -16,6 +16,7 @@ import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
 import { outgoingStep, post, receivedOf } from "./message-steps.ts";
 import { race } from "./race.ts";
 import type { Replay } from "./replay.ts";
+import { limitsOf } from "./step-permits.ts";
 import { runOnce, undoOnce } from "./step-transaction.ts";
 import {
   currentScope,
@@ -58,6 +59,8 @@ const CODE_DEFAULTS = { maxAttempts: 3, timeoutMs: 3_600_000 };
 const STEP_OPTIONS = optionNames<FunctionStepOptions<never>>({
   maxAttempts: true,
   retry: true,
+  limit: true,
+  limits: true,
   timeoutMs: true,
   compensate: true,
 });
@@ -93,7 +96,7 @@ export function makeContext(
     const policy = policyOf(rest);
     return create(name, {
       kind: "step",
-      work: { ...policy, run },
+      work: { ...policy, run, limits: limitsOf(rest) },
       undo: undoOf(compensate, policy),
     });
   };

@@ -33,10 +33,15 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   readonly onEnd: (record: NewStepRecord | undefined) => void;
 }
 
+/** How long code that has timed out keeps its permits while it stops: the default grace period of jobs. */
+const LIMITED_GRACE_MS = 10_000;
+
 export class StepAttempt {
   readonly startedAt = performance.now();
   /** The history shows that it runs. */
   isNoted = false;
+  /** It has thrown `RateLimited` with this time. */
+  closesLimitsMs = 0;
   readonly #step: Step;
   readonly #code: StepCode;
   readonly #facts: AttemptFacts;
@@ -46,6 +51,7 @@ export class StepAttempt {
   #span: StepSpan | undefined;
   #chunks: ChunkSource | undefined;
   #isOver = false;
+  #timeout: Ending | undefined;
 
   constructor(step: Step, code: StepCode, facts: AttemptFacts) {
     this.#step = step;
@@ -113,6 +119,7 @@ export class StepAttempt {
   }
 
   #settle(settlement: Settlement): void {
+    if (this.#timeout !== undefined) return this.#end(this.#timeout);
     if (settlement.kind === "threw" && this.#controller?.signal.aborted === true)
       return this.#end(undefined);
     const { resultBytesMax } = this.#facts;
@@ -124,6 +131,7 @@ export class StepAttempt {
       isExact: true,
     };
     const ending = classifyOutcome(settlement, facts);
+    if (ending.kind === "snoozed" && ending.closesLimits) this.closesLimitsMs = ending.delayMs;
     if (settlement.kind !== "threw") {
       if (ending.kind !== "succeeded") this.keepResult();
       return this.#end(ending);
@@ -143,12 +151,14 @@ export class StepAttempt {
     if (this.#result && this.#step.spec.undo) late.add(idempotencyKey, this.#result);
   }
 
-  /** The code may go on, but nothing waits for it. */
+  /** The code may go on, and only its limits wait for it. */
   #timeOut(): void {
     // The code has ended in time, and only its chunks wait for the server.
     if (this.#chunks?.isClosed === true) return;
     const message = `the attempt took longer than ${this.#code.timeoutMs} ms`;
-    this.#end({ kind: "retry", error: wireError("timed_out", message) });
+    this.#timeout = { kind: "retry", error: wireError("timed_out", message) };
+    if (this.#code.limits === undefined) this.#end(this.#timeout);
+    else this.#cancelTimer = startTimer(LIMITED_GRACE_MS, () => this.#end(this.#timeout), false);
     this.abort(new TimedOut("timed_out", message));
   }
 

@@ -40,6 +40,8 @@ export interface StepCode {
   readonly retry?: RetryPolicy | undefined;
   /** 0: none. */
   readonly timeoutMs: number;
+  /** JSON, see `NewStepRecord`. */
+  readonly limits?: string | undefined;
 }
 
 export type Undo =

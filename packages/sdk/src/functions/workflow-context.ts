@@ -3,6 +3,7 @@ import type { JsonOf } from "../base/json-type.ts";
 import type { Omittable, TaskLog } from "../jobs/context.ts";
 import type { RetryPolicy } from "../gen/options.ts";
 import type { Task } from "../jobs/task.ts";
+import type { JobRate } from "../jobs/task-limit.ts";
 import type { OutboxTransaction } from "../outbox/transaction.ts";
 import type { Duration, Durations } from "../time/duration.ts";
 import type { Workflow } from "../workflows/typed-workflow.ts";
@@ -188,8 +189,26 @@ export interface FunctionStepOptions<Result, UndoInput = unknown>
   readonly maxAttempts?: number | undefined;
   /** @default exponential from 1 s to 1 h with full jitter */
   readonly retry?: RetryPolicy | undefined;
+  /** Each attempt waits for its permits, without a slot. */
+  readonly limit?: StepLimit | undefined;
+  /** Several limits with different names. An attempt starts when all of them allow it. */
+  readonly limits?: readonly StepLimit[] | undefined;
   /** Of one attempt; 0 means no limit. @default 1 hour */
   readonly timeoutMs?: number | undefined;
+}
+
+/** A concurrency or rate limit of steps, across all runs and workers. It needs a count or a rate. */
+export interface StepLimit {
+  /** Steps of all workflows share the limit of a name. @default "<workflow>/limit" */
+  readonly name?: string | undefined;
+  /** Steps with one value share the permits. @default all steps without a key share them */
+  readonly key?: string | number | undefined;
+  /** Permits of one key that are in use at the same time. @default any number */
+  readonly count?: number | undefined;
+  /** Starts of attempts with one key per period. @default any number */
+  readonly rate?: JobRate | undefined;
+  /** How many permits an attempt takes. @default 1 */
+  readonly permits?: number | undefined;
 }
 
 export interface Undoable<Result, UndoInput> {

@@ -1,6 +1,6 @@
 /** Workflows and their runs, which own the jobs of their steps. */
 import { partitionDrop } from "../engine/store/event.ts";
-import { RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
+import { RATE_MS_MAX, RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
 import { historyDays, untilDone, type Prune } from "../engine/dispatch/loops/pruner.ts";
 import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
@@ -22,6 +22,8 @@ import {
 } from "./store/run-retention.ts";
 import { unresolvedPrune } from "./store/run-unresolved.ts";
 import { LargeHistories } from "./dispatch/large-histories.ts";
+import { StepLines } from "./dispatch/step-lines.ts";
+import { claimPrune, stepKeyPrune } from "./store/step-claim.ts";
 import { timerNextDue } from "./store/timer.ts";
 import { deciderOf } from "./transactions/deciders/choose-decider.ts";
 import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";
@@ -115,6 +117,7 @@ export async function workflowModule(
     stepPlaces: new Map(),
     largeHistories: new LargeHistories(),
   };
+  const stepLines = new StepLines({ ...core, announce });
   const timers = new DueBatches(
     { ...core, announce },
     {
@@ -140,7 +143,7 @@ export async function workflowModule(
     parts,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
-    due: { timers: timers.passOnce, messages: messages.passOnce },
+    due: { timers: async () => Math.min(await stepLines.passOnce(), await timers.passOnce()), messages: messages.passOnce },
     owners: { run: runOwner(runs) },
     prune: pruneRuns,
     stop: async () => {
@@ -180,6 +183,8 @@ export const pruneRuns: Prune = (db, retention) => {
     function_record: async () => {
       const beforeMs = (await clockMs(db)) - days * DAY_MS;
       await untilDone((limit) => recordPrune(db, beforeMs, limit));
+      await untilDone((limit) => claimPrune(db, limit));
+      await untilDone((limit) => stepKeyPrune(db, RATE_MS_MAX, limit));
     },
     run_message: async () => pruneMessages(db, (await clockMs(db)) - days * DAY_MS),
     run_tree: () => untilDone((limit) => runTreePrune(db, limit)),

@@ -5,6 +5,7 @@ import { wireError } from "../../worker/job-error.ts";
 import { isFinal, SECOND_STOP, STOP } from "../fold-record.ts";
 import { History } from "../history.ts";
 import { isOutgoing } from "../step.ts";
+import { MemoryPermits } from "./memory-permits.ts";
 
 interface Request {
   readonly input?: unknown;
@@ -29,6 +30,7 @@ export class MemoryHistory {
   #records: StepRecord[] = [];
   #signals: { name: string; payload: Buffer; arrival?: number | undefined }[] = [];
   #signalCount = 0;
+  #permits = new MemoryPermits();
   readonly #call: Callee;
 
   constructor(nowMs: number, call: Callee) {
@@ -49,7 +51,7 @@ export class MemoryHistory {
   }
 
   async checkpoint(known: number, sent: readonly NewStepRecord[]): Promise<CheckpointAck> {
-    await Promise.all(sent.map((one) => this.#take(one)));
+    await Promise.all(sent.filter((one) => !this.#takePermits(one)).map((one) => this.#take(one)));
     this.endReadyWaits();
     const flags = { isStale: false, isHeld: false, hasMore: false };
     const records = this.#records.slice(known);
@@ -67,6 +69,7 @@ export class MemoryHistory {
     this.history.add(record);
     if (record.kind === "publish") this.published.set(record.target, record.output);
     if (record.kind === "reply") this.#replies.get(record.arrival)?.(record.output);
+    if (isFinal(record)) this.#permits.release(record.name);
   }
 
   signal(name: string, payload: Buffer): void {
@@ -99,9 +102,12 @@ export class MemoryHistory {
     }
     this.endAsks(false);
     [this.#records, this.history] = [[], new History()];
+    this.#permits = new MemoryPermits();
   }
 
   endReadyWaits(): void {
+    for (const { name, kind, attempts } of this.waits)
+      if (this.#permits.allows(name)) this.append({ name, kind, attempts, state: "due" });
     const signals = this.#signals.toSorted((a, b) => (a.arrival ?? 0) - (b.arrival ?? 0));
     this.#signals = signals.filter(({ name, payload: output, arrival }) => {
       const wait = this.waits.find(({ kind, target }) => kind === "signal" && target === name);
@@ -115,6 +121,17 @@ export class MemoryHistory {
       else if (kind === "sleep") this.append({ name, kind, state: "succeeded" });
       else this.append({ name, kind, state: "failed", error });
     }
+  }
+
+  /** @returns whether the record was about permits */
+  #takePermits({ record, limits, release }: NewStepRecord): boolean {
+    if (record === undefined) return false;
+    if (release !== undefined) this.#permits.release(record.name);
+    if (limits === undefined) return release !== undefined;
+    this.#permits.ask(record.name, limits);
+    const started = { state: "running", attempts: record.attempts + 1 };
+    this.append({ ...record, ...(this.#permits.allows(record.name) ? started : { waitsFor: "a limit" }) });
+    return true;
   }
 
   #dueOf({ number }: StepRecord): number {

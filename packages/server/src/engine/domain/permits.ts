@@ -67,7 +67,7 @@ export function isFree(key: PermitKey, permits: number): boolean {
  *
  * @see ITU-T I.371, annex A.1
  */
-function waitMs(key: PermitKey, permits: number): number {
+export function waitMs(key: PermitKey, permits: number): number {
   const { rate, nextInMs = 0, closedForMs = 0 } = key;
   if (key.isHeld === true) return Number.POSITIVE_INFINITY;
   if (closedForMs > 0) return closedForMs;
@@ -180,7 +180,8 @@ function seenBy(jobId: string | undefined, key: PermitKey): PermitKey {
     : { ...key, inUse: inUse + keptBy.length };
 }
 
-function after(before: PermitKey, permits: number): PermitKey {
+/** The key after a start that takes these permits. */
+export function after(before: PermitKey, permits: number): PermitKey {
   const { rate, nextInMs = Number.NEGATIVE_INFINITY, larger } = before;
   const key = { ...before, inUse: before.inUse + permits };
   if (larger !== undefined) {

@@ -10,7 +10,7 @@ import { isDatabaseTrouble, isStatementTimeout } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
 import { withEndlessRetry } from "../../db/retry.ts";
 import { Strikes } from "../../db/strikes.ts";
-import { isPlain, type CheckpointAck } from "../domain/functions/checkpoint.ts";
+import { isLimited, isPlain, type CheckpointAck } from "../domain/functions/checkpoint.ts";
 import {
   checkpointAppend,
   checkpointFences,
@@ -74,7 +74,8 @@ export class Checkpoints {
   /** Resolves when the checkpoint is durable or refused. */
   write(checkpoint: HeldCheckpoint): Promise<CheckpointAck> {
     const { records } = checkpoint;
-    const batcher = records.length > 0 && records.every(isPlain) ? this.#plain : this.#others;
+    const isAppended = records.length > 0 && records.every(isPlain) && !records.some(isLimited);
+    const batcher = isAppended ? this.#plain : this.#others;
     return new Promise((resolve, reject) => add(batcher, { checkpoint, resolve, reject }));
   }
 

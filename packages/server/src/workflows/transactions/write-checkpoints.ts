@@ -1,10 +1,10 @@
 /** Checkpoints that need a decision: they ask for something, or their run has changed since their worker last heard of it. */
 import type { Caller } from "../../base/scope.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
-import type { WakeUp } from "../domain/functions/checked-record.ts";
-import { admitted } from "../domain/functions/checkpoint.ts";
+import type { CheckedRecord, WakeUp } from "../domain/functions/checked-record.ts";
+import { admitted, isLimited } from "../domain/functions/checkpoint.ts";
 import { TOO_LARGE } from "../domain/functions/history.ts";
 import {
   checkpointLock,
@@ -15,6 +15,7 @@ import {
 import { runLock } from "../store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import type { RunParts } from "./run-parts.ts";
+import { exchangePermits, type LimitedCheckpoint } from "./step-limits.ts";
 
 /** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */
 export async function writeCheckpoints(
@@ -33,18 +34,28 @@ export async function writeCheckpoints(
   ]);
   const happenings = new Map<string, readonly Happening[]>();
   const found = new Map<HeldCheckpoint, FenceRow>();
+  const limited: (LimitedCheckpoint & { readonly fence: FenceRow })[] = [];
   await Promise.all(
     fences.map(async (fence) => {
       const checkpoint = checkpoints[fence.index];
       if (checkpoint === undefined) return;
       found.set(checkpoint, fence);
-      happenings.set(checkpoint.runId, await happeningsOf(tx, checkpoint, fence));
+      const { runId, revision } = checkpoint;
+      const unknown = revision === fence.revision ? [] : await recordList(tx, runId, revision);
+      const records = admitted(checkpoint.records, unknown, fence.is_held);
+      if (records.some(isLimited)) {
+        const { workflow = "" } = rows.find(({ id }) => id === runId) ?? {};
+        limited.push({ ...checkpoint, records, workflow, fence });
+      } else happenings.set(runId, happeningsOf(records, fence));
     }),
   );
-  return {
-    effects: await advanceRuns(tx, parts, rows, ({ id }) => happenings.get(id) ?? []),
-    found,
-  };
+  const permits = limited.length === 0 ? undefined : await exchangePermits(tx, limited);
+  for (const { runId, records, fence } of limited) {
+    const kept = records.flatMap((one) => (one.release ? [] : (permits?.answers.get(one) ?? one)));
+    happenings.set(runId, happeningsOf(kept, fence));
+  }
+  const effects = await advanceRuns(tx, parts, rows, ({ id }) => happenings.get(id) ?? []);
+  return { effects: permits ? mergeEffects([effects, permits.effects]) : effects, found };
 }
 
 /** Does nothing unless the job is the latest of that run, and the caller may run its function. */
@@ -63,14 +74,7 @@ export async function wakeFunction(
   return advanceRuns(tx, parts, rows, () => [{ kind: "checkpointed", records: [], wakeUp }]);
 }
 
-async function happeningsOf(
-  tx: Transaction,
-  checkpoint: HeldCheckpoint,
-  fence: FenceRow,
-): Promise<readonly Happening[]> {
-  const { runId, revision } = checkpoint;
-  const unknown = revision === fence.revision ? [] : await recordList(tx, runId, revision);
-  const records = admitted(checkpoint.records, unknown, fence.is_held);
+function happeningsOf(records: readonly CheckedRecord[], fence: FenceRow): readonly Happening[] {
   if (records.length === 0) return [];
   const checkpointed = { kind: "checkpointed", records } as const;
   return fence.is_full ? [checkpointed, { kind: "broken", error: TOO_LARGE }] : [checkpointed];

@@ -4,6 +4,7 @@ import * as wire from "@baton/sdk/contract";
 import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
+import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import { checkText, show } from "../../../base/names.ts";
 import type { SentRecord } from "../../../workflows/domain/functions/checkpoint.ts";
 import {
@@ -28,6 +29,8 @@ export function recordFromMessage(
   payloadBytesMax: number,
 ): SentRecord {
   const head = headOf(message.record);
+  if (message.release !== undefined)
+    return { record: head, release: { closesMs: Math.min(message.release.closesMs, DELAY_MS_MAX) } };
   const isRequest = head.state === "waiting";
   const bytes = isRequest ? message.request : message.record?.output;
   const limits = isRequest
@@ -57,7 +60,14 @@ export function recordFromMessage(
   const problem = checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX);
   if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
   const request = json && exactJson(json.value, json.text);
-  return { record: head, request, fillsSecrets, idempotencyKey, returned, warning };
+  const stepLimits = message.limits === undefined ? undefined : limitsOf(message.limits);
+  return { record: head, limits: stepLimits, request, fillsSecrets, idempotencyKey, returned, warning };
+}
+
+/** @returns null for text that is too large or no JSON, which fails the step */
+function limitsOf(text: string): unknown {
+  const json = parseJsonText(Buffer.from(text), { bytesMax: REQUEST_BYTES_MAX });
+  return json.kind === "invalid" ? null : json.value;
 }
 
 function headOf(record: wire.StepRecord | undefined): NewRecord {

@@ -1,16 +1,29 @@
 /** A record from a worker, as the decider gets it. */
 import type { JobTarget } from "../../../engine/domain/job-target.ts";
+import type { JobRate } from "../../../engine/domain/views/limit-view.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
 import type { Outgoing } from "../messages/message.ts";
 
 export interface CheckedRecord {
   readonly record: NewRecord;
   readonly request?: Request | undefined;
+  /** The step asks for the permits of these. */
+  readonly limits?: readonly StepLimit[] | undefined;
+  /** The attempt only gives its permits back. See `PermitRelease` in proto. */
+  readonly release?: { readonly closesMs: number } | undefined;
   /** Signals that the function has not read. */
   readonly returned?: readonly ReceivedSignal[] | undefined;
   /** For the handler of a task. */
   readonly idempotencyKey?: string | undefined;
   readonly warning?: string | undefined;
+}
+
+export interface StepLimit {
+  readonly name?: string | undefined;
+  readonly key?: string | undefined;
+  readonly count?: number | undefined;
+  readonly rate?: JobRate | undefined;
+  readonly permits?: number | undefined;
 }
 
 export interface ReceivedSignal {
@@ -31,6 +44,7 @@ export interface Request extends Pick<RecordHead, "target" | "approvers" | "titl
   readonly outgoing?: Outgoing | undefined;
   readonly job?: JobTarget | undefined;
   readonly delayMs?: number | undefined;
+  readonly waitsFor?: string | undefined;
   readonly run?:
     | {
         readonly workflow: { readonly name: string; readonly version: number | undefined };

@@ -14,10 +14,12 @@ import { StepProblem } from "../step-problem.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
 import { isOvertaken, type StepRecord } from "./history.ts";
 import { readOutgoing } from "../messages/outgoing-request.ts";
+import { readStepLimits } from "./step-limit.ts";
 
-export interface SentRecord extends Omit<CheckedRecord, "request"> {
+export interface SentRecord extends Omit<CheckedRecord, "limits" | "request"> {
   /** Of a record that waits: a step of a definition. */
   readonly request?: unknown;
+  readonly limits?: unknown;
   readonly fillsSecrets?: boolean | undefined;
 }
 
@@ -51,6 +53,11 @@ export function isPlain({
   return state !== "waiting" && state !== "cancelled" && returned.length === 0 && !warning;
 }
 
+/** Whether a record asks for permits, or gives them back. */
+export function isLimited({ limits, release }: CheckedRecord): boolean {
+  return (limits ?? release) !== undefined;
+}
+
 /** The records of a checkpoint that count. @param unknown those that its worker has not read @param isHeld no step may start */
 export function admitted(
   records: readonly CheckedRecord[],
@@ -58,7 +65,9 @@ export function admitted(
   isHeld: boolean,
 ): readonly CheckedRecord[] {
   const byName = Map.groupBy(unknown, ({ name }) => name);
-  return records.filter(({ record, request }) => {
+  return records.filter(({ record, request, limits, release }) => {
+    if (release !== undefined) return true;
+    if (limits !== undefined) return !isHeld && !byName.has(record.name);
     if (byName.get(record.name)?.some((other) => isOvertaken(record, other)) === true) return false;
     const isAnnounced = record.state === "running" && record.durationMs === undefined;
     // The failed attempt of a step has happened, and must be counted.
@@ -72,6 +81,7 @@ export function checkRecord(
   caller: Caller,
   payloadBytesMax: number,
 ): CheckedRecord {
+  if (sent.release !== undefined) return { record: sent.record, release: sent.release };
   const { returned = [], idempotencyKey, warning } = sent;
   const record =
     returned.length === 0
@@ -79,6 +89,8 @@ export function checkRecord(
       : { ...sent.record, returned: returned.map(({ arrival = 0 }) => arrival) };
   if (record.state !== "waiting") return { record, returned, warning };
   try {
+    if (sent.limits !== undefined && record.kind === "step")
+      return { record, limits: readStepLimits(sent.limits), returned, warning };
     const request = requestOf(sent, caller, payloadBytesMax);
     return { record, request, returned, idempotencyKey, warning };
   } catch (error) {

@@ -47,6 +47,8 @@ export interface FunctionState {
   restarted?: { readonly generation: number; readonly isKept: boolean } | undefined;
   /** Its history has resets. */
   isRepaired?: boolean | undefined;
+  /** One of its steps has waited for permits. */
+  hasLimits?: boolean | undefined;
   /** Its parent has given it another input since its steps ran. */
   isOutdated?: boolean | undefined;
   /** While it is paused for a mismatch: when a worker next checks its code, and the interval before that. */
@@ -89,6 +91,7 @@ export interface Wait extends Pick<
   | "target"
   | "attempts"
   | "dueMs"
+  | "waitsFor"
   | "approvers"
   | "title"
   | "details"

@@ -80,6 +80,7 @@ export interface RecordHead {
   /** Its job or child run. */
   readonly workId?: string | undefined;
   readonly dueMs?: number | undefined;
+  readonly waitsFor?: string | undefined;
   readonly approvers?: Approvers | undefined;
   readonly title?: string | undefined;
   /** JSON text. */
@@ -115,7 +116,7 @@ export function isDone({ state }: Pick<RecordHead, "state">): boolean {
 /** Whether a step may have had its effect, although it has not succeeded. */
 export function isInDoubt(step: RecordHead): boolean {
   const { state, attempts = 0 } = step;
-  const isCutOff = (attempts > 0 && state !== "failed") || state === "waiting";
+  const isCutOff = (attempts > 0 && state !== "failed") || (state === "waiting" && step.kind !== "step");
   return state !== "succeeded" && (step.isInDoubt ?? isCutOff);
 }
 

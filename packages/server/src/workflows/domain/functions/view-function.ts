@@ -79,7 +79,8 @@ export function viewFunction(
       attempt: job?.attempt ?? step.attempts,
       jobStartedAt: job?.startedAt,
       signal: kind === "signal" ? target : undefined,
-      dueAt: wait !== undefined && dueMs !== undefined ? new Date(dueMs) : undefined,
+      waitsFor: wait?.waitsFor,
+      dueAt: wait?.dueMs !== undefined && dueMs !== undefined ? new Date(dueMs) : undefined,
       error: step.error,
       output: step.output === undefined ? undefined : readJson(step.output),
       outputBytes: step.outputBytes,
@@ -106,7 +107,8 @@ export function attemptsIn(
 ): readonly AttemptView[] {
   const attempts: AttemptView[] = [];
   let running: AttemptView | undefined;
-  for (const { state, attempts: attempt = 0, atMs, durationMs = 0, error } of records) {
+  for (const { state, attempts: attempt = 0, atMs, durationMs = 0, error, waitsFor } of records) {
+    if (waitsFor !== undefined) continue;
     const own = { attempt, startedAt: new Date(atMs - durationMs) };
     const finishedAt = new Date(atMs);
     const isEnd = state === "waiting" || state === "succeeded" || state === "failed";

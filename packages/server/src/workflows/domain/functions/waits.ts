@@ -65,6 +65,7 @@ function openWait(
   run.forgetWork(name);
   const outgoingId = outgoing && facts.newId();
   if (outgoing && outgoingId) run.outgoing.push([outgoingId, outgoing]);
+  if (request.waitsFor !== undefined) own.hasLimits = true;
   own.waits[step] = {
     name,
     kind,
@@ -124,6 +125,12 @@ export function timerDue(run: FunctionDraft, step: number): void {
   const due = waitsOf(run.own).filter(([, wait]) => (wait.dueMs ?? Infinity) <= dueMs);
   for (const [one] of due.toSorted(([, a], [, b]) => (a.dueMs ?? 0) - (b.dueMs ?? 0)))
     waitOver(run, one);
+}
+
+/** Lets these steps ask for their permits again. */
+export function turnsCame(run: FunctionDraft, names: readonly string[]): void {
+  for (const [step, { name, waitsFor }] of waitsOf(run.own))
+    if (waitsFor !== undefined && names.includes(name)) run.settle(step, { state: "due" });
 }
 
 function waitOver(run: FunctionDraft, step: number): void {

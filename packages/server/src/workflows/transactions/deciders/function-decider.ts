@@ -20,6 +20,7 @@ import { FunctionDraft, type FunctionFacts } from "../../domain/functions/functi
 import { WAITS_MAX } from "../../domain/functions/function-state.ts";
 import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
 import { account } from "../../domain/functions/ledger.ts";
+import { turnsCame } from "../../domain/functions/waits.ts";
 import { breakOff, copyState, readState } from "../../domain/run-state.ts";
 import {
   isSameDeployment,
@@ -39,11 +40,13 @@ import {
   runResume,
   type RunRow,
 } from "../../store/run.ts";
+import { claimTakeDue } from "../../store/step-claim.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../../store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
 import { offerMessages } from "../messages/read-messages.ts";
 import { settleMessages } from "../messages/settle-messages.ts";
 import type { Children, RunParts } from "../run-parts.ts";
+import { leaveLines } from "../step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 
@@ -79,6 +82,8 @@ export const FUNCTION_DECIDER: Decider = {
       takeHappening(run, happening);
     }
     if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
+    if (run.own.hasLimits === true && happenings.some(({ kind }) => kind === "woken"))
+      turnsCame(run, await claimTakeDue(tx, row.id, row.now_ms));
     if (isDue(run)) {
       const input = run.anew?.input;
       activate(
@@ -94,6 +99,7 @@ export const FUNCTION_DECIDER: Decider = {
       await outgoingInsert(tx.unawaited(), row, id, request);
       effects = { ...effects, dueInMs: 0 };
     }
+    if (run.own.hasLimits === true) await leaveLines(tx, run);
     const { state, end, jobs, timers, stopped, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
     if (end !== undefined && !run.isEndedAgain)

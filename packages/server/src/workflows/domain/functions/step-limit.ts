@@ -1,0 +1,68 @@
+/** The limits of a step as its worker sends them, and the records that answer its request for permits. */
+import { z } from "zod";
+
+import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { checkText } from "../../../base/names.ts";
+import { checkTaskLimits } from "../../../engine/domain/job-limit.ts";
+import { StepProblem } from "../step-problem.ts";
+import type { CheckedRecord, StepLimit } from "./checked-record.ts";
+
+const LIMITS = z.array(
+  z.strictObject({
+    name: z.string().optional(),
+    key: z.string().optional(),
+    count: z.number().optional(),
+    permits: z.number().optional(),
+    rate: z
+      .strictObject({
+        count: z.number(),
+        perMs: z.number(),
+        burst: z.number().optional(),
+        isWindowed: z.boolean().optional(),
+      })
+      .optional(),
+  }),
+);
+
+/** A run's state has this text for each of up to 1,000 waits. */
+const SHOWN_CHARACTERS_MAX = 200;
+
+/** @throws StepProblem invalid_argument */
+export function readStepLimits(given: unknown): readonly StepLimit[] {
+  const read = LIMITS.safeParse(given);
+  if (!read.success) {
+    const [issue] = read.error.issues;
+    const field = ["limit", ...(issue?.path.slice(1) ?? [])].join(".");
+    throw new StepProblem("invalid_argument", `${field}: ${issue?.message}`);
+  }
+  const limits = read.data;
+  if (limits.some(({ count, rate }) => (count ?? rate) === undefined))
+    throw new StepProblem("invalid_argument", "limit needs a count or a rate, got neither");
+  const problem =
+    checkTaskLimits(
+      limits.map(({ name = "limit", count, rate, permits = 1 }) => {
+        return { name, count, rate, permits: String(permits) };
+      }),
+    ) ?? limits.map(({ key = "" }) => checkText("key", key, KEY_CHARACTERS_MAX)).find(Boolean);
+  if (problem !== undefined) throw new StepProblem("invalid_argument", `limit: ${problem.message}`);
+  return limits;
+}
+
+/** Unique within a namespace. */
+export function keyOf({ name, key }: StepLimit): string {
+  return JSON.stringify([name, key]);
+}
+
+/** The record that takes the place of a request for permits. */
+export function answerTo(
+  { record, limits = [], returned, warning }: CheckedRecord,
+  isGranted: boolean,
+): CheckedRecord {
+  const attempts = (record.attempts ?? 0) + 1;
+  if (isGranted) return { record: { ...record, state: "running", attempts }, returned, warning };
+  const names = limits.map(
+    ({ name = "limit", key }) => `the limit "${name}"${key === undefined ? "" : ` for "${key}"`}`,
+  );
+  const waitsFor = names.join(" and ").slice(0, SHOWN_CHARACTERS_MAX).toWellFormed();
+  return { record, request: { waitsFor }, returned, warning };
+}

@@ -1,0 +1,257 @@
+/** Statements about the steps that have permits of limits, or wait for them. */
+import { integerArray, textArray } from "../../db/array-parameter.ts";
+import { ms } from "../../db/clock.ts";
+import type { Db } from "../../db/db.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import type { StepLimit } from "../domain/functions/checked-record.ts";
+
+/** The class of the advisory locks: "step" in ASCII. */
+const CLAIM_LOCK = 0x73746570;
+
+export interface ClaimRow {
+  readonly id: number;
+  readonly run_id: string;
+  readonly step: string;
+  readonly limits: readonly StepLimit[];
+  readonly line: string | null;
+  readonly due_ms: number | null;
+  readonly job_id: string | null;
+}
+
+interface AttemptOfStep extends Pick<ClaimRow, "run_id" | "step"> {
+  readonly attempt: number;
+}
+
+export interface NewClaim extends AttemptOfStep, Pick<ClaimRow, "limits"> {
+  readonly keys: readonly string[];
+  readonly job_id: string;
+  readonly job_attempt: number;
+}
+
+export interface Line {
+  readonly namespace_id: number;
+  readonly line: string;
+}
+
+interface KeyRow {
+  readonly key: string;
+  readonly next_ms: number | null;
+  readonly opens_ms: number | null;
+}
+
+const columns = sql`claim.id, claim.run_id, claim.step, claim.limits, claim.line, claim.due_ms, claim.job_id`;
+
+const isRunning = sql`exists (
+             select from baton.job
+              where job.id = claim.job_id and job.attempt = claim.job_attempt and job.worker_id is not null offset 0)`;
+
+/** A step whose run is paused or has no worker keeps its place, and lets others pass. */
+const canStart = sql`exists (
+             select from baton.run
+              where run.id = claim.run_id
+                and (run.is_ending or run.paused_at is null and not exists (
+                      select from baton.pause
+                       where pause.namespace_id = run.namespace_id and pause.kind = 'workflow' and pause.name = run.workflow))
+                and exists (
+                      select from baton.worker
+                       where worker.namespace_id = run.namespace_id and worker.gone_at is null
+                         and ('function:' || run.workflow) = any(worker.tasks))
+             offset 0)`;
+
+function recordset(rows: readonly object[]): Statement {
+  return sql`json_to_recordset(${JSON.stringify(rows)}::text::json)`;
+}
+
+/** Locks the claims and keys of namespaces, in this order. */
+export async function claimLock(tx: Db, namespaceIds: readonly number[]): Promise<void> {
+  await tx.query(
+    sql`select pg_advisory_xact_lock(${CLAIM_LOCK}::integer, id) from unnest(${integerArray(namespaceIds)}::integer[]) as id`,
+    "step_claim_lock",
+  );
+}
+
+/** The database's clock, including the time for which this transaction has waited for locks. */
+export async function claimClockMs(tx: Db): Promise<number> {
+  const [row] = await tx.query<{ readonly now_ms: number }>(
+    sql`select ${ms(sql`baton.clock() + (clock_timestamp() - now())`)} as now_ms`,
+    "step_claim_clock",
+  );
+  return row?.now_ms ?? Date.now();
+}
+
+/** Writes claims of different steps as if they had their permits. A step that had a claim keeps its place. */
+export function claimPut(
+  tx: Db,
+  namespaceId: number,
+  claims: readonly NewClaim[],
+): Promise<readonly ClaimRow[]> {
+  return tx.query(
+    sql`
+    insert into baton.step_claim as claim (namespace_id, run_id, step, attempt, limits, keys, job_id, job_attempt)
+    select ${namespaceId}::integer, run_id, step, attempt, limits, keys, job_id, job_attempt
+      from ${recordset(claims)} as given(run_id uuid, step text, attempt integer, limits json, keys text[], job_id uuid, job_attempt integer)
+        on conflict (run_id, step) do update
+       set attempt = excluded.attempt, limits = excluded.limits, keys = excluded.keys, line = null, due_ms = null,
+           job_id = excluded.job_id, job_attempt = excluded.job_attempt
+    returning ${columns}`,
+    "step_claim_put",
+  );
+}
+
+/** The keys that the claims of these steps have now. */
+export function claimKeys(
+  tx: Db,
+  steps: readonly AttemptOfStep[],
+): Promise<readonly { readonly key: string }[]> {
+  return tx.query(sql`
+    select distinct unnest(claim.keys) as key
+      from ${recordset(steps)} as given(run_id uuid, step text)
+      join baton.step_claim as claim using (run_id, step)`);
+}
+
+/** Deletes the claims of attempts that have ended. A repeat returns nothing. */
+export function claimRelease(
+  tx: Db,
+  ended: readonly (AttemptOfStep & { readonly closes_ms: number })[],
+): Promise<readonly (Pick<ClaimRow, "limits"> & { readonly closes_ms: number })[]> {
+  return tx.query(sql`
+    delete from baton.step_claim as claim
+     using ${recordset(ended)} as given(run_id uuid, step text, attempt integer, closes_ms float8)
+     where claim.run_id = given.run_id and claim.step = given.step and claim.attempt = given.attempt and claim.job_id is not null
+    returning claim.limits, given.closes_ms`);
+}
+
+/** The first steps in the line of each key, in order. */
+export function claimsWaiting(
+  tx: Db,
+  namespaceId: number,
+  keys: readonly string[],
+  limit: number,
+): Promise<readonly ClaimRow[]> {
+  return tx.query(
+    sql`
+    select ${columns}
+      from unnest(${textArray(keys)}::text[]) as given(key)
+     cross join lateral (
+             select ${columns} from baton.step_claim as claim
+              where claim.namespace_id = ${namespaceId} and claim.line = given.key and ${canStart}
+              order by claim.id
+              limit ${limit}) as claim
+     order by claim.id`,
+    "step_claims_waiting",
+  );
+}
+
+/** The steps with one of these keys that run, or whose turn has come within this time. */
+export function claimsActive(
+  tx: Db,
+  namespaceId: number,
+  keys: readonly string[],
+  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
+): Promise<readonly ClaimRow[]> {
+  return tx.query(sql`
+    select ${columns} from baton.step_claim as claim
+     where namespace_id = ${namespaceId} and keys && ${textArray(keys)}::text[] and (due_ms is not null or job_id is not null)
+       and (${isRunning} or due_ms between ${fromMs}::float8 and ${toMs}::float8 and ${canStart})`);
+}
+
+/** Puts steps into lines. */
+export async function claimWait(
+  tx: Db,
+  claims: readonly Pick<ClaimRow, "id" | "line" | "due_ms">[],
+): Promise<void> {
+  await tx.query(sql`
+    update baton.step_claim as claim
+       set line = given.line, due_ms = given.due_ms, job_id = null, job_attempt = null
+      from ${recordset(claims)} as given(id bigint, line text, due_ms float8)
+     where claim.id = given.id`);
+}
+
+/** Takes the steps of a locked run out of their lines if their turn has come. It never waits: a step that it skips is woken again. */
+export async function claimTakeDue(tx: Db, runId: string, nowMs: number): Promise<string[]> {
+  const rows = await tx.query<Pick<ClaimRow, "step">>(sql`
+    update baton.step_claim set line = null
+     where id = any(array(
+             select id from baton.step_claim
+              where run_id = ${runId} and line is not null and due_ms <= ${nowMs}::float8 + 1
+              order by id
+                for update skip locked))
+    returning step`);
+  return rows.map(({ step }) => step);
+}
+
+/** Deletes claims of a locked run, unless their code runs. It never waits: a step that it skips misses its turn. @param steps absent: all */
+export async function claimWithdraw(tx: Db, runId: string, steps?: readonly string[]): Promise<void> {
+  await tx.query(sql`
+    delete from baton.step_claim
+     where id = any(array(
+             select id from baton.step_claim as claim
+              where run_id = ${runId} and not ${isRunning}
+                and (${steps === undefined}::boolean or step = any(${textArray(steps ?? [])}::text[]))
+              order by id
+                for update skip locked))`);
+}
+
+/** The keys that steps wait for, in order. */
+export function claimLines(db: Db, after: Line, limit: number): Promise<readonly Line[]> {
+  return db.query(
+    sql`
+    select distinct namespace_id, line from baton.step_claim
+     where line is not null and (namespace_id, line) > (${after.namespace_id}::integer, ${after.line}::text)
+     order by namespace_id, line
+     limit ${limit}`,
+    "step_claim_lines",
+  );
+}
+
+/** Deletes what ended runs have left. @returns how many */
+export async function claimPrune(db: Db, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.step_claim
+     where id = any(array(
+             select id from baton.step_claim as claim
+              where not exists (select from baton.run where run.id = claim.run_id) and not ${isRunning}
+              order by id
+              limit ${limit}
+                for update skip locked))
+    returning id`);
+  return rows.length;
+}
+
+export function stepKeyGet(
+  tx: Db,
+  namespaceId: number,
+  keys: readonly string[],
+): Promise<readonly KeyRow[]> {
+  return tx.query(sql`
+    select key, next_ms, opens_ms from baton.step_limit_key
+     where namespace_id = ${namespaceId} and key = any(${textArray(keys)}::text[])`);
+}
+
+/** Moves the times of keys forward. */
+export async function stepKeyPut(tx: Db, namespaceId: number, keys: readonly KeyRow[]): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.step_limit_key as stored (namespace_id, key, next_ms, opens_ms)
+    select ${namespaceId}::integer, key, max(next_ms), max(opens_ms)
+      from ${recordset(keys)} as given(key text, next_ms float8, opens_ms float8)
+     group by key
+        on conflict (namespace_id, key) do update
+       set next_ms = greatest(stored.next_ms, excluded.next_ms), opens_ms = greatest(stored.opens_ms, excluded.opens_ms)`,
+    "step_limit_key_put",
+  );
+}
+
+/** Deletes keys whose times have been over for `ageMs`. @returns how many */
+export async function stepKeyPrune(db: Db, ageMs: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.step_limit_key
+     where (namespace_id, key) in (
+             select namespace_id, key from baton.step_limit_key
+              where greatest(next_ms, opens_ms) < ${ms(sql`baton.clock()`)} - ${ageMs}::float8
+              order by namespace_id, key
+              limit ${limit}
+                for update skip locked)
+    returning namespace_id`);
+  return rows.length;
+}
