@@ -37,6 +37,7 @@ export function aStep(
     error: null,
     output: null,
     outputBytes: null,
+    waitsFor: null,
     iteration: null,
     branches: null,
     ...different,

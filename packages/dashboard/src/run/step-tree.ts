@@ -35,8 +35,8 @@ export function isBlock({ kind }: RunStep): boolean {
 
 /** A step that waits for people or for a time does no work. */
 export function shownState(step: RunStep): string {
-  const isBackingOff = step.kind === "step" && step.dueAt !== null;
-  return step.state === "running" && (isWait(step) || isBackingOff) ? "waiting" : step.state;
+  const isHeld = step.kind === "step" && (step.dueAt ?? step.waitsFor) !== null;
+  return step.state === "running" && (isWait(step) || isHeld) ? "waiting" : step.state;
 }
 
 /** Steps that only wait: for a time, for a signal, or for people. */

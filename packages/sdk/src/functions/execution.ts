@@ -17,7 +17,7 @@ import type { FunctionEnd } from "./finish.ts";
 import { isFinal } from "./fold-record.ts";
 import type { LateResults } from "./late-results.ts";
 import type { Replay } from "./replay.ts";
-import { StepAttempt } from "./step-attempt.ts";
+import { LIMITED_GRACE_MS, StepAttempt } from "./step-attempt.ts";
 import { isOutgoing, isPost, isReceive, markerRecord, type Step, type StepCode } from "./step.ts";
 import { permitRelease, permitRequest } from "./step-permits.ts";
 
@@ -95,6 +95,8 @@ export class Execution {
       return await this.#drive();
     } catch (error) {
       for (const attempt of this.#running.values()) attempt.abort(error);
+      // Permits end with this job.
+      while ([...this.#running.keys()].some(isLimited) && (await this.#course.wait(LIMITED_GRACE_MS)));
       throw error;
     } finally {
       signal.removeEventListener("abort", abort);
@@ -345,6 +347,10 @@ export class Execution {
       if (code !== undefined && this.#hasLease()) this.#attempt(step, code, false);
     }
   }
+}
+
+function isLimited({ spec: { work } }: Step): boolean {
+  return "run" in work && work.limits !== undefined;
 }
 
 function takeBatch(outbox: NewStepRecord[]): NewStepRecord[] {

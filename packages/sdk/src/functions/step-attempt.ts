@@ -33,8 +33,8 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   readonly onEnd: (record: NewStepRecord | undefined) => void;
 }
 
-/** How long code that has timed out keeps its permits while it stops: the default grace period of jobs. */
-const LIMITED_GRACE_MS = 10_000;
+/** How long aborted code keeps its permits while it stops: the default grace period of jobs. */
+export const LIMITED_GRACE_MS = 10_000;
 
 export class StepAttempt {
   readonly startedAt = performance.now();

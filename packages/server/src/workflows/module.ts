@@ -143,12 +143,13 @@ export async function workflowModule(
     parts,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
-    due: { timers: async () => Math.min(await stepLines.passOnce(), await timers.passOnce()), messages: messages.passOnce },
+    due: { timers: async () => Math.min(await timers.passOnce(), stepLines.startIfDue()), messages: messages.passOnce },
     owners: { run: runOwner(runs) },
     prune: pruneRuns,
     stop: async () => {
       await parts.runStarts.idle();
       await parts.checkpoints.idle();
+      await stepLines.idle();
     },
   };
 }

@@ -15,6 +15,8 @@ import { FunctionDraft } from "../../src/workflows/domain/functions/function-dra
 import { waitsOf } from "../../src/workflows/domain/functions/function-state.ts";
 import * as history from "../../src/workflows/domain/functions/history.ts";
 import { account } from "../../src/workflows/domain/functions/ledger.ts";
+import { answerTo } from "../../src/workflows/domain/functions/step-limit.ts";
+import { turnsCame } from "../../src/workflows/domain/functions/waits.ts";
 import { copyState, initialState } from "../../src/workflows/domain/run-state.ts";
 
 export const BYTES_MAX = 1024 * 1024;
@@ -62,8 +64,8 @@ export class MemoryRun {
     world.runs.push(this);
   }
 
-  tell(happening: decision.Happening): void {
-    if (this.end === undefined) this.decide(happening);
+  tell(happening: decision.Happening, turns?: readonly string[]): void {
+    if (this.end === undefined) this.decide(happening, turns);
   }
 
   reply(name: string, payload: unknown): unknown {
@@ -74,8 +76,8 @@ export class MemoryRun {
     return this.#published.get(name);
   }
 
-  /** Reopens a run that has ended. */
-  decide(happening: decision.Happening): FunctionDraft {
+  /** Reopens a run that has ended. @param turns limited steps that may ask again */
+  decide(happening: decision.Happening, turns: readonly string[] = []): FunctionDraft {
     const world = this.#world;
     const read = decider.needsHistory(this.state.function, happening) ? this.records : [];
     const facts = {
@@ -90,6 +92,7 @@ export class MemoryRun {
     decider.takeHappening(run, happening);
     if (happening.kind === "signalled")
       this.#arrivals.set(`${happening.signal} ${String(happening.payload)}`, run.own.lastArrival);
+    turnsCame(run, turns);
     for (const child of run.runs) this.#startChild(run, child);
     const isDue = decider.isDue(run);
     account(run, this.records);
@@ -110,7 +113,12 @@ export class MemoryRun {
     const checked = sent.map((one) =>
       checkRecord(recordFromMessage(one, BYTES_MAX), WORKER, BYTES_MAX),
     );
-    const records = admitted(checked, unknown(), isHeld);
+    const records = admitted(checked, unknown(), isHeld).flatMap((one) => {
+      if (one.limits === undefined) return one.release === undefined ? one : [];
+      // Other runs have the permits about half of the time.
+      const last = this.records.findLast(({ name }) => name === one.record.name);
+      return answerTo(one, last?.state === "due" || this.revision % 2 === 0);
+    });
     if (records.length > 0) this.decide({ kind: "checkpointed", records });
     const flags = { isHeld, isStale: false, hasMore: false };
     const page = { revision: this.revision, records: unknown().map(recordMessage) };
@@ -125,6 +133,8 @@ export class MemoryRun {
     for (const record of run.records) {
       const stored = { ...record, revision, number: this.records.length + 1, atMs: world.nowMs };
       this.records.push(JSON.parse(JSON.stringify(stored)));
+      if (record.waitsFor !== undefined)
+        world.later(() => this.tell({ kind: "woken" }, [record.name]));
       const { kind, target, arrival, output } = record;
       if (output === undefined) continue;
       if (kind === "publish") this.#published.set(target, JSON.parse(output));

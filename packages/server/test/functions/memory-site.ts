@@ -156,6 +156,8 @@ export class MemorySite implements World {
     const { plan } = this;
     const life = { isAlive: true, attempts: new Set<() => void>() };
     const teller: order.Teller = {
+      // So deployments add and remove limits.
+      isLimited: define === workflow && this.#define === workflow && this.#draw(3) === 2,
       book: (entry) => void (life.isAlive && this.entries.push(entry)),
       hasOutage: () => this.hasOutage,
       delay: (isLong) =>

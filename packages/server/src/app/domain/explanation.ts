@@ -279,7 +279,7 @@ const STEPS_SHOWN_MAX = 5;
 
 function stepHolds(
   run: RunView,
-  { name, kind, jobId, signal, dueAt, startedAt: since, childId }: StepView,
+  { name, kind, jobId, signal, dueAt, startedAt: since, childId, waitsFor }: StepView,
   jobHolds: ReadonlyMap<string, readonly Hold[]>,
 ): readonly Hold[] {
   const step = `The step "${name}"`;
@@ -310,6 +310,8 @@ function stepHolds(
         message: `${step} waits. ${hold.message}`,
       }));
     case "step":
+      if (waitsFor !== undefined)
+        return [{ kind: "limit_reached", message: `${step} waits for ${waitsFor}.`, since }];
       if (dueAt === undefined) return [];
       return [
         {

@@ -6,6 +6,8 @@ import type { Block, Form, OrderPlan, Payment, Statement } from "./order-plan.ts
 
 /** What steps can do to the world. */
 export interface Teller {
+  /** Payments that are steps have a limit. Older releases refuse that option. */
+  readonly isLimited?: boolean;
   book(entry: Entry): void;
   hasOutage(): boolean;
   /** Network latency. @param isLong beyond `LATE_MS` */
@@ -212,6 +214,7 @@ function pay({ ctx, teller, order, scope }: Place, payment: Payment): Promise<un
   return ctx.step<Receipt>(payment.name, (step) => transfer(teller, charge, step), {
     ...options,
     timeoutMs: payment.fault === "late" ? LATE_MS : 0,
+    ...(teller.isLimited === true && { limit: { name: "bank", count: 1 } }),
   });
 }
 

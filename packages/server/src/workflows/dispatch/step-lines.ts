@@ -12,24 +12,31 @@ export class StepLines {
   readonly #parts: LoopParts;
   #after = START;
   #nextAtMs = 0;
+  #pass: Promise<void> | undefined;
 
   constructor(parts: LoopParts) {
     this.#parts = parts;
   }
 
-  /** Does nothing before its time, so another loop can call it in each pass. @returns milliseconds until the next one */
-  async passOnce(): Promise<number> {
-    if (performance.now() >= this.#nextAtMs) {
-      const restMs = await this.#movePage();
-      this.#nextAtMs = performance.now() + restMs;
-    }
-    return Math.max(0, Math.ceil(this.#nextAtMs - performance.now()));
+  /** For the loop of timers, which must not wait for a lock here. Starts a pass if it is time. @returns milliseconds until the next one */
+  startIfDue(): number {
+    const leftMs = Math.ceil(this.#nextAtMs - performance.now());
+    if (leftMs > 0) return leftMs;
+    this.#nextAtMs = performance.now() + REST_MS.idle;
+    this.#pass ??= this.#movePage()
+      .catch(this.#parts.onError)
+      .finally(() => (this.#pass = undefined));
+    return REST_MS.idle;
   }
 
-  async #movePage(): Promise<number> {
+  async idle(): Promise<void> {
+    await this.#pass;
+  }
+
+  async #movePage(): Promise<void> {
     const { db, announce, onError } = this.#parts;
     const lines = await claimLines(db, this.#after, LINES_MAX);
-    if (lines.length === 0 && this.#after === START) return REST_MS.idle;
+    if (lines.length === 0 && this.#after === START) return;
     this.#after = lines[LINES_MAX - 1] ?? START;
     for (const [namespaceId, own] of Map.groupBy(lines, (row) => row.namespace_id)) {
       const keys = own.map(({ line }) => line);
@@ -40,6 +47,8 @@ export class StepLines {
         })
         .then(({ effects }) => announce(effects), onError);
     }
-    return this.#after === START ? REST_MS.round : REST_MS.page;
+    const timerInMs = this.#after === START ? REST_MS.round : REST_MS.page;
+    this.#nextAtMs = performance.now() + timerInMs;
+    announce({ timerInMs });
   }
 }

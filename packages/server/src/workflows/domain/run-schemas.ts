@@ -111,6 +111,7 @@ export const RunStep = resource(
     ),
     signal: optional(Type.String({ description: "The awaited signal." })),
     dueAt: optional(instant("When the wait expires.")),
+    waitsFor: optional(Type.String({ description: "The limits whose permits it waits for." })),
     childId: optional(Type.String({ description: "Its latest child run." })),
     error: optional(JobError),
     output: Type.Optional(
