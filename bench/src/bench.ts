@@ -69,7 +69,9 @@ async function bench(): Promise<void> {
   const restate =
     restateDirectory === undefined ? undefined : await restateVersions(restateDirectory);
   const engines = settings.engines.filter((name) => name !== "restate" || restate !== undefined);
-  const hasEngines = [WORKFLOWS, WORKFLOW_SHAPES, ASK].some((one) => settings.scenarios.includes(one));
+  const hasEngines = [WORKFLOWS, WORKFLOW_SHAPES, ASK].some((one) =>
+    settings.scenarios.includes(one),
+  );
   const skipped =
     hasEngines && engines.length < settings.engines.length
       ? "SKIPPED: Restate, because --restate names no directory where it is installed. See bench/README.md."

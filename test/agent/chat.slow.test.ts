@@ -17,7 +17,10 @@ import { onThisMachine } from "../until.ts";
 
 test("the example agent", { skip: whyNoBrowser() ?? false }, async (t) => {
   const stage = aStage(t);
-  const [afterRestart, afterReload] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const [afterRestart, afterReload] = [
+    Promise.withResolvers<void>(),
+    Promise.withResolvers<void>(),
+  ];
   /** The number of messages in each request. */
   const asked: number[] = [];
   using model = await startScriptedModel(async function* (request) {

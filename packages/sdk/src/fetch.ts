@@ -56,7 +56,8 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
   const options = readOptions(given, ["url", "apiKey", "namespace", "fetch", "timeoutMs", "codec"]);
   const { apiKey = "", namespace = "default" } = options;
   // The error of `fetch` would quote the key.
-  if (/[^ -~]/.test(apiKey.trim() + namespace)) refuse("apiKey and namespace must be printable ASCII");
+  if (/[^ -~]/.test(apiKey.trim() + namespace))
+    refuse("apiKey and namespace must be printable ASCII");
   const codec = readCodec(options.codec);
   const headers = {
     ...(codec && { [VALUES_HEADER]: "references" }),
@@ -68,8 +69,11 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
   const job = <Output>(id: string) =>
     jobHandle<Output>(http, { id, isDuplicate: false, state: undefined });
   return {
-    enqueue: <Output>(task: Task | Named<unknown> | string, input?: unknown, own?: EnqueueOptions) =>
-      enqueue<Output>(http, task, input, own),
+    enqueue: <Output>(
+      task: Task | Named<unknown> | string,
+      input?: unknown,
+      own?: EnqueueOptions,
+    ) => enqueue<Output>(http, task, input, own),
     job,
     getJob: async <Output>(id: string) => job<Output>(id).get(),
     runs: makeFetchRuns(http),

@@ -51,7 +51,11 @@ export async function aModel(t: TestContext, script: Script) {
 export function calling(...rounds: readonly (readonly string[])[]): Script {
   return ({ messages }) => {
     const round = messages.filter(({ role }) => role === "assistant").length;
-    const calls = rounds[round]?.map((id, at) => ({ id, tool: "work", input: { n: round * 10 + at } }));
+    const calls = rounds[round]?.map((id, at) => ({
+      id,
+      tool: "work",
+      input: { n: round * 10 + at },
+    }));
     return calls === undefined ? ["All ", "done."] : ["One ", "moment.", ...calls];
   };
 }

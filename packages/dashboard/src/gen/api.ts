@@ -797,6 +797,10 @@ export type Run = {
     readonly canUndo: boolean;
   })[];
   readonly warnings: readonly (string)[];
+  /** The key by which messages can address it. */
+  readonly uniqueKey: string | null;
+  /** Its unread messages, if it has any. */
+  readonly unreadCount: number | null;
 };
 
 export type RunChanges = {
@@ -953,10 +957,14 @@ export type RunStep = {
   readonly attempt: number | null;
   /** When that attempt began. Before it, the job waited. */
   readonly jobStartedAt: string | null;
+  /** Of these steps of a function: reply, publish, send, ask, join. */
+  readonly action: string | null;
   /** The awaited signal. */
   readonly signal: string | null;
   /** When the wait expires. */
   readonly dueAt: string | null;
+  /** The limits whose permits it waits for. */
+  readonly waitsFor: string | null;
   /** Its latest child run. */
   readonly childId: string | null;
   readonly error: {

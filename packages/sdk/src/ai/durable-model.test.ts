@@ -55,7 +55,9 @@ describe("a durable model", () => {
         if ((count += 1) <= 2) response.writeHead(429, headers()).end();
         else yield "Hi";
       });
-      const agent = anAgent((ctx) => ASK.generateText(durableModel(ctx, model, { maxAttempts: 1 })));
+      const agent = anAgent((ctx) =>
+        ASK.generateText(durableModel(ctx, model, { maxAttempts: 1 })),
+      );
       const run = await testFunction(agent, null);
 
       await run.skipTime("9m");
@@ -72,7 +74,10 @@ describe("a durable model", () => {
         return [];
       });
 
-      const run = await testFunction(anAgent((ctx) => ASK.streamText(durableModel(ctx, model))), null);
+      const run = await testFunction(
+        anAgent((ctx) => ASK.streamText(durableModel(ctx, model))),
+        null,
+      );
 
       assert.deepEqual([run.state, requests.length], ["failed", 1]);
       assert.match(run.error?.message ?? "", /No way/);
@@ -105,7 +110,10 @@ describe("a durable model", () => {
     const messages = [{ role: "user" as const, content: [file] }];
     await generateText({ model, messages, experimental_download: download });
     const agent = anAgent(async (ctx) => {
-      const { finalStep } = await generateText({ model: durableModel(ctx, model, { download }), messages });
+      const { finalStep } = await generateText({
+        model: durableModel(ctx, model, { download }),
+        messages,
+      });
       // The provider sends neither, and replays must agree on them.
       return [finalStep.response.id, finalStep.response.timestamp];
     });
@@ -139,10 +147,15 @@ describe("a durable model", () => {
     const view = async (model: LanguageModel): Promise<string> => {
       const step = await streamText({ model, prompt: "?" }).finalStep;
       const { id, timestamp } = step.response;
-      return inspect([step.content, step.usage, step.providerMetadata, id, timestamp], { depth: null });
+      return inspect([step.content, step.usage, step.providerMetadata, id, timestamp], {
+        depth: null,
+      });
     };
 
-    const run = await testFunction(anAgent((ctx) => view(durableModel(ctx, mock))), null);
+    const run = await testFunction(
+      anAgent((ctx) => view(durableModel(ctx, mock))),
+      null,
+    );
 
     assert.equal(await run.result(), await view(mock));
   });

@@ -98,7 +98,12 @@ describe("a durable tool", () => {
     const agent = anAgent(async (ctx) => {
       const waiting = toolsOf((n) => ctx.sleep(`nap ${n}`, "1h"));
       const tools = durableTools(ctx, waiting, { steps: { work: { inline: true } } });
-      await generateText({ model: durableModel(ctx, model), tools, prompt: "?", toolCallConcurrency: 1 });
+      await generateText({
+        model: durableModel(ctx, model),
+        tools,
+        prompt: "?",
+        toolCallConcurrency: 1,
+      });
       await ctx.step("afterwards", () => 1);
     });
     const run = await testFunction(agent, null);

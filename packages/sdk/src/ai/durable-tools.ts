@@ -98,7 +98,8 @@ export function durableTools<Tools extends ToolSet>(
     own.map(([name]) => name),
   );
   const wrapped = own.map(
-    ([name, tool]) => [name, durableTool(ctx, name, tool, steps.get(name), options.stream)] as const,
+    ([name, tool]) =>
+      [name, durableTool(ctx, name, tool, steps.get(name), options.stream)] as const,
   );
   return { ...tools, ...Object.fromEntries(wrapped) };
 }
@@ -119,7 +120,12 @@ function durableTool(
     if (inline) checkOptionNames(given, ["approval", "inline"]);
     if (typeof approval === "function" ? await approval(input, call) : approval) {
       const request = typeof approval === "object" ? approval : {};
-      const refusal = await askApproval(ctx, { name, toolName, toolCallId, input }, request, stream);
+      const refusal = await askApproval(
+        ctx,
+        { name, toolName, toolCallId, input },
+        request,
+        stream,
+      );
       if (refusal !== undefined) return refusal;
     }
     try {

@@ -71,7 +71,10 @@ for (const [way, ask] of Object.entries(ASK)) {
       });
       // With a wait beside it, the run is suspended if the library needs a timer or I/O.
       const agent = anAgent((ctx) =>
-        Promise.race([ask(durableModel(ctx, model), durableTools(ctx, tools)), ctx.sleep("z", "1d")]),
+        Promise.race([
+          ask(durableModel(ctx, model), durableTools(ctx, tools)),
+          ctx.sleep("z", "1d"),
+        ]),
       );
 
       const end = await runWithKills(agent, server);
@@ -103,7 +106,9 @@ for (const [way, ask] of Object.entries(ASK)) {
         response.writeHead(503).end();
         return [];
       });
-      const agent = anAgent((ctx) => ask(durableModel(ctx, model), durableTools(ctx, toolsOf(String))));
+      const agent = anAgent((ctx) =>
+        ask(durableModel(ctx, model), durableTools(ctx, toolsOf(String))),
+      );
 
       const run = await testFunction(agent, null);
 
@@ -164,7 +169,9 @@ it("an agent's history grows linearly with its turns", async (t) => {
   const bytesOf = async (length: number): Promise<number> => {
     const { model } = await aModel(t, calling(...Array.from({ length }, () => ["a"])));
     const tools = toolsOf(() => "x".repeat(2_000));
-    const agent = anAgent((ctx) => ASK.generateText(durableModel(ctx, model), durableTools(ctx, tools)));
+    const agent = anAgent((ctx) =>
+      ASK.generateText(durableModel(ctx, model), durableTools(ctx, tools)),
+    );
     const run = await testFunction(agent, null);
     await run.result();
     return JSON.stringify(run.steps).length;

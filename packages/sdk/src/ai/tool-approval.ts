@@ -36,7 +36,12 @@ export async function askApproval(
     ctx
       .approval(step, { title: `Call ${call.toolName}?`, details, ...options })
       .then(() => undefined, refusalOf),
-    tell("request", { type: "approval-request", step, ...call, ...(isShort && { input: details }) }),
+    tell("request", {
+      type: "approval-request",
+      step,
+      ...call,
+      ...(isShort && { input: details }),
+    }),
   ]);
   await tell("response", { type: "approval-response", step, isApproved: refusal === undefined });
   return refusal;

@@ -105,7 +105,10 @@ async function recover(
   const run: StepCode["run"] =
     undo.by === "call" ? async (own) => undo.input(trusted(await resultOf(own))) : resultOf;
   try {
-    const value = await replay.begin({ ...again, work: { run, maxAttempts: 1, timeoutMs, limits } });
+    const value = await replay.begin({
+      ...again,
+      work: { run, maxAttempts: 1, timeoutMs, limits },
+    });
     return undo.by === "call" ? undo.call(value) : compensationOf(undoing, step, undo, value);
   } catch (failure) {
     if (undo.by === "call" || !(failure instanceof StepFailed) || !UNSTORABLE.has(failure.code))

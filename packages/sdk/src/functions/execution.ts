@@ -96,7 +96,10 @@ export class Execution {
     } catch (error) {
       for (const attempt of this.#running.values()) attempt.abort(error);
       // Permits end with this job.
-      while ([...this.#running.keys()].some(isLimited) && (await this.#course.wait(LIMITED_GRACE_MS)));
+      while (
+        [...this.#running.keys()].some(isLimited) &&
+        (await this.#course.wait(LIMITED_GRACE_MS))
+      );
       throw error;
     } finally {
       signal.removeEventListener("abort", abort);
@@ -315,7 +318,10 @@ export class Execution {
     for (let records = takeBatch(this.#outbox), hasMore = true; hasMore; records = []) {
       for (const { record, limits } of records) {
         if (record !== undefined && limits !== undefined)
-          (asking ??= new Map<string, boolean>()).set(record.name, replay.history.isInDoubt(record.name));
+          (asking ??= new Map<string, boolean>()).set(
+            record.name,
+            replay.history.isInDoubt(record.name),
+          );
       }
       const isIdle = this.#running.size + this.#announced.size === 0 && asking === undefined;
       const ack = await this.host.checkpoint(

@@ -21,7 +21,8 @@ const RATE_OPTIONS = ["count", "perMs", "burst", "isWindowed"];
 
 /** A server that knows no limits of steps carries out this request instead, so the step never runs unlimited. */
 const ASK_AGAIN = '{"wait":{"forMs":10000}}';
-const UNSUPPORTED = "A step with a limit has waited for a server that supports it. Upgrade all servers.";
+const UNSUPPORTED =
+  "A step with a limit has waited for a server that supports it. Upgrade all servers.";
 /** As for jobs. The server cannot tell: to it, each request for permits is progress. */
 const LOSSES_MAX = 10;
 

@@ -11,7 +11,11 @@ interface ValueStubs {
 }
 
 /** @param limits of each part */
-export function valueCalls(target: CallTarget, valueParts: ValueStubs, limits: CallLimits): ValueCalls {
+export function valueCalls(
+  target: CallTarget,
+  valueParts: ValueStubs,
+  limits: CallLimits,
+): ValueCalls {
   const options = { ...limits, repeat: "safe", waitsForRateLimit: true } as const;
   return {
     limits: () =>

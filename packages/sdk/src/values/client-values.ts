@@ -199,4 +199,3 @@ function asItemError(error: unknown, index: number): unknown {
     details,
   );
 }
-

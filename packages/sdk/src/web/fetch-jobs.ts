@@ -3,7 +3,11 @@ import { JobFailedError, BatonError, lacksDefinition, refuse } from "../base/err
 import { jsonText } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import { readEnqueueOptions, toWireDebounce, type EnqueueOptions } from "../jobs/enqueue-options.ts";
+import {
+  readEnqueueOptions,
+  toWireDebounce,
+  type EnqueueOptions,
+} from "../jobs/enqueue-options.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
 import { optionsAt } from "../jobs/option-table.ts";
 import { pickOptions } from "../jobs/option.ts";

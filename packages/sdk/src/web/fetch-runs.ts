@@ -6,8 +6,18 @@ import { readEnqueueOptions, toWireDebounce } from "../jobs/enqueue-options.ts";
 import { RUN_OPTIONS } from "../jobs/option-table.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
 import { readOptions } from "../time/time-options.ts";
-import { readKeyAddress, type KeyAddress, type RunMessage, type SentMessage } from "../workflows/run-address.ts";
-import { RunFailedError, type CancelRunOptions, type RunHandle, type WaitOptions } from "../workflows/run-handle.ts";
+import {
+  readKeyAddress,
+  type KeyAddress,
+  type RunMessage,
+  type SentMessage,
+} from "../workflows/run-address.ts";
+import {
+  RunFailedError,
+  type CancelRunOptions,
+  type RunHandle,
+  type WaitOptions,
+} from "../workflows/run-handle.ts";
 import type { Runs, RunSignal, StartRunOptions } from "../workflows/runs.ts";
 import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
 import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
@@ -68,7 +78,7 @@ export function makeFetchRuns(http: Http): FetchRuns {
     },
   });
   const addressed = async (to: Address, message: RunMessage) => ({
-    ...(encodeMessage(message)),
+    ...encodeMessage(message),
     to: await addressText(to),
   });
   const runs: FetchRuns = {
@@ -118,7 +128,9 @@ export function makeFetchRuns(http: Http): FetchRuns {
     send: async (to: Address, message: RunMessage, misplaced?: unknown) => {
       refuseTransaction("the fetch client", misplaced);
       const body = messageBody(await addressed(to, message));
-      return withWorkflow(http, startedBy(to), () => http.call<SentMessage>("POST", "/messages", { body }));
+      return withWorkflow(http, startedBy(to), () =>
+        http.call<SentMessage>("POST", "/messages", { body }),
+      );
     },
     ask: async <Reply>(to: Address, given: RunMessage, options?: WaitOptions) => {
       const message = await addressed(to, given);
@@ -195,7 +207,8 @@ async function withWorkflow<Answer>(
     await http
       .call("PUT", `/workflows/${segment("workflow", target.name)}`, call)
       .catch((refusal: unknown) => {
-        if (!(refusal instanceof BatonError) || refusal.code !== "precondition_failed") throw refusal;
+        if (!(refusal instanceof BatonError) || refusal.code !== "precondition_failed")
+          throw refusal;
       });
     return send();
   }

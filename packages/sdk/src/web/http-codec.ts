@@ -9,9 +9,12 @@ import type { Http, HttpCodec } from "./http.ts";
 export function httpCodec(http: Http, codec: Codec): HttpCodec {
   const headers = { "content-type": "application/octet-stream" };
   const store: PartStore = {
-    put: ({ id, index, data }) => http.call("PUT", `/values/${id}/parts/${index}`, { body: unshared(data), headers }),
+    put: ({ id, index, data }) =>
+      http.call("PUT", `/values/${id}/parts/${index}`, { body: unshared(data), headers }),
     get: async ({ id, index }) =>
-      new Uint8Array(await http.exchange("GET", `/values/${id}/parts/${index}`, {}, (one) => one.arrayBuffer())),
+      new Uint8Array(
+        await http.exchange("GET", `/values/${id}/parts/${index}`, {}, (one) => one.arrayBuffer()),
+      ),
   };
   let limits: (ValueLimits & { readonly isSupported: boolean }) | undefined;
   return {
@@ -22,7 +25,13 @@ export function httpCodec(http: Http, codec: Codec): HttpCodec {
       if (limits?.isSupported !== true) limits = await http.call("GET", "/values/limits");
       if (limits?.isSupported !== true) throw needsUpgrade();
       const isCompared = body.includes('"idempotencyKey":');
-      return sealMembers(bytesOf(body), { ...limits, store, codec, isCompared, namesSecrets: path === "/jobs" });
+      return sealMembers(bytesOf(body), {
+        ...limits,
+        store,
+        codec,
+        isCompared,
+        namesSecrets: path === "/jobs",
+      });
     },
   };
 }

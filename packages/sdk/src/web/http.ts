@@ -105,7 +105,12 @@ export class Http {
   }
 
   /** The same for any kind of body. */
-  async exchange<Answer>(method: Method, path: string, call: Call, read: (response: Response) => Promise<Answer>): Promise<Answer> {
+  async exchange<Answer>(
+    method: Method,
+    path: string,
+    call: Call,
+    read: (response: Response) => Promise<Answer>,
+  ): Promise<Answer> {
     const { signal, waitMs = 0, body = "" } = call;
     // The wall clock, which also counts the time for which the runtime is frozen.
     const startMs = Date.now();
@@ -117,7 +122,9 @@ export class Http {
     for (let failures = 0; ; failures += 1) {
       const watchdog = new Watchdog(signal);
       try {
-        return await watchdog.within(Math.ceil(Math.min(tryMs + waitMs, leftMs())), async () => read(await this.#open(method, path, call, watchdog.signal)));
+        return await watchdog.within(Math.ceil(Math.min(tryMs + waitMs, leftMs())), async () =>
+          read(await this.#open(method, path, call, watchdog.signal)),
+        );
       } catch (cause) {
         signal?.throwIfAborted();
         const error = this.#errorOf(cause);
@@ -214,9 +221,7 @@ export class Http {
   }
 
   #problemOf(text: string): BatonError {
-    const problem = this.#parse<Pick<BatonError, "code" | "details"> & { detail: string }>(
-      text,
-    );
+    const problem = this.#parse<Pick<BatonError, "code" | "details"> & { detail: string }>(text);
     return new BatonError(problem.code, problem.detail, problem.details);
   }
 

@@ -2,7 +2,12 @@
 import type { JsonOf } from "../base/json-type.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import type { StreamEvent } from "../portable/stream-events.ts";
-import { nameOf, type ReadStream, type ReadStreamOptions, type StreamDefinition } from "../streams/stream.ts";
+import {
+  nameOf,
+  type ReadStream,
+  type ReadStreamOptions,
+  type StreamDefinition,
+} from "../streams/stream.ts";
 import type { StreamInfo } from "../streams/streams.ts";
 import type { Http, Watch } from "./http.ts";
 import { queryOf, segment } from "./request-text.ts";

@@ -143,7 +143,10 @@ export async function workflowModule(
     parts,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
-    due: { timers: async () => Math.min(await timers.passOnce(), stepLines.startIfDue()), messages: messages.passOnce },
+    due: {
+      timers: async () => Math.min(await timers.passOnce(), stepLines.startIfDue()),
+      messages: messages.passOnce,
+    },
     owners: { run: runOwner(runs) },
     prune: pruneRuns,
     stop: async () => {

@@ -24,7 +24,10 @@ function limited(limit: StepLimit | undefined, code: Code, name: string = random
   return workflow({
     name,
     async run(input: number, ctx) {
-      await ctx.step("work", (step) => code(input, step), { limit, compensate: { byKey: () => null } });
+      await ctx.step("work", (step) => code(input, step), {
+        limit,
+        compensate: { byKey: () => null },
+      });
     },
   });
 }
@@ -51,7 +54,8 @@ function aGauge() {
 
 describe("limited steps", { timeout: 110_000 }, () => {
   const baton = new TestedBaton();
-  const start = async (name: string, input: number) => (await baton.client.runs.start(name, input)).id;
+  const start = async (name: string, input: number) =>
+    (await baton.client.runs.start(name, input)).id;
   const ends = (ids: readonly string[]) =>
     Promise.all(ids.map(async (id) => (await baton.client.runs.wait(id)).state));
   const startWaiting = async (name: string, input: number) => {
@@ -78,8 +82,15 @@ describe("limited steps", { timeout: 110_000 }, () => {
               await Promise.all([gauge.use(key, permits, ms), gauge.use("all", 1, ms)]);
               if (fate === 0 && attempt === 1) throw new Error("once");
             };
-            const work = ctx.step(step, code, { limits, retry, maxAttempts: 2, timeoutMs: fate === 1 ? 5 : 0 });
-            return fate === 2 ? ctx.race(`${step} race`, { work, late: ctx.sleep(`${step} late`, 20) }) : work;
+            const work = ctx.step(step, code, {
+              limits,
+              retry,
+              maxAttempts: 2,
+              timeoutMs: fate === 1 ? 5 : 0,
+            });
+            return fate === 2
+              ? ctx.race(`${step} race`, { work, late: ctx.sleep(`${step} late`, 20) })
+              : work;
           });
           await Promise.allSettled(steps);
         },
@@ -103,7 +114,10 @@ describe("limited steps", { timeout: 110_000 }, () => {
 
   it("keep their rate, also after a time without workers", async () => {
     const starts: number[] = [];
-    const made = limited({ rate: { count: 1, perMs: 300, burst: 2 } }, () => void starts.push(performance.now()));
+    const made = limited(
+      { rate: { count: 1, perMs: 300, burst: 2 } },
+      () => void starts.push(performance.now()),
+    );
     const first = await baton.worker({ workflows: [made] });
     const ids = await Promise.all(Array.from({ length: 9 }, (_, input) => start(made.name, input)));
     await until(() => starts.length >= 3);
@@ -209,7 +223,9 @@ describe("limited steps", { timeout: 110_000 }, () => {
       name: "tested",
       async run(names: string[], ctx) {
         const limit = { count: 2 };
-        await Promise.all(names.map((name) => ctx.step(name, () => gauge.use("", 1, 5), { limit })));
+        await Promise.all(
+          names.map((name) => ctx.step(name, () => gauge.use("", 1, 5), { limit })),
+        );
       },
     });
 

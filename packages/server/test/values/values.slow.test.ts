@@ -113,8 +113,12 @@ describe("opaque values", () => {
         const job = await own.enqueue(echo, value);
         const to = { workflow: mirror, key: job.id, start: {} };
 
-        assert.deepEqual([await job.result(), await own.runs.ask(to, { name: "show", payload: value })], [value, value]);
-        if (options.codec) await assert.rejects(server.connect({ namespace: "secure" }).getJob(job.id), /encrypted/);
+        assert.deepEqual(
+          [await job.result(), await own.runs.ask(to, { name: "show", payload: value })],
+          [value, value],
+        );
+        if (options.codec)
+          await assert.rejects(server.connect({ namespace: "secure" }).getJob(job.id), /encrypted/);
       }
     }
   });

@@ -24,7 +24,8 @@ export function RequestDetails({ text }: { readonly text: string | null }) {
   if (text === null) return null;
   const shown = (value: string) =>
     value.startsWith('"') ? visibleText(parse<string>(value)) : withOpaqueValues(formatJson(value));
-  if (hasOpaqueForm(text) || !text.startsWith("{")) return <p className={styles.value}>{shown(text)}</p>;
+  if (hasOpaqueForm(text) || !text.startsWith("{"))
+    return <p className={styles.value}>{shown(text)}</p>;
   return (
     <dl className={styles.details}>
       {[...rawMembers(text)].map(([name, value]) => (

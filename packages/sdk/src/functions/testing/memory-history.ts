@@ -130,7 +130,10 @@ export class MemoryHistory {
     if (limits === undefined) return release !== undefined;
     this.#permits.ask(record.name, limits);
     const started = { state: "running", attempts: record.attempts + 1 };
-    this.append({ ...record, ...(this.#permits.allows(record.name) ? started : { waitsFor: "a limit" }) });
+    this.append({
+      ...record,
+      ...(this.#permits.allows(record.name) ? started : { waitsFor: "a limit" }),
+    });
     return true;
   }
 

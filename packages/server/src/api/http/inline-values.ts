@@ -45,8 +45,11 @@ export async function* inlined(request: FastifyRequest, text: string): AsyncGene
   // Absent on public routes.
   const operations: Operations | undefined = request.operations;
   // One encrypted value must not fail a list, or the confirmation of a change.
-  const isIncidental = text.startsWith('{"items":') || request.routeOptions.url?.match(/\/(?:cancel|redrive)$/);
-  const pieces = piecesOf(text).map((one) => (isIncidental && typeof one !== "string" && one.keyId !== "" ? one.text : one));
+  const isIncidental =
+    text.startsWith('{"items":') || request.routeOptions.url?.match(/\/(?:cancel|redrive)$/);
+  const pieces = piecesOf(text).map((one) =>
+    isIncidental && typeof one !== "string" && one.keyId !== "" ? one.text : one,
+  );
   if (pieces.some((one) => typeof one !== "string" && (one.keyId !== "" || !operations))) {
     const message =
       "The response has a value that is encrypted, or too large for this route. Read it with a client that has the codec, or send the header Baton-Values: references.";

@@ -107,7 +107,9 @@ export const RunStep = resource(
     ),
     jobStartedAt: optional(instant("When that attempt began. Before it, the job waited.")),
     action: optional(
-      Type.String({ description: "Of these steps of a function: reply, publish, send, ask, join." }),
+      Type.String({
+        description: "Of these steps of a function: reply, publish, send, ask, join.",
+      }),
     ),
     signal: optional(Type.String({ description: "The awaited signal." })),
     dueAt: optional(instant("When the wait expires.")),

@@ -181,7 +181,11 @@ export async function claimTakeDue(tx: Db, runId: string, nowMs: number): Promis
 }
 
 /** Deletes claims of a locked run, unless their code runs. It never waits: a step that it skips misses its turn. @param steps absent: all */
-export async function claimWithdraw(tx: Db, runId: string, steps?: readonly string[]): Promise<void> {
+export async function claimWithdraw(
+  tx: Db,
+  runId: string,
+  steps?: readonly string[],
+): Promise<void> {
   await tx.query(sql`
     delete from baton.step_claim
      where id = any(array(
@@ -229,7 +233,11 @@ export function stepKeyGet(
 }
 
 /** Moves the times of keys forward. */
-export async function stepKeyPut(tx: Db, namespaceId: number, keys: readonly KeyRow[]): Promise<void> {
+export async function stepKeyPut(
+  tx: Db,
+  namespaceId: number,
+  keys: readonly KeyRow[],
+): Promise<void> {
   await tx.query(
     sql`
     insert into baton.step_limit_key as stored (namespace_id, key, next_ms, opens_ms)

@@ -34,7 +34,10 @@ export interface LimitedCheckpoint extends HeldCheckpoint {
 export async function exchangePermits(
   tx: Db,
   checkpoints: readonly LimitedCheckpoint[],
-): Promise<{ readonly answers: ReadonlyMap<CheckedRecord, CheckedRecord>; readonly effects: Effects }> {
+): Promise<{
+  readonly answers: ReadonlyMap<CheckedRecord, CheckedRecord>;
+  readonly effects: Effects;
+}> {
   const byNamespace = Map.groupBy(checkpoints, ({ namespaceId }) => namespaceId);
   const namespaceIds = [...byNamespace.keys()].toSorted((a, b) => a - b);
   await store.claimLock(tx, namespaceIds);
@@ -77,7 +80,8 @@ export async function moveLines(
     store.stepKeyGet(tx, namespaceId, wanted),
   ]);
   const claims = new Map<number, store.ClaimRow & Claim>();
-  for (const row of active) claims.set(row.id, { ...row, state: row.job_id === null ? "due" : "running" });
+  for (const row of active)
+    claims.set(row.id, { ...row, state: row.job_id === null ? "due" : "running" });
   for (const row of asking) claims.set(row.id, { ...row, state: "asking" });
   for (const [line, rows] of Map.groupBy(inLine, (row) => row.line ?? "")) {
     for (const row of rows) {
@@ -112,7 +116,10 @@ export async function moveLines(
 }
 
 /** Takes the steps that a decision has ended or discarded out of their lines. */
-export async function leaveLines(tx: Db, { facts, records, anew, end }: FunctionDraft): Promise<void> {
+export async function leaveLines(
+  tx: Db,
+  { facts, records, anew, end }: FunctionDraft,
+): Promise<void> {
   if ((anew ?? end) !== undefined) return store.claimWithdraw(tx, facts.id);
   const names = records.flatMap((one) => (one.kind === "step" && isFinal(one) ? one.name : []));
   if (names.length > 0) await store.claimWithdraw(tx, facts.id, names);

@@ -58,7 +58,11 @@ export interface StepRecord {
     | number
     | undefined;
   /** When a wait ends or times out, in Unix time. From a worker, it replaces the time in the request. */
-  dueMs?: number | undefined;
+  dueMs?:
+    | number
+    | undefined;
+  /** Of a step that waits for permits: its limits, in words. Set by the server. */
+  waitsFor?: string | undefined;
 }
 
 export interface NewStepRecord {
@@ -78,7 +82,20 @@ export interface NewStepRecord {
     | string
     | undefined;
   /** Shown with the run. */
-  warning?: string | undefined;
+  warning?:
+    | string
+    | undefined;
+  /** With the kind step and the state waiting: asks for permits. A JSON array of { name?, key?, count?, rate?, permits? }. */
+  limits?:
+    | string
+    | undefined;
+  /** Gives the permits of the attempt back. The record is not appended. */
+  release?: PermitRelease | undefined;
+}
+
+export interface PermitRelease {
+  /** After a rate limit error: for how long no step with these keys may start. */
+  closesMs: number;
 }
 
 export interface ReturnedSignal {
@@ -156,6 +173,7 @@ function createBaseStepRecord(): StepRecord {
     isCleanUp: undefined,
     arrival: undefined,
     dueMs: undefined,
+    waitsFor: undefined,
   };
 }
 
@@ -217,6 +235,9 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     if (message.dueMs !== undefined) {
       writer.uint32(152).int64(message.dueMs);
+    }
+    if (message.waitsFor !== undefined) {
+      writer.uint32(202).string(message.waitsFor);
     }
     return writer;
   },
@@ -386,6 +407,14 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.dueMs = longToNumber(reader.int64());
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -424,6 +453,7 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.isCleanUp = object.isCleanUp ?? undefined;
     message.arrival = object.arrival ?? undefined;
     message.dueMs = object.dueMs ?? undefined;
+    message.waitsFor = object.waitsFor ?? undefined;
     return message;
   },
 };
@@ -436,6 +466,8 @@ function createBaseNewStepRecord(): NewStepRecord {
     returned: [],
     idempotencyKey: undefined,
     warning: undefined,
+    limits: undefined,
+    release: undefined,
   };
 }
 
@@ -458,6 +490,12 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
     }
     if (message.warning !== undefined) {
       writer.uint32(50).string(message.warning);
+    }
+    if (message.limits !== undefined) {
+      writer.uint32(90).string(message.limits);
+    }
+    if (message.release !== undefined) {
+      PermitRelease.encode(message.release, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -523,6 +561,22 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
             message.warning = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.limits = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.release = PermitRelease.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -548,6 +602,65 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
     message.returned = object.returned?.map((e) => ReturnedSignal.fromPartial(e)) || [];
     message.idempotencyKey = object.idempotencyKey ?? undefined;
     message.warning = object.warning ?? undefined;
+    message.limits = object.limits ?? undefined;
+    message.release = (object.release !== undefined && object.release !== null)
+      ? PermitRelease.fromPartial(object.release)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePermitRelease(): PermitRelease {
+  return { closesMs: 0 };
+}
+
+export const PermitRelease: MessageFns<PermitRelease> = {
+  encode(message: PermitRelease, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.closesMs !== 0) {
+      writer.uint32(8).int64(message.closesMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PermitRelease {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePermitRelease();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.closesMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PermitRelease>, I>>(base?: I): PermitRelease {
+    return PermitRelease.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PermitRelease>, I>>(object: I): PermitRelease {
+    const message = createBasePermitRelease();
+    message.closesMs = object.closesMs ?? 0;
     return message;
   },
 };

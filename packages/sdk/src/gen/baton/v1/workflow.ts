@@ -288,7 +288,15 @@ export interface Run {
   /** Of all steps, also those outside the requested range. Absent in lists. */
   stepCount: number;
   /** Of a run in the state running: active (it or a run below it has a job that is due), waiting, paused, stopping. */
-  activity?: string | undefined;
+  activity?:
+    | string
+    | undefined;
+  /** The key by which messages can address it. Absent in lists. */
+  uniqueKey?:
+    | string
+    | undefined;
+  /** Its unread messages, if it has any. Absent in lists. */
+  unreadCount?: number | undefined;
 }
 
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
@@ -383,12 +391,20 @@ export interface RunStep {
   execution?:
     | number
     | undefined;
+  /** Of these steps of a function: reply, publish, send, ask, join. */
+  action?:
+    | string
+    | undefined;
   /** The size of a large output of a wait, or of a step of a function. GetStep returns it. */
   outputBytes?:
     | number
     | undefined;
   /** Of a step of a function: what its latest attempt has last reported, as JSON. */
-  progress?: Buffer | undefined;
+  progress?:
+    | Buffer
+    | undefined;
+  /** Of a step of a function that waits for permits: its limits, in words. */
+  waitsFor?: string | undefined;
 }
 
 /** Identities with one of these names or one of these roles. */
@@ -544,6 +560,24 @@ export interface GetApprovalLinkRequest {
 
 export interface GetApprovalLinkResponse {
   url: string;
+}
+
+export interface CreateRunTokenRequest {
+  runId: string;
+  streams: string[];
+  messages: string[];
+  state: string[];
+  /** Who gets it. Each subject has message ids of its own. */
+  subject?:
+    | string
+    | undefined;
+  /** Default: 15 minutes. At most 24 hours. */
+  expiresInMs?: number | undefined;
+}
+
+export interface RunToken {
+  token: string;
+  expiresAt: Date | undefined;
 }
 
 export interface DeleteWorkflowRequest {
@@ -2885,6 +2919,8 @@ function createBaseRun(): Run {
     warnings: [],
     stepCount: 0,
     activity: undefined,
+    uniqueKey: undefined,
+    unreadCount: undefined,
   };
 }
 
@@ -2961,6 +2997,12 @@ export const Run: MessageFns<Run> = {
     }
     if (message.activity !== undefined) {
       writer.uint32(194).string(message.activity);
+    }
+    if (message.uniqueKey !== undefined) {
+      writer.uint32(202).string(message.uniqueKey);
+    }
+    if (message.unreadCount !== undefined) {
+      writer.uint32(208).int32(message.unreadCount);
     }
     return writer;
   },
@@ -3170,6 +3212,22 @@ export const Run: MessageFns<Run> = {
             message.activity = reader.string();
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.uniqueKey = reader.string();
+            continue;
+          }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.unreadCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3215,6 +3273,8 @@ export const Run: MessageFns<Run> = {
     message.warnings = object.warnings?.map((e) => e) || [];
     message.stepCount = object.stepCount ?? 0;
     message.activity = object.activity ?? undefined;
+    message.uniqueKey = object.uniqueKey ?? undefined;
+    message.unreadCount = object.unreadCount ?? undefined;
     return message;
   },
 };
@@ -3428,8 +3488,10 @@ function createBaseRunStep(): RunStep {
     title: undefined,
     details: undefined,
     execution: undefined,
+    action: undefined,
     outputBytes: undefined,
     progress: undefined,
+    waitsFor: undefined,
   };
 }
 
@@ -3510,11 +3572,17 @@ export const RunStep: MessageFns<RunStep> = {
     if (message.execution !== undefined) {
       writer.uint32(200).int32(message.execution);
     }
+    if (message.action !== undefined) {
+      writer.uint32(234).string(message.action);
+    }
     if (message.outputBytes !== undefined) {
       writer.uint32(208).int32(message.outputBytes);
     }
     if (message.progress !== undefined) {
       writer.uint32(242).bytes(message.progress);
+    }
+    if (message.waitsFor !== undefined) {
+      writer.uint32(250).string(message.waitsFor);
     }
     return writer;
   },
@@ -3732,6 +3800,14 @@ export const RunStep: MessageFns<RunStep> = {
             message.execution = reader.int32();
             continue;
           }
+          case 29: {
+            if (tag !== 234) {
+              break;
+            }
+
+            message.action = reader.string();
+            continue;
+          }
           case 26: {
             if (tag !== 208) {
               break;
@@ -3746,6 +3822,14 @@ export const RunStep: MessageFns<RunStep> = {
             }
 
             message.progress = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
             continue;
           }
         }
@@ -3798,8 +3882,10 @@ export const RunStep: MessageFns<RunStep> = {
     message.title = object.title ?? undefined;
     message.details = object.details ?? undefined;
     message.execution = object.execution ?? undefined;
+    message.action = object.action ?? undefined;
     message.outputBytes = object.outputBytes ?? undefined;
     message.progress = object.progress ?? undefined;
+    message.waitsFor = object.waitsFor ?? undefined;
     return message;
   },
 };
@@ -5623,6 +5709,188 @@ export const GetApprovalLinkResponse: MessageFns<GetApprovalLinkResponse> = {
   fromPartial<I extends Exact<DeepPartial<GetApprovalLinkResponse>, I>>(object: I): GetApprovalLinkResponse {
     const message = createBaseGetApprovalLinkResponse();
     message.url = object.url ?? "";
+    return message;
+  },
+};
+
+function createBaseCreateRunTokenRequest(): CreateRunTokenRequest {
+  return { runId: "", streams: [], messages: [], state: [], subject: undefined, expiresInMs: undefined };
+}
+
+export const CreateRunTokenRequest: MessageFns<CreateRunTokenRequest> = {
+  encode(message: CreateRunTokenRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    for (const v of message.streams) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.messages) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.state) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.subject !== undefined) {
+      writer.uint32(42).string(message.subject);
+    }
+    if (message.expiresInMs !== undefined) {
+      writer.uint32(48).int64(message.expiresInMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateRunTokenRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateRunTokenRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.streams.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.messages.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.state.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.expiresInMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CreateRunTokenRequest>, I>>(base?: I): CreateRunTokenRequest {
+    return CreateRunTokenRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CreateRunTokenRequest>, I>>(object: I): CreateRunTokenRequest {
+    const message = createBaseCreateRunTokenRequest();
+    message.runId = object.runId ?? "";
+    message.streams = object.streams?.map((e) => e) || [];
+    message.messages = object.messages?.map((e) => e) || [];
+    message.state = object.state?.map((e) => e) || [];
+    message.subject = object.subject ?? undefined;
+    message.expiresInMs = object.expiresInMs ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRunToken(): RunToken {
+  return { token: "", expiresAt: undefined };
+}
+
+export const RunToken: MessageFns<RunToken> = {
+  encode(message: RunToken, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunToken {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunToken();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunToken>, I>>(base?: I): RunToken {
+    return RunToken.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunToken>, I>>(object: I): RunToken {
+    const message = createBaseRunToken();
+    message.token = object.token ?? "";
+    message.expiresAt = object.expiresAt ?? undefined;
     return message;
   },
 };
@@ -8387,6 +8655,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** A token with which a browser uses named streams, messages and state of a run. */
+    createToken: {
+      name: "CreateToken",
+      requestType: CreateRunTokenRequest as typeof CreateRunTokenRequest,
+      requestStream: false,
+      responseType: RunToken as typeof RunToken,
+      responseStream: false,
+      options: {},
+    },
     /** How many runs match a filter, by state and workflow. */
     count: {
       name: "Count",
@@ -8688,6 +8965,17 @@ export const RunServiceService = {
       Buffer.from(GetApprovalLinkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetApprovalLinkResponse => GetApprovalLinkResponse.decode(value),
   },
+  /** A token with which a browser uses named streams, messages and state of a run. */
+  createToken: {
+    path: "/baton.v1.RunService/CreateToken" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CreateRunTokenRequest): Buffer =>
+      Buffer.from(CreateRunTokenRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CreateRunTokenRequest => CreateRunTokenRequest.decode(value),
+    responseSerialize: (value: RunToken): Buffer => Buffer.from(RunToken.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunToken => RunToken.decode(value),
+  },
   /** How many runs match a filter, by state and workflow. */
   count: {
     path: "/baton.v1.RunService/Count" as const,
@@ -8793,6 +9081,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink: handleUnaryCall<GetApprovalLinkRequest, GetApprovalLinkResponse>;
+  /** A token with which a browser uses named streams, messages and state of a run. */
+  createToken: handleUnaryCall<CreateRunTokenRequest, RunToken>;
   /** How many runs match a filter, by state and workflow. */
   count: handleUnaryCall<CountRunsRequest, RunCounts>;
   /** The approvals that wait for a decision. */
@@ -9188,6 +9478,22 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetApprovalLinkResponse) => void,
+  ): ClientUnaryCall;
+  /** A token with which a browser uses named streams, messages and state of a run. */
+  createToken(
+    request: CreateRunTokenRequest,
+    callback: (error: ServiceError | null, response: RunToken) => void,
+  ): ClientUnaryCall;
+  createToken(
+    request: CreateRunTokenRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunToken) => void,
+  ): ClientUnaryCall;
+  createToken(
+    request: CreateRunTokenRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunToken) => void,
   ): ClientUnaryCall;
   /** How many runs match a filter, by state and workflow. */
   count(

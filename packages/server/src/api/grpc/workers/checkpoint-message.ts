@@ -30,7 +30,10 @@ export function recordFromMessage(
 ): SentRecord {
   const head = headOf(message.record);
   if (message.release !== undefined)
-    return { record: head, release: { closesMs: Math.min(message.release.closesMs, DELAY_MS_MAX) } };
+    return {
+      record: head,
+      release: { closesMs: Math.min(message.release.closesMs, DELAY_MS_MAX) },
+    };
   const isRequest = head.state === "waiting";
   const bytes = isRequest ? message.request : message.record?.output;
   const limits = isRequest
@@ -61,7 +64,15 @@ export function recordFromMessage(
   if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
   const request = json && exactJson(json.value, json.text);
   const stepLimits = message.limits === undefined ? undefined : limitsOf(message.limits);
-  return { record: head, limits: stepLimits, request, fillsSecrets, idempotencyKey, returned, warning };
+  return {
+    record: head,
+    limits: stepLimits,
+    request,
+    fillsSecrets,
+    idempotencyKey,
+    returned,
+    warning,
+  };
 }
 
 /** @returns null for text that is too large or no JSON, which fails the step */

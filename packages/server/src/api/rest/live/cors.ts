@@ -23,7 +23,8 @@ export function corsHeadersFor(path: string): Readonly<Record<string, string>> {
 
 /** Call it before any check, so that a page can read the refusal. @returns whether it has answered a preflight */
 export function allowOrigins(request: FastifyRequest, reply: FastifyReply): boolean {
-  if (!isLivePath(request.url) || !isLivePath(request.routeOptions.url ?? request.url)) return false;
+  if (!isLivePath(request.url) || !isLivePath(request.routeOptions.url ?? request.url))
+    return false;
   void reply.headers(CORS_HEADERS);
   if (request.method !== "OPTIONS") return false;
   void reply.code(204).headers(PREFLIGHT_HEADERS).send();

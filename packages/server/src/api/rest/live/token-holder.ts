@@ -5,7 +5,12 @@ import type { Entrance } from "../../../app/entrance.ts";
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import type { Caller } from "../../../base/scope.ts";
-import { permissionsFor, tokenExpired, type GrantKind, type RunGrant } from "../../../workflows/domain/run-token.ts";
+import {
+  permissionsFor,
+  tokenExpired,
+  type GrantKind,
+  type RunGrant,
+} from "../../../workflows/domain/run-token.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { memberOf } from "../../http/json-body.ts";
 

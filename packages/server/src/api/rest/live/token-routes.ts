@@ -18,7 +18,9 @@ export function tokenRoutes(app: HttpApp): void {
       messages: names,
       state: names,
       subject: optional(Type.String({ description: "Who gets it. Each has its own message ids." })),
-      expiresInMs: optional(Type.Integer({ description: "Default: 15 minutes. At most 24 hours." })),
+      expiresInMs: optional(
+        Type.Integer({ description: "Default: 15 minutes. At most 24 hours." }),
+      ),
     }),
     response: {
       200: viewOf(resource({ token: Type.String(), expiresAt: instant() })),

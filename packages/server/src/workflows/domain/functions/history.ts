@@ -116,7 +116,8 @@ export function isDone({ state }: Pick<RecordHead, "state">): boolean {
 /** Whether a step may have had its effect, although it has not succeeded. */
 export function isInDoubt(step: RecordHead): boolean {
   const { state, attempts = 0 } = step;
-  const isCutOff = (attempts > 0 && state !== "failed") || (state === "waiting" && step.kind !== "step");
+  const isCutOff =
+    (attempts > 0 && state !== "failed") || (state === "waiting" && step.kind !== "step");
   return state !== "succeeded" && (step.isInDoubt ?? isCutOff);
 }
 

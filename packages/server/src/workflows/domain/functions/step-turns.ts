@@ -18,7 +18,11 @@ export interface Claim {
 interface Turns<One> {
   readonly started: readonly One[];
   /** `inMs`: until its turn; infinite if that depends on others. */
-  readonly waiting: readonly { readonly claim: One; readonly line: string; readonly inMs: number }[];
+  readonly waiting: readonly {
+    readonly claim: One;
+    readonly line: string;
+    readonly inMs: number;
+  }[];
   /** When the next starts are planned, for the rates that were used. */
   readonly nextMs: ReadonlyMap<string, number>;
 }
