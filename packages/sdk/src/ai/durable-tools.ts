@@ -39,8 +39,8 @@ export interface DurableToolsOptions<Tools extends ToolSet> {
   readonly steps?:
     | {
         readonly [Name in keyof Tools]?: OptionsOf<
-          InferToolInput<Tools[Name]>,
-          InferToolOutput<Tools[Name]>
+          InferToolInput<Extract<Tools[Name], Tool>>,
+          InferToolOutput<Extract<Tools[Name], Tool>>
         >;
       }
     | undefined;
