@@ -4,7 +4,7 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 
-import type { InferToolInput, InferToolOutput, ToolExecutionOptions, ToolSet } from "ai";
+import type { InferToolInput, InferToolOutput, Tool, ToolExecutionOptions, ToolSet } from "ai";
 
 import { refuse } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";

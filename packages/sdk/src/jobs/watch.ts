@@ -15,6 +15,7 @@ import {
 } from "../transport/rpc-error.ts";
 import type { Services } from "../transport/services.ts";
 import type { CallTarget } from "../transport/unary.ts";
+import { isMarked } from "../values/message-payloads.ts";
 import { toWireFilter } from "./filter.ts";
 import { toJob, toJobEvent } from "./from-wire.ts";
 import type { Job, JobEvent, JobFilter } from "./views.ts";
@@ -108,11 +109,11 @@ export async function* resumed<Response>(
     let end: unknown = new BatonError("connection_failed", "the server ended the watch");
     try {
       for await (const response of open(to, watched, signal)) {
-        if (to.values?.marked.has(Object(response)) === true) {
+        if (isMarked(response)) {
           watched.dropUnused?.(response);
           // Each response repeats the input.
           known = known === undefined || known.size > KNOWN_VALUES_MAX ? new Map() : known;
-          await to.values.open(response, { known, signal });
+          await to.values?.open(response, { known, signal });
         }
         hasDelivered = true;
         yield response;

@@ -18,6 +18,7 @@ import {
   StartRunRequest,
   StartRunResponse,
 } from "../gen/baton/v1/workflow.ts";
+import { noteMarker } from "../values/message-payloads.ts";
 import { CallStream, rpcError, type StreamedCall } from "./call-stream.ts";
 import { isServerUnavailable } from "./rpc-error.ts";
 import { REQUEST_ID, type UnaryMethod } from "./unary.ts";
@@ -87,7 +88,8 @@ export class Multiplexer {
     encode: (request: Request) => Buffer,
     responseType: { decode(reader: TextReader): Response },
   ): UnaryMethod<Request, Response> {
-    const decode = (bytes: Buffer): Response => responseType.decode(new TextReader(bytes));
+    const decode = (bytes: Buffer): Response =>
+      noteMarker(bytes, responseType.decode(new TextReader(bytes)));
     return (request, metadata, options, callback) => {
       const value = encode(request);
       let alone: ReturnType<UnaryMethod<Request, Response>> | undefined;

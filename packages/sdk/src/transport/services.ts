@@ -3,7 +3,7 @@ import type { Client, ClientReadableStream, Metadata, MethodDefinition } from "@
 
 import type { ExplainWait } from "../jobs/explain-wait.ts";
 import { ClientValues } from "../values/client-values.ts";
-import { hasMarker } from "../values/message-payloads.ts";
+import { noteMarker } from "../values/message-payloads.ts";
 import * as wire from "../wire.ts";
 import type { ParseJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
@@ -87,9 +87,9 @@ export function openServices(
   const multiplexer = new Multiplexer(raw);
   // Apart, because asks can wait long, and must not take the room of submits.
   const asks = new Multiplexer(raw);
-  const stubs = stubsOf(raw, (response) => values.marked.add(response));
+  const stubs = stubsOf(raw);
   const parts = valueCalls({ connection, calls, serverSwitch }, stubs.valueParts, limits);
-  const values: ClientValues = new ClientValues(parts, connection.codec);
+  const values = new ClientValues(parts, connection.codec);
   const jobs = { ...stubs.jobs, submit: multiplexer.submit };
   const runs = { ...stubs.runs, start: multiplexer.start, ask: asks.ask };
   const close = (): void => {
@@ -102,14 +102,11 @@ export function openServices(
 }
 
 /** A client is only a channel: it can call the methods of any service. */
-function stubsOf(client: Client, onMarked: (response: object) => void): Stubs {
+function stubsOf(client: Client): Stubs {
   const stub = (method: AnyMethod): unknown => {
     const { path, requestSerialize } = method;
-    const responseDeserialize = (bytes: Buffer): object => {
-      const response = method.responseDeserialize(bytes);
-      if (hasMarker(bytes)) onMarked(response);
-      return response;
-    };
+    const responseDeserialize = (bytes: Buffer): object =>
+      noteMarker(bytes, method.responseDeserialize(bytes));
     const call: (...parameters: never[]) => unknown = method.responseStream
       ? client.makeServerStreamRequest.bind(client)
       : client.makeUnaryRequest.bind(client);

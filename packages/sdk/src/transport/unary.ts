@@ -9,6 +9,7 @@ import {
 } from "../base/limits.ts";
 import { pause } from "../base/timeout.ts";
 import type { ClientValues } from "../values/client-values.ts";
+import { isMarked } from "../values/message-payloads.ts";
 import type { Connection } from "./connection.ts";
 import type { OpenCalls } from "./open-calls.ts";
 import {
@@ -83,8 +84,7 @@ export async function callUnary<Request, Response>(
       options.signal?.throwIfAborted();
       target.calls.checkOpen();
       const response = await callOnce(target, method, request, { ...options, timeoutMs });
-      if (target.values?.marked.has(Object(response)) === true)
-        await target.values.open(response, options);
+      if (isMarked(response)) await target.values?.open(response, options);
       return response;
     } catch (error) {
       options.signal?.throwIfAborted();

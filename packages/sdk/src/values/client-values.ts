@@ -43,8 +43,6 @@ const LIMITS_MS = 10_000;
 
 export class ClientValues {
   readonly calls: ValueCalls;
-  /** Responses that need opening. Their decoder finds that out more cheaply than a walk through them would. */
-  readonly marked: WeakSet<object> = new WeakSet();
   /** For the relay of an outbox, whose writers have encoded their entries. */
   keepsEncoded = false;
   readonly #codec: Codec | undefined;

@@ -23,6 +23,18 @@ export function hasMarker(content: string | Buffer | undefined): boolean {
     : content.includes(MARKER_BYTES);
 }
 
+const marked = new WeakSet<object>();
+
+/** Every decoder of responses calls it: a search in their bytes is cheaper than a walk through their fields. */
+export function noteMarker<Response>(bytes: Buffer, response: Response): Response {
+  if (hasMarker(bytes)) marked.add(Object(response));
+  return response;
+}
+
+export function isMarked(response: unknown): boolean {
+  return marked.has(Object(response));
+}
+
 /** @param list the name of `holder`, if that is a list */
 export function payloadFields(
   holder: unknown,
