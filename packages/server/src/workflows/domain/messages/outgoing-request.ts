@@ -48,7 +48,7 @@ export function readOutgoing(
 ): { readonly outgoing: Outgoing; readonly forMs: number | undefined } {
   const { data, error } = Request.safeParse(sent.request);
   if (data === undefined) {
-    const [{ path = [], message = "" } = {}] = error.issues;
+    const { path = [], message = "" } = error.issues[0] ?? {};
     throw new AppError("invalid_argument", `${path.join(".") || "request"}: ${message}`);
   }
   const { runId, name, payload, id = sent.idempotencyKey ?? "", timeoutMs, ...keyed } = data;
