@@ -122,6 +122,9 @@ runs pause $REFUND --reason test
 runs list
 runs resume $REFUND
 runs signal $REFUND other 1
+runs send $REFUND other 1
+runs ask $REFUND other 1
+runs state $REFUND other
 runs count
 runs approvals
 runs change pause --workflow refund
