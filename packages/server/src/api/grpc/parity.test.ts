@@ -160,6 +160,7 @@ const NOT_IN_CLI: Exceptions = {
   "for handlers and programs; the CLI has submit --file, runs start and --wait": [
     "enqueueChild",
     "enqueueMany",
+    "runs.handle",
     "runs.startMany",
     "runs.wait",
   ],
