@@ -92,12 +92,9 @@ const foreignWrite = (answered: "checkpointAcks" | "streamAcks"): Call => ({
     const appends = [{ ...checkpoints[0], writer: 1, sequence: 1, stream: "out", chunks }];
     call.write(WorkerMessage.fromPartial({ message: { $case: "hello", value: hello } }));
     call.write(
-      WorkerMessage.fromPartial({
-        message:
-          answered === "streamAcks"
-            ? { $case: "streamAppends", value: { appends } }
-            : { $case: "checkpoints", value: { checkpoints } },
-      }),
+      answered === "streamAcks"
+        ? WorkerMessage.fromPartial({ message: { $case: "streamAppends", value: { appends } } })
+        : WorkerMessage.fromPartial({ message: { $case: "checkpoints", value: { checkpoints } } }),
     );
     const answer = await readUntil(call, `"$case":"${answered}"`);
     return {
