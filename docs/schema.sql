@@ -943,6 +943,52 @@ alter table baton.run_finished alter column input set statistics 0;
 alter table baton.run_finished alter column output set statistics 0;
 alter table baton.run_finished alter column error set statistics 0;
 
+create table baton.run_key (
+  key_hash text not null,
+  run_id uuid not null,
+  constraint run_key_pkey PRIMARY KEY (key_hash)
+);
+
+create table baton.run_message (
+  run_id uuid not null,
+  arrival bigint not null,
+  namespace_id integer not null,
+  read_in integer,
+  is_start boolean not null,
+  is_forwarded boolean default false not null,
+  id text not null,
+  key_hash text,
+  name text not null,
+  payload text not null,
+  start text,
+  reply text,
+  constraint run_message_pkey PRIMARY KEY (run_id, arrival)
+);
+CREATE UNIQUE INDEX run_message_once_per_key ON baton.run_message USING btree (key_hash, id) WHERE (key_hash IS NOT NULL);
+CREATE UNIQUE INDEX run_message_once_per_run ON baton.run_message USING btree (run_id, id);
+CREATE INDEX run_message_unread ON baton.run_message USING btree (run_id, name, arrival) WHERE (read_in IS NULL);
+
+create table baton.run_outgoing (
+  id uuid not null,
+  number bigint generated always as identity not null,
+  due_at timestamp with time zone default baton.clock() not null,
+  run_id uuid not null,
+  namespace_id integer not null,
+  target_id uuid,
+  arrival bigint,
+  request text not null,
+  constraint run_outgoing_pkey PRIMARY KEY (id)
+);
+CREATE INDEX run_outgoing_due ON baton.run_outgoing USING btree (due_at, number);
+CREATE INDEX run_outgoing_target ON baton.run_outgoing USING btree (target_id, arrival) WHERE (target_id IS NOT NULL);
+
+create table baton.run_published (
+  run_id uuid not null,
+  name text not null,
+  value text not null,
+  constraint run_published_pkey PRIMARY KEY (run_id, name)
+);
+
 create table baton.run_step (
   run_id uuid not null,
   at timestamp with time zone default baton.clock() not null,
@@ -1075,6 +1121,7 @@ create table baton.server (
   clock_ahead_ms bigint default 0 not null,
   writes_receipts boolean default false not null,
   renewal_count bigint default 0 not null,
+  has_messages boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
@@ -1113,6 +1160,41 @@ create table baton.signal_wait (
   run_id uuid not null,
   step integer not null,
   constraint signal_wait_pkey PRIMARY KEY (owner_id, signal_hash, number)
+);
+
+create table baton.step_claim (
+  id bigint generated always as identity not null,
+  namespace_id integer not null,
+  run_id uuid not null,
+  step text not null,
+  attempt integer not null,
+  limits json not null,
+  keys text[] not null,
+  line text,
+  due_ms double precision,
+  job_id uuid,
+  job_attempt integer,
+  constraint step_claim_pkey PRIMARY KEY (id),
+  constraint step_claim_is_one_per_step UNIQUE (run_id, step)
+);
+CREATE INDEX step_claim_active ON baton.step_claim USING gin (keys) WITH (fastupdate=off) WHERE ((due_ms IS NOT NULL) OR (job_id IS NOT NULL));
+CREATE INDEX step_claim_line ON baton.step_claim USING btree (namespace_id, line, id) WHERE (line IS NOT NULL);
+
+create table baton.step_limit_key (
+  namespace_id integer not null,
+  key text not null,
+  next_ms double precision,
+  opens_ms double precision,
+  constraint step_limit_key_pkey PRIMARY KEY (namespace_id, key)
+);
+
+create table baton.stored_value (
+  id uuid not null,
+  namespace_id integer not null,
+  written_at timestamp with time zone default baton.clock() not null,
+  object_count integer not null,
+  is_abandoned boolean default false not null,
+  constraint stored_value_pkey PRIMARY KEY (id)
 );
 
 create table baton.stream (
@@ -1217,6 +1299,21 @@ create table baton.timer (
 CREATE INDEX timer_due ON baton.timer USING btree (due_at);
 CREATE INDEX timer_namespace ON baton.timer USING btree (namespace_id, due_at);
 CREATE INDEX timer_run ON baton.timer USING btree (run_id);
+
+create table baton.value_owner (
+  value_id uuid not null,
+  owner_id uuid not null,
+  since timestamp with time zone default baton.clock() not null,
+  constraint value_owner_pkey PRIMARY KEY (value_id, owner_id)
+);
+
+create table baton.value_part (
+  value_id uuid not null,
+  index integer not null,
+  data bytea,
+  constraint value_part_pkey PRIMARY KEY (value_id, index)
+);
+alter table baton.value_part alter column data set storage external;
 
 create table baton.webhook (
   namespace_id integer not null,
@@ -1377,6 +1474,8 @@ alter table baton.secret add constraint secret_namespace_id_fkey FOREIGN KEY (na
 alter table baton.share_place add constraint share_place_lane_id_fkey FOREIGN KEY (lane_id) REFERENCES baton.lane(id) ON DELETE CASCADE;
 alter table baton.shared_lane add constraint shared_lane_lane_id_fkey FOREIGN KEY (lane_id) REFERENCES baton.lane(id) ON DELETE CASCADE;
 alter table baton.task add constraint task_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.value_owner add constraint value_owner_value_id_fkey FOREIGN KEY (value_id) REFERENCES baton.stored_value(id) ON DELETE CASCADE;
+alter table baton.value_part add constraint value_part_value_id_fkey FOREIGN KEY (value_id) REFERENCES baton.stored_value(id) ON DELETE CASCADE;
 alter table baton.webhook add constraint webhook_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.worker add constraint worker_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.worker add constraint worker_server_id_fkey FOREIGN KEY (server_id) REFERENCES baton.server(id);
