@@ -57,6 +57,7 @@ if (!isSupported) {
   stopWithNpm();
   try {
     await ensureInstalled(root);
+    (await import("./launch/foreign-source.mjs")).removeForeignSource(root);
     const node = findNode(root);
     if (
       name === "agent" ||

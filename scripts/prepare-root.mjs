@@ -7,6 +7,8 @@ import { spawnSync } from "node:child_process";
 import { isAbsolute } from "node:path";
 import { env, execPath } from "node:process";
 
+import { removeForeignSource } from "./launch/foreign-source.mjs";
+
 // A path while npm packs; otherwise absent, or a file: URL.
 const isPacking = isAbsolute(env["npm_package_resolved"] ?? "");
 const isInGitCheckout = env["_PACOTE_NO_PREPARE_"] !== undefined;
@@ -26,4 +28,4 @@ if (isInGitCheckout && isGlobal) {
     stdio: ["ignore", 2, 2],
   });
   process.exitCode = build.status ?? 1;
-}
+} else removeForeignSource(".");

@@ -8,7 +8,7 @@ import type * as Browser from "@baton/sdk/browser";
 import { openApproval, sealApproval } from "../../src/workflows/domain/approval-link.ts";
 import { openToken, sealToken } from "../../src/workflows/domain/run-token.ts";
 import { aServer } from "../cli.ts";
-import { suiteCleanup } from "../suite.ts";
+import { testCleanup, suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aChat, chat, GRANT } from "./a-chat.ts";
 import { loadWithoutNode } from "./a-web-runtime.ts";
@@ -127,7 +127,7 @@ describe("a run token", { timeout: 120_000 }, () => {
   });
 
   it("is needed without access control too, on the only routes that have CORS", async (t) => {
-    const { httpPort } = await aServer(t);
+    const { httpPort } = await aServer(testCleanup(t));
 
     for (const [method, path, expected] of [
       ["OPTIONS", "live/messages", "204 *"],
