@@ -185,9 +185,11 @@ export class AttemptValues {
       // The server reads markers, such as the failure.
       const output =
         record.output && !isMarker(record.name) ? await sealed(record.output) : record.output;
+      // A retry continues a child run only if its input is the same.
+      const facts = { namesSecrets, isCompared: record.kind === "workflow" };
       const own =
         request &&
-        (await this.#patiently(attempt, (one) => sealMembers(request, { ...one, namesSecrets })));
+        (await this.#patiently(attempt, (one) => sealMembers(request, { ...one, ...facts })));
       return { ...given, record: { ...record, output }, request: own, returned };
     } catch (cause) {
       if (!isOfPayload(cause)) throw cause;

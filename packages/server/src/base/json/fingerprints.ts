@@ -31,7 +31,7 @@ export function fingerprintsOf(
 }
 
 /** Each upload or encryption of one value gives another text, but the same fingerprint. */
-function comparable(payload: string): string {
+export function comparable(payload: string): string {
   if (!hasOpaque(payload)) return payload;
   return unescapeOpaque(payload, ({ text, fingerprint }) =>
     fingerprint === "" ? text : `{"$baton":"${fingerprint}"}`,

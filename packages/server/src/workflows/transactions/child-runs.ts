@@ -3,6 +3,7 @@ import { AppError, invalidWorkflow } from "../../base/errors.ts";
 import { templateInput } from "../../base/expression/template-input.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { isJsonObject, isSameJson, readJson } from "../../base/json/exact-json.ts";
+import { comparable } from "../../base/json/fingerprints.ts";
 import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/domain/job.ts";
@@ -192,9 +193,9 @@ async function changedInput(
     [run, { name: child.workflow, program }],
   ]);
   if (run.keyed !== undefined && parts.deciderOf({}, program).isResetWithParent) return input;
-  return typeof input === "string" && isSameJson(readJson(input), readJson(child.input))
-    ? undefined
-    : input;
+  if (typeof input !== "string") return input;
+  const isSame = isSameJson(readJson(comparable(input)), readJson(comparable(child.input)));
+  return isSame ? undefined : input;
 }
 
 /** @param end absent: the child is gone */

@@ -1,0 +1,52 @@
+/** Retries, cancels and debounces of runs that have stored or encrypted values. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { before, describe, it } from "node:test";
+
+import { Fatal, workflow } from "@baton/sdk";
+
+import { suiteCleanup } from "../suite.ts";
+import { aSite } from "./a-site.ts";
+
+const LARGE = "x".repeat(10_000);
+const KEY = `k1:${randomBytes(32).toString("base64")}`;
+
+describe("a run with opaque values", () => {
+  const cleanup = suiteCleanup();
+  let site: Awaited<ReturnType<typeof aSite>>;
+  let server: Awaited<ReturnType<typeof site.start>>;
+
+  before(async () => {
+    const limits = { BATON_PAYLOAD_BYTES_MAX: "4096", BATON_VALUE_BYTES_MAX: "100000" };
+    site = await aSite(cleanup, limits);
+    server = await site.start();
+  });
+
+  it("continues its child after a retry, and repeats no finished step", async () => {
+    for (const options of [{}, { namespace: "secure", codec: KEY }]) {
+      const effects: string[] = [];
+      const child = workflow({
+        name: "child",
+        async run(_input: unknown, ctx) {
+          await ctx.step("charge", () => effects.push("charge"));
+          await ctx.step("ship", () => {
+            if (effects.push("ship") === 2) throw new Fatal("closed");
+          });
+        },
+      });
+      const parent = workflow({
+        name: "parent",
+        run: (_input, ctx) => ctx.call("child", child, LARGE),
+      });
+      await server.work({ ...options, workflows: [parent, child] });
+      const { runs } = server.connect(options);
+      const run = await runs.start(parent, null);
+      await assert.rejects(run.result(), /closed/);
+
+      await runs.retry(run.id);
+      await run.result();
+
+      assert.deepEqual(effects, ["charge", "ship", "ship"]);
+    }
+  });
+});
