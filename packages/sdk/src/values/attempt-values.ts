@@ -211,10 +211,16 @@ function resultError(cause: unknown): ReturnType<typeof wireError> {
   return wireError(isTooLarge ? cause.code : "invalid_result", messageOf(cause));
 }
 
-function endingOf({ task, attempt }: LeasedJob, cause: unknown): Ending {
+/** A stopped run cannot be paused: it would end without its compensations. */
+function isEnding(input: Buffer): boolean {
+  return Reflect.get(Object(JSON.parse(String(input))), "isEnding") === true;
+}
+
+function endingOf({ task, attempt, input }: LeasedJob, cause: unknown): Ending {
   const error = wireError(cause instanceof BatonError ? cause.code : "internal", messageOf(cause));
   const isLasting = error.code === "value_unreadable" || error.code === "value_not_found";
-  if (task.startsWith(FUNCTION_TASK_PREFIX) && (isLasting || isOfPayload(cause))) {
+  const isFunction = task.startsWith(FUNCTION_TASK_PREFIX);
+  if (isFunction && (isLasting ? !isEnding(input) : isOfPayload(cause))) {
     const value = `The run cannot go on: ${error.message}`;
     return { kind: "succeeded", result: Buffer.from(JSON.stringify({ kind: "mismatch", value })) };
   }

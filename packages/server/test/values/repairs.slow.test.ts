@@ -6,7 +6,8 @@ import { before, describe, it } from "node:test";
 import { Fatal, workflow } from "@baton/sdk";
 
 import { suiteCleanup } from "../suite.ts";
-import { aSite } from "./a-site.ts";
+import { until } from "../until.ts";
+import { aSite, logger } from "./a-site.ts";
 
 const LARGE = "x".repeat(10_000);
 const KEY = `k1:${randomBytes(32).toString("base64")}`;
@@ -48,5 +49,34 @@ describe("a run with opaque values", () => {
 
       assert.deepEqual(effects, ["charge", "ship", "ship"]);
     }
+  });
+
+  it("keeps its compensations when a worker without the key gets its cancel", async () => {
+    const effects: string[] = [];
+    const order = workflow({
+      name: "order",
+      async run(_input, ctx) {
+        await ctx.step("charge", () => effects.push("charge"), {
+          compensate: () => effects.push("refund"),
+        });
+        return ctx.waitFor("paid");
+      },
+    });
+    const options = { namespace: "cancelling", workflows: [order] };
+    const { runs } = server.connect({ namespace: options.namespace, codec: KEY });
+    const first = await server.work({ ...options, codec: KEY });
+    const { id } = await runs.start(order, null);
+    await until(async () => (await runs.get(id)).steps.length === 2);
+    await first.drain();
+    await runs.cancel(id);
+    const warnings: string[] = [];
+    const warn = (message: string): void => void warnings.push(message);
+
+    const keyless = await server.work({ ...options, logger: { ...logger, warn } });
+    await until(() => warnings.some((one) => one.startsWith("a job cannot run")));
+    await keyless.drain();
+    await server.work({ ...options, codec: KEY });
+
+    assert.deepEqual([(await runs.wait(id)).state, effects], ["cancelled", ["charge", "refund"]]);
   });
 });

@@ -129,6 +129,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
     isProbe: job.isProbe,
     undo: own.undoing,
     lingerMs: own.lingerMs,
+    isEnding: state.ending !== undefined || undefined,
   };
   const spec = {
     ...action.job,
