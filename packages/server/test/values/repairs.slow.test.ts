@@ -5,9 +5,10 @@ import { before, describe, it } from "node:test";
 
 import { Fatal, workflow } from "@baton/sdk";
 
+import { sql } from "../../src/db/sql.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
-import { aSite, logger } from "./a-site.ts";
+import { aSite, DAY_MS, logger } from "./a-site.ts";
 
 const LARGE = "x".repeat(10_000);
 const KEY = `k1:${randomBytes(32).toString("base64")}`;
@@ -78,5 +79,17 @@ describe("a run with opaque values", () => {
     await server.work({ ...options, codec: KEY });
 
     assert.deepEqual([(await runs.wait(id)).state, effects], ["cancelled", ["charge", "refund"]]);
+  });
+
+  it("owns the input that a debounce gives it", async () => {
+    const { runs, workflows } = server.client;
+    await workflows.put({ name: "later", steps: { wait: { wait: { signal: "go" } } } });
+    const options = { debounce: { key: "k", delayMs: DAY_MS } };
+    const { id } = await runs.start("later", 1, options);
+
+    await runs.start("later", LARGE, options);
+
+    const owned = await site.db.query(sql`select from baton.value_owner where owner_id = ${id}`);
+    assert.equal(owned.length, 1);
   });
 });

@@ -200,6 +200,7 @@ export async function runReplace(
   tx: Db,
   run: Pick<NewRun, "id" | "state" | "input"> & Partial<Pick<NewRun, "correlationId" | "tags">>,
 ): Promise<void> {
+  await valuesOwn(tx, [run]);
   await tx.query(sql`
     update baton.run
        set state = ${run.state}::json, input = ${run.input}, correlation_id = ${run.correlationId ?? null},
