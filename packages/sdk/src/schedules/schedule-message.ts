@@ -18,6 +18,7 @@ import { optionsAt } from "../jobs/option-table.ts";
 import { pickOptions } from "../jobs/option.ts";
 import { optionsOfSpec } from "../middleware/client-middleware.ts";
 import { readDurations } from "../time/time-options.ts";
+import { escapeFields } from "../values/message-payloads.ts";
 import { extrasOf, type Workflow } from "../workflows/workflow-builder.ts";
 import {
   readScheduleOptions,
@@ -43,6 +44,7 @@ export async function toWireSchedule({ task, ...given }: ScheduleRequest): Promi
   // What references become is known at each tick only, so that a validator would judge their text.
   const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
   const job = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
+  escapeFields(job);
   return {
     name: schedule.name,
     description: schedule.description ?? "",

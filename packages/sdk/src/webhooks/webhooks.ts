@@ -7,6 +7,7 @@ import * as wire from "../gen/baton/v1/webhook.ts";
 import { oneOf, parseTrusted, type ParseJson } from "../jobs/from-wire.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
+import { escapeFields } from "../values/message-payloads.ts";
 
 const SCHEMES = ["standard", "github", "stripe"] as const;
 
@@ -88,6 +89,7 @@ export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls):
         input,
         startInput,
       };
+      escapeFields(message);
       const saved = await ask(webhooks.put, message);
       if (
         (message.uniqueKey && !saved.uniqueKey) ||

@@ -38,7 +38,7 @@ export function sourceCalls(
       const operations = await enter(message);
       const request = {
         workflow,
-        input: JSON.stringify(input ?? null),
+        input: escapeOpaque(JSON.stringify(input ?? null)),
         idempotencyKey: message.key,
       };
       return (await operations.runStart(request)).runId;
@@ -47,7 +47,7 @@ export function sourceCalls(
       const operations = await enter(message);
       await operations.runSignal(runId, {
         name,
-        payload: JSON.stringify(payload),
+        payload: escapeOpaque(JSON.stringify(payload)),
         id: message.key,
       });
     },

@@ -106,6 +106,13 @@ describe("opaque values", () => {
     }
   });
 
+  it("are not made from the input of a schedule", async () => {
+    const schedule = { name: "copy", task: echo.name, cron: "0 0 1 1 *", input: reference };
+    await client.schedules.put(schedule);
+
+    assert.deepEqual(await (await client.schedules.run("copy")).result(), reference);
+  });
+
   it("pass through the fetch client", async () => {
     for (const options of [{}, { namespace: "secure", codec: KEY }]) {
       const own = createFetchClient({ url: server.url, ...options });
