@@ -31,7 +31,7 @@ const OPTION_NAMES = optionNames<TestFunctionOptions>({
   now: true,
 });
 /** The default of servers. */
-const RESULT_BYTES_MAX = 1024 * 1024;
+const RESULT_BYTES_MAX = 100 * 1024 * 1024;
 /** Without a wait between them. */
 const REPLAYS_MAX = 2_000;
 const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null };
