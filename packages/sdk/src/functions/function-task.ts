@@ -109,6 +109,7 @@ function newExecution(
   const body = bodyOf(code, { id, generation, input }, () => execution.host.log);
   const options = { late, undo, isOriginal, keyPrefix: `${id}:${generation}` };
   const course = new Course(body, { patienceMs: PATIENCE_MS + lingerMs, ...options });
+  course.replay.history.bytes += body.inputBytes;
   const execution: Execution = new Execution(host, course);
   return execution;
 }
@@ -130,11 +131,12 @@ export function bodyOf(
   { name, schema, run, isStrict, renamed, removed }: DurableFunction,
   { id, generation, input }: RunStart,
   logOf?: () => TaskLog,
-): FunctionBody {
+): FunctionBody & { readonly inputBytes: number } {
   // The function may change its input, and a fork needs the original.
   const text = JSON.stringify(input ?? null);
   const unused = [input];
   return {
+    inputBytes: text.length,
     isStrict,
     renamed,
     removed,
