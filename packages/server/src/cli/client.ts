@@ -19,6 +19,8 @@ export interface ConnectionFlags {
 /** Options of {@link withClientOptions}. */
 export interface ClientFlags extends ConnectionFlags {
   readonly json?: true;
+  /** The command computes with payloads, so no placeholder may stand for an encrypted one. */
+  readonly needsValues?: true;
 }
 
 const ADDRESS_DEFAULT = "localhost:9000";
@@ -111,7 +113,7 @@ export async function useClient<Result>(
     timeoutMs,
     logger: warningLogger,
     parseJson: readJson,
-    codec: process.env["BATON_CODEC_KEYS"] || WITHOUT_KEYS,
+    codec: process.env["BATON_CODEC_KEYS"] || (flags.needsValues ? undefined : WITHOUT_KEYS),
   });
   try {
     return await work(client);

@@ -27,7 +27,7 @@ export async function checkFunctions(files: readonly string[], flags: CheckFlags
     );
   const findings: Finding[] = [];
   let runCount = 0;
-  await useClient(flags, async (client) => {
+  await useClient({ ...flags, needsValues: true }, async (client) => {
     for (const workflow of functions) {
       for await (const check of client.workflows.check(workflow)) {
         runCount += 1;
