@@ -10,6 +10,8 @@ create table baton.step_claim (
   attempt      integer not null,
   limits       json not null,
   keys         text[] not null,
+  -- The worker whose code has these limits.
+  worker_id    bigint,
   -- The key that it waits for, until its run has recorded that it is due.
   line         text,
   -- When its turn comes, or came.

@@ -172,22 +172,29 @@ describe("limited steps", { timeout: 110_000 }, () => {
     assert.ok(second - first >= 1_490, starts.join());
   });
 
-  it("go on when a deployment removes their limit", async () => {
-    const seen: number[] = [];
-    const limit = { name: "removed", count: 1 };
-    const [holder, made] = [limited(limit, holding(seen)), limited(limit, holding(seen))];
-    await baton.worker({ workflows: [holder] });
-    const old = await baton.worker({ workflows: [made] });
-    const held = await start(holder.name, 0);
-    await until(() => seen.length === 1);
-    const ids = [await startWaiting(made.name, 1), await startWaiting(made.name, 2)];
+  for (const [change, count] of [
+    ["removes", undefined],
+    ["raises", 2],
+  ] as const) {
+    it(`go on before their turn when a deployment ${change} their limit`, async () => {
+      const seen: number[] = [];
+      const limit = { name: change, count: 1 };
+      const [holder, made] = [limited(limit, holding(seen)), limited(limit, holding(seen))];
+      await baton.worker({ workflows: [holder] });
+      const old = await baton.worker({ workflows: [made] });
+      const held = await start(holder.name, 0);
+      await until(() => seen.length === 1);
+      const ids = [await startWaiting(made.name, 1), await startWaiting(made.name, 2)];
 
-    await old.stop();
-    await baton.worker({ workflows: [limited(undefined, holding(seen), made.name)] });
-    await baton.client.runs.cancel(held);
+      await old.stop();
+      const changed = count === undefined ? undefined : { ...limit, count };
+      await baton.worker({ workflows: [limited(changed, holding(seen), made.name)] });
 
-    assert.deepEqual(await ends(ids), ["succeeded", "succeeded"]);
-  });
+      assert.deepEqual(await ends(ids), ["succeeded", "succeeded"]);
+      assert.deepEqual(await baton.steps(held), ["work running"]);
+      await baton.client.runs.cancel(held);
+    });
+  }
 
   it("get the permit of a worker that was killed", async (t) => {
     const file = path.join(import.meta.dirname, "hoarding-program.ts");

@@ -58,6 +58,14 @@ const canStart = sql`exists (
                          and ('function:' || run.workflow) = any(worker.tasks))
              offset 0)`;
 
+/** A later worker has replaced the one that asked, so the step may have other limits now. */
+const isOutdated = sql`not exists (select from baton.worker where worker.id = claim.worker_id and worker.gone_at is null offset 0)
+           and exists (
+             select from baton.run join baton.worker using (namespace_id)
+              where run.id = claim.run_id and worker.id > claim.worker_id and worker.gone_at is null and not worker.is_draining
+                and ('function:' || run.workflow) = any(worker.tasks)
+             offset 0)`;
+
 function recordset(rows: readonly object[]): Statement {
   return sql`json_to_recordset(${JSON.stringify(rows)}::text::json)`;
 }
@@ -87,12 +95,13 @@ export function claimPut(
 ): Promise<readonly ClaimRow[]> {
   return tx.query(
     sql`
-    insert into baton.step_claim as claim (namespace_id, run_id, step, attempt, limits, keys, job_id, job_attempt)
-    select ${namespaceId}::integer, run_id, step, attempt, limits, keys, job_id, job_attempt
+    insert into baton.step_claim as claim (namespace_id, run_id, step, attempt, limits, keys, job_id, job_attempt, worker_id)
+    select ${namespaceId}::integer, run_id, step, attempt, limits, keys, job_id, job_attempt,
+           (select job.worker_id from baton.job where job.id = given.job_id)
       from ${recordset(claims)} as given(run_id uuid, step text, attempt integer, limits json, keys text[], job_id uuid, job_attempt integer)
         on conflict (run_id, step) do update
        set attempt = excluded.attempt, limits = excluded.limits, keys = excluded.keys, line = null, due_ms = null,
-           job_id = excluded.job_id, job_attempt = excluded.job_attempt
+           job_id = excluded.job_id, job_attempt = excluded.job_attempt, worker_id = excluded.worker_id
     returning ${columns}`,
     "step_claim_put",
   );
@@ -127,13 +136,13 @@ export function claimsWaiting(
   namespaceId: number,
   keys: readonly string[],
   limit: number,
-): Promise<readonly ClaimRow[]> {
+): Promise<readonly (ClaimRow & { readonly is_outdated: boolean })[]> {
   return tx.query(
     sql`
-    select ${columns}
+    select ${columns}, (${isOutdated}) as is_outdated
       from unnest(${textArray(keys)}::text[]) as given(key)
      cross join lateral (
-             select ${columns} from baton.step_claim as claim
+             select ${columns}, claim.worker_id from baton.step_claim as claim
               where claim.namespace_id = ${namespaceId} and claim.line = given.key and ${canStart}
               order by claim.id
               limit ${limit}) as claim

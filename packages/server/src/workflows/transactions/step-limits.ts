@@ -95,7 +95,12 @@ export async function moveLines(
     stored.set(key, { inUse: 0, nextInMs, closedForMs: Math.max(0, (opens ?? 0) - nowMs) });
   }
   const { started, waiting, nextMs } = decideTurns([...claims.values()], stored, nowMs);
-  const changed = waiting.flatMap(({ claim, line, inMs }) => {
+  // After a deployment steps ask again before their turn, but not a whole backlog at once.
+  const hasRoom = active.filter((row) => (row.line ?? row.job_id) === null).length < LINE_MAX;
+  const outdated = inLine.filter((row) => hasRoom && row.is_outdated).slice(0, LINE_MAX);
+  const early = new Set(outdated.map(({ id }) => id));
+  const changed = waiting.flatMap(({ claim, line, inMs: turnInMs }) => {
+    const inMs = early.has(claim.id) ? 0 : turnInMs;
     const dueMs = Number.isFinite(inMs) ? nowMs + Math.ceil(inMs) : null;
     const wokenMs = nowMs - (claim.due_ms ?? 0);
     const isWoken = inMs === 0 && wokenMs >= 0 && wokenMs < WAKE_AGAIN_MS;
