@@ -28,6 +28,8 @@ export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord
   for (const checked of records) {
     const { record, request, returned = [], warning } = checked;
     const place = places.get(record.name);
+    // It is in a line, also if its wait is refused below.
+    if (record.kind === "step" && request?.waitsFor !== undefined) run.own.hasLimits = true;
     if (place !== undefined) {
       if (record.state === "cancelled") run.cancelWait(place);
     } else if (request === undefined) {
@@ -65,7 +67,6 @@ function openWait(
   run.forgetWork(name);
   const outgoingId = outgoing && facts.newId();
   if (outgoing && outgoingId) run.outgoing.push([outgoingId, outgoing]);
-  if (request.waitsFor !== undefined) own.hasLimits = true;
   own.waits[step] = {
     name,
     kind,
