@@ -133,7 +133,7 @@ export class MemoryRun {
     for (const record of run.records) {
       const stored = { ...record, revision, number: this.records.length + 1, atMs: world.nowMs };
       this.records.push(JSON.parse(JSON.stringify(stored)));
-      if (record.waitsFor !== undefined)
+      if (record.kind === "step" && record.waitsFor !== undefined)
         world.later(() => this.tell({ kind: "woken" }, [record.name]));
       const { kind, target, arrival, output } = record;
       if (output === undefined) continue;

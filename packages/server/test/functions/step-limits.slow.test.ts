@@ -213,6 +213,34 @@ describe("limited steps", { timeout: 110_000 }, () => {
     assert.deepEqual(await ends([id]), ["succeeded"]);
   });
 
+  it("are explained beside steps that ask and join", async (t) => {
+    const seen: number[] = [];
+    const limit = { name: "explained", count: 1 };
+    const holder = limited(limit, holding(seen));
+    const made = workflow({
+      name: "curious",
+      async run(other: string, ctx) {
+        await Promise.all([
+          ctx.step("work", () => null, { limit }),
+          ctx.ask("ask", other, { name: "status" }),
+          ctx.join("join", other),
+        ]);
+      },
+    });
+    await baton.worker({ workflows: [holder, made], slots: 2 });
+    const held = await start(holder.name, 0);
+    await until(() => seen.length === 1);
+    const { id } = await baton.client.runs.start("curious", held);
+    await baton.suspendedAt(id, "join");
+
+    const { stdout } = await runCli(t, ["explain", id, "--address", baton.server.address]);
+    await baton.client.runs.cancel(held);
+
+    assert.match(stdout, /"work" waits for the limit "explained"/);
+    assert.match(stdout, /"ask" waits for the reply to "status" from the run/);
+    assert.match(stdout, new RegExp(`"join" waits for the end of the run\\s+${held}`));
+  });
+
   it("fail without running if their limit is invalid", async () => {
     const seen: number[] = [];
     const made = limited({ count: 2, permits: 3 }, holding(seen));

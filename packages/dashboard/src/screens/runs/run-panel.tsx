@@ -172,7 +172,7 @@ function Facts({ step }: { readonly step: RunStep }) {
     [(attempt ?? 1) > 1 ? "Earlier attempts" : "Queued for"]:
       queuedMs !== undefined && durationText(queuedMs),
     "Goes on": dueAt !== null && <Time at={dueAt} />,
-    "Held by": step.waitsFor !== null && visibleText(step.waitsFor),
+    "Waiting for": step.waitsFor !== null && visibleText(step.waitsFor),
     Attempts: attempt !== null && attempt > 1 && attempt,
     Asked: title !== null && visibleText(title),
     [decision?.isApproved === false ? "Rejected by" : "Approved by"]:

@@ -290,6 +290,10 @@ function stepHolds(
       return [{ kind: "approval_awaited", message, since, until: dueAt, command }];
     }
     case "wait": {
+      if (waitsFor !== undefined) {
+        const message = `${step} waits for ${waitsFor}.`;
+        return [{ kind: "run_awaited", message, since, until: dueAt }];
+      }
       if (signal === undefined) {
         const end = dueAt === undefined ? "" : ` until ${dueAt.toISOString()}`;
         return [{ kind: "time_awaited", message: `${step} waits${end}.`, since, until: dueAt }];

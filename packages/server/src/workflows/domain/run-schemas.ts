@@ -113,7 +113,7 @@ export const RunStep = resource(
     ),
     signal: optional(Type.String({ description: "The awaited signal." })),
     dueAt: optional(instant("When the wait expires.")),
-    waitsFor: optional(Type.String({ description: "The limits whose permits it waits for." })),
+    waitsFor: optional(Type.String({ description: "The limits or the run that it waits for." })),
     childId: optional(Type.String({ description: "Its latest child run." })),
     error: optional(JobError),
     output: Type.Optional(

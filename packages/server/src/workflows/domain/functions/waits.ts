@@ -130,8 +130,9 @@ export function timerDue(run: FunctionDraft, step: number): void {
 
 /** Lets these steps ask for their permits again. */
 export function turnsCame(run: FunctionDraft, names: readonly string[]): void {
-  for (const [step, { name, waitsFor }] of waitsOf(run.own))
-    if (waitsFor !== undefined && names.includes(name)) run.settle(step, { state: "due" });
+  for (const [step, { name, kind, waitsFor }] of waitsOf(run.own))
+    if (kind === "step" && waitsFor !== undefined && names.includes(name))
+      run.settle(step, { state: "due" });
 }
 
 function waitOver(run: FunctionDraft, step: number): void {

@@ -3,6 +3,7 @@ import { RUN_OPTIONS } from "@baton/sdk/internal";
 import { z } from "zod";
 
 import { AppError } from "../../../base/errors.ts";
+import { show } from "../../../base/names.ts";
 import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
 import { checkAddress, checkMessage, startOf, type Outgoing } from "./message.ts";
 
@@ -45,7 +46,7 @@ export function readOutgoing(
   sent: { readonly request?: unknown; readonly idempotencyKey?: string | undefined },
   caller: Caller,
   payloadBytesMax: number,
-): { readonly outgoing: Outgoing; readonly forMs: number | undefined } {
+): { readonly outgoing: Outgoing; readonly forMs: number | undefined; readonly waitsFor: string } {
   const { data, error } = Request.safeParse(sent.request);
   if (data === undefined) {
     const { path = [], message = "" } = error.issues[0] ?? {};
@@ -63,5 +64,11 @@ export function readOutgoing(
   if (outgoing.kind !== "join") checkMessage(outgoing, payloadBytesMax);
   else if (startOf(to) === undefined) checkAddress(to);
   else throw new AppError("invalid_argument", "join takes no start. Use ctx.call or ctx.send.");
-  return { outgoing, forMs: timeoutMs };
+  const run = runId ?? `of ${show(keyed.workflow)} with the key ${show(keyed.key)}`;
+  const awaited = {
+    send: `the delivery of ${show(name)} to`,
+    ask: `the reply to ${show(name)} from`,
+    join: "the end of",
+  };
+  return { outgoing, forMs: timeoutMs, waitsFor: `${awaited[kind]} the run ${run}` };
 }
