@@ -9,7 +9,7 @@ import { RateLimited, workflow, type StepContext, type StepLimit } from "@baton/
 import { testFunction } from "@baton/sdk/testing";
 
 import { randomOf } from "../../src/torture/random.ts";
-import { runCli, startCli } from "../cli.ts";
+import { aServer, runCli, startCli } from "../cli.ts";
 import { SEED } from "../seed.ts";
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
@@ -239,6 +239,34 @@ describe("limited steps", { timeout: 110_000 }, () => {
     assert.match(stdout, /"work" waits for the limit "explained"/);
     assert.match(stdout, /"ask" waits for the reply to "status" from the run/);
     assert.match(stdout, new RegExp(`"join" waits for the end of the run\\s+${held}`));
+  });
+
+  it("stay within their count on two servers, through restarts and continueAsNew", async () => {
+    const gauge = aGauge();
+    const seen: number[] = [];
+    const limit = { name: "renewed", count: 2 };
+    const holder = limited({ ...limit, permits: 2 }, holding(seen));
+    const made = workflow({
+      name: "renewing",
+      async run(left: number, ctx): Promise<void> {
+        await ctx.step("work", () => gauge.use("", 1, 50), { limit });
+        if (left > 0) await ctx.continueAsNew(left - 1);
+      },
+    });
+    const other = await aServer(baton.cleanup, { DATABASE_URL: baton.server.databaseUrl });
+    for (const { address } of [baton.server, other])
+      await baton.worker({ address, workflows: [holder, made], slots: 2 });
+    const held = await start(holder.name, 0);
+    await until(() => seen.length === 1);
+    const ids = await Promise.all([2, 2, 2, 2, 2].map((left) => startWaiting(made.name, left)));
+
+    await Promise.all(ids.slice(0, 2).map((id) => baton.client.runs.restart(id)));
+    await baton.client.runs.cancel(held);
+
+    assert.deepEqual(new Set(await ends(ids)), new Set(["succeeded"]));
+    assert.ok(gauge.peak("") <= 2, `${gauge.peak("")} ran at once`);
+    const claims = "select step from baton.step_claim where run_id = any($1)";
+    assert.deepEqual((await baton.pool.query(claims, [ids])).rows, []);
   });
 
   it("fail without running if their limit is invalid", async () => {
