@@ -52,7 +52,7 @@ export interface SessionEvents {
 }
 
 export interface SessionEnd {
-  /** `host:port` of a server that has sent the worker away. */
+  /** `host:port` of a server that has sent the worker away, or is too old for it. */
   readonly leftServer: string | undefined;
   /** Absent when the stream was closed in order. */
   readonly error: unknown;
@@ -165,6 +165,12 @@ export class Session {
   /** Ends the stream at once, without a fault. */
   leave(): void {
     this.#end(undefined);
+  }
+
+  /** The same, and this server is tried last. */
+  leaveForAnother(): void {
+    this.#leftServer = this.#call.getPeer();
+    this.leave();
   }
 
   /** Gives the stream up at once. */

@@ -314,6 +314,7 @@ class StreamWorker implements Worker {
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
     this.#features = welcome.features?.split(" ") ?? [];
+    this.#appends.isServerOld = !this.#features.includes("streams");
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
     this.#values.welcome(welcome);
     this.#outbox.discard(welcome.stale);
@@ -344,7 +345,12 @@ class StreamWorker implements Worker {
     this.#lease.renew(sentAt, leaseMs);
     this.#guardLease();
     // What a new server calls stale must not start: that is known only after its welcome.
-    if (this.#isWelcomed) this.#attempts.pump();
+    if (!this.#isWelcomed) return;
+    this.#attempts.pump();
+    if (!this.#appends.needsNewerServer) return;
+    // Now, while the lease is fresh.
+    this.#settings.logger.error("chunks wait: the server is too old for streams; upgrade it");
+    this.#session?.leaveForAnother();
   }
 
   #onJobs(jobs: readonly LeasedJob[], leaseMsMin: number): void {
@@ -465,7 +471,7 @@ class StreamWorker implements Worker {
     const outcomes = this.#outbox.take();
     if (outcomes !== undefined) return { $case: "outcomes", value: outcomes };
     // Last: a result waits for its own chunks anyway, and must not wait for those of others.
-    const appends = this.#appends.take(this.#features);
+    const appends = this.#appends.take();
     return appends && { $case: "streamAppends", value: appends };
   }
 
