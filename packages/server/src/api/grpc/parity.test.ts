@@ -177,8 +177,10 @@ describe("the APIs", () => {
   });
 
   it("call the same operations in REST and gRPC", () => {
-    const rest = operationsIn(sourcesBeside("../rest/tasks.ts"));
-    const grpc = operationsIn(sourcesBeside("./serve.ts"));
+    const ofStreams = (file: string): string =>
+      readFileSync(join(import.meta.dirname, "../streams", file), "utf8");
+    const rest = operationsIn(sourcesBeside("../rest/tasks.ts") + ofStreams("stream-routes.ts"));
+    const grpc = operationsIn(sourcesBeside("./serve.ts") + ofStreams("stream-methods.ts"));
 
     assertOnly([...rest.difference(grpc)], ONLY_REST);
     assertOnly([...grpc.difference(rest)], ONLY_GRPC);
