@@ -74,7 +74,7 @@ export interface SystemWork {
 export async function startModules(options: ModuleOptions): Promise<App> {
   const engine = await engineModule(options);
   const access = await accessModule(engine, options);
-  const workflows = await workflowModule(engine, {
+  const workflows = await workflowModule(engine, access, {
     ...options,
     translations: conductorTranslations(options.config, process.env),
     readEnvironment: (db, namespaceId) => doorRecordList(db, namespaceId, "environment"),

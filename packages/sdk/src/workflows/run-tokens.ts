@@ -24,7 +24,7 @@ export interface RunToken {
 }
 
 export interface RunTokens {
-  /** It cannot be revoked. @throws BatonError run_not_found; permission_denied unless the caller may do all that it grants */
+  /** It ends with the key that has made it. @throws BatonError run_not_found; permission_denied unless the caller may do all that it grants */
   create(runId: string, options: RunTokenOptions): Promise<RunToken>;
 }
 

@@ -37,6 +37,7 @@ export interface AccessOptions {
 export interface Access extends Module {
   /** Finds out who calls. @throws AppError unauthenticated */
   readonly identify: (facts: ConnectionFacts) => Caller | Promise<Caller>;
+  readonly credentialEnd: Identities["endOf"];
   /** Absent: nothing is recorded. */
   readonly audit: AuditLog | undefined;
 }
@@ -55,6 +56,7 @@ export async function accessModule(
   return {
     identify:
       access === undefined ? () => LOCAL_ADMINISTRATOR : (facts) => identities.identify(facts),
+    credentialEnd: (id) => identities.endOf(id),
     audit,
     operations: provide(ACCESS_OPERATIONS, { ...parts, identities }),
     loops: {

@@ -47,5 +47,5 @@ export async function aChat(cleanup: Parameters<typeof aServer>[0]) {
   const worker = createWorker({ ...options, tasks: [double], workflows: [chat] });
   cleanup.after(() => worker.stop());
   await worker.start();
-  return { client, identity, httpPort, url: `http://127.0.0.1:${httpPort}` };
+  return { client, identity, address, httpPort, url: `http://127.0.0.1:${httpPort}` };
 }

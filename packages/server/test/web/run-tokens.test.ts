@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import type { RunTokenOptions } from "@baton/sdk";
+import { createClient, type RunTokenOptions } from "@baton/sdk";
 import type * as Browser from "@baton/sdk/browser";
 
 import { openApproval, sealApproval } from "../../src/workflows/domain/approval-link.ts";
@@ -81,6 +81,23 @@ describe("a run token", { timeout: 120_000 }, () => {
       assert.rejects(Array.fromAsync(run.read("echo")), UNAUTHENTICATED),
       assert.rejects(run.ask({ name: "unread" }, { timeout: "15s" }), UNAUTHENTICATED),
     ]);
+  });
+
+  it("ends with the key that has made it", async (t) => {
+    const { id: runId } = await aRun();
+    const { id, key } = await site.client.keys.create({ name: "backend", roles: ["admin"] });
+    const backend = createClient({ address: site.address, ...site.identity, apiKey: key });
+    t.after(() => backend.close());
+    const { token } = await backend.tokens.create(runId, GRANT);
+    const run = sdk.connectRun({ url: site.url, token });
+    const events = run.read("echo")[Symbol.asyncIterator]();
+    await run.send(say("a"));
+    await events.next();
+
+    await site.client.keys.revoke(id);
+
+    await assert.rejects(events.next(), UNAUTHENTICATED);
+    await assert.rejects(run.send(say("b")), UNAUTHENTICATED);
   });
 
   it("is renewed by the browser client, which misses no chunk", async (t) => {

@@ -83,6 +83,8 @@ export class Identities {
   /** By what they show. */
   readonly #known = new Map<string, Known>();
   readonly #asked = new Map<string, Promise<Known>>();
+  /** By the id of a credential, see {@link Identities.endOf}. */
+  readonly #endings = new Map<string, AbortController>();
   #roles: ReadonlyMap<string, RoleView> = rolesByName([], []);
   #rolesText = "";
   #usesWrittenAtMs = 0;
@@ -127,7 +129,7 @@ export class Identities {
     const { db } = this.#options;
     await this.#refreshRoles();
     const kept = [...this.#known.values()];
-    const ids = kept.flatMap(({ credentialId }) => credentialId ?? []);
+    const ids = [...kept.flatMap((one) => one.credentialId ?? []), ...this.#endings.keys()];
     if (ids.length > 0) {
       for (const { id, isExpired } of await credentialEnded(db, ids)) {
         this.end(id, isExpired ? expired("The API key") : revoked());
@@ -152,8 +154,22 @@ export class Identities {
     if (ids.length > 0) await credentialUsed(this.#options.db, ids);
   }
 
+  /** Aborts when a key or session ends, for what must not outlive it. @throws AppError unauthenticated if it has ended */
+  async endOf(credentialId: string): Promise<AbortSignal> {
+    const { db } = this.#options;
+    if (!this.#endings.has(credentialId)) {
+      const [ended] = await withRetry(db, () => credentialEnded(db, [credentialId]));
+      if (ended !== undefined) throw ended.isExpired ? expired("The API key") : revoked();
+    }
+    const ending = this.#endings.get(credentialId) ?? new AbortController();
+    this.#endings.set(credentialId, ending);
+    return ending.signal;
+  }
+
   /** Ends a credential here: calls with it are refused, open streams end. */
   end(credentialId: string, reason: AppError = revoked()): void {
+    this.#endings.get(credentialId)?.abort(reason);
+    this.#endings.delete(credentialId);
     for (const known of this.#known.values()) {
       if (known.credentialId === credentialId) this.#forget(known, reason);
     }

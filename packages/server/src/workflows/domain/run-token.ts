@@ -23,10 +23,12 @@ export interface RunGrant extends Names {
   readonly namespace: string;
   /** Real Unix time, as for other credentials. */
   readonly expiresAtMs: number;
+  /** Of the key or session that has made the token, which ends with it. */
+  readonly credentialId?: string | undefined;
 }
 
 export const TOKEN_MS_DEFAULT = 15 * 60_000;
-/** A token cannot be revoked. */
+/** A token can be revoked only with the key that has made it. */
 const TOKEN_MS_MAX = 24 * 3_600_000;
 /** Keeps a token within the 8 KiB that proxies allow for a header or a URL. */
 const NAMES_BYTES_MAX = 4_096;

@@ -24,6 +24,8 @@ export interface WorkflowParts {
   readonly idempotencyMs: number;
   /** Only the servers of one database know it. */
   readonly signingKey: string;
+  /** Aborts when a key or session ends. @throws AppError unauthenticated if it has ended */
+  readonly credentialEnd: (id: string) => Promise<AbortSignal>;
 }
 
 export type WorkflowContext = EngineContext & WorkflowParts;

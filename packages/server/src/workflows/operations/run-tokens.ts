@@ -7,10 +7,13 @@ import {
   permissionsFor,
   sealToken,
   TOKEN_MS_DEFAULT,
+  type RunGrant,
   type TokenRequest,
 } from "../domain/run-token.ts";
 import type { WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
+
+type OpenedToken = RunGrant & { readonly creatorEnded?: AbortSignal };
 
 export const RUN_TOKENS = {
   /** @throws AppError invalid_argument, run_not_found */
@@ -28,7 +31,8 @@ export const RUN_TOKENS = {
       const { streams, messages, state, subject, expiresInMs = TOKEN_MS_DEFAULT } = request;
       const expiresAtMs = Math.min(Date.now() + expiresInMs, caller.expiresAtMs ?? Infinity);
       const grant = { namespace, runId, streams, messages, state, subject, expiresAtMs };
-      return { token: sealToken(signingKey, grant), expiresAt: new Date(expiresAtMs) };
+      const token = sealToken(signingKey, { ...grant, credentialId: caller.credentialId });
+      return { token, expiresAt: new Date(expiresAtMs) };
     },
   }),
   /** What a token grants. @throws AppError unauthenticated */
@@ -38,7 +42,10 @@ export const RUN_TOKENS = {
     tasks: "unrestricted",
     object: "none",
     payloads: "none",
-    run: async ({ signingKey }: WorkflowContext, token: string) =>
-      openToken(signingKey, token, Date.now()),
+    run: async (context: WorkflowContext, token: string): Promise<OpenedToken> => {
+      const grant = openToken(context.signingKey, token, Date.now());
+      if (grant.credentialId === undefined) return grant;
+      return { ...grant, creatorEnded: await context.credentialEnd(grant.credentialId) };
+    },
   }),
 };

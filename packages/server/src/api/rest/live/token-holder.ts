@@ -15,7 +15,7 @@ import type { HttpApp } from "../../http/app.ts";
 import { memberOf } from "../../http/json-body.ts";
 
 interface Holder extends RunGrant {
-  /** Aborts when the token expires. */
+  /** Aborts when the token expires, or the key that has made it ends. */
   readonly ended: AbortSignal;
 }
 
@@ -32,7 +32,7 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
   app.addHook("onRequest", async (request, reply) => {
     const token = tokenOf(request);
     const operations = await entrance.enterAs(UNVERIFIED);
-    const grant = await operations.runTokenOpen(token);
+    const { creatorEnded, ...grant } = await operations.runTokenOpen(token);
     const requests = open.get(token) ?? new Set<object>();
     if (requests.size >= OPEN_REQUESTS_MAX) {
       const message = `A token can have at most ${OPEN_REQUESTS_MAX} open requests. Create one for each visitor.`;
@@ -42,11 +42,15 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
     const ending = new AbortController();
     const leftMs = Math.max(grant.expiresAtMs - Date.now(), 0);
     const timer = setTimeout(() => ending.abort(tokenExpired()), leftMs).unref();
-    reply.raw.once("close", () => {
+    const ended = creatorEnded ? AbortSignal.any([ending.signal, creatorEnded]) : ending.signal;
+    const release = (): void => {
       clearTimeout(timer);
       requests.delete(request);
       if (requests.size === 0) open.delete(token);
-    });
+    };
+    // Its client may have left while the token was checked.
+    if (reply.raw.destroyed) release();
+    else reply.raw.once("close", release);
     // With it, a payload could refer to the stored values of other runs.
     delete request.raw.headers["baton-values"];
     const { namespace, subject } = grant;
@@ -54,9 +58,9 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
       name: subject === undefined ? "run token" : `run token of ${show(subject)}`,
       permissions: new Set(permissionsFor(grant)),
       namespaces: new Set([namespace]),
-      ended: ending.signal,
+      ended,
     };
-    holders.set(request, { ...grant, ended: ending.signal });
+    holders.set(request, { ...grant, ended });
     request.operations = await entrance.enter({ namespace, as, from: { address: request.ip } });
   });
 }
