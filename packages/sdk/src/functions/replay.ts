@@ -316,6 +316,9 @@ export class Replay {
     const { fallback } = step.spec;
     if (cancellation === undefined && fallback && recorded.error?.code === "signal_timed_out")
       return step.resolve(trusted(fallback.value));
+    // Nothing awaits a reply or a published value, and a loop over messages would never notice.
+    if (isPost(step.spec.kind))
+      return this.end({ kind: "threw", value: this.failures.of(step, recorded) });
     if (cancellation === undefined) return step.reject(this.failures.of(step, recorded));
     this.failures.noteCancelled(recorded);
     this.#rejectCancelled(step);

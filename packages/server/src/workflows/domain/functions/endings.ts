@@ -140,6 +140,7 @@ export function revive(run: FunctionDraft): void {
     delete state[name];
   Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
   setUnresolved(state, own.carried ?? []);
+  delete own.publishError;
   own.epoch += 1;
   own.seenRevision = 0;
   // A delayed run that was cancelled before its start waits for it again.

@@ -47,6 +47,8 @@ export interface FunctionState {
   restarted?: { readonly generation: number; readonly isKept: boolean } | undefined;
   /** Its history has resets. */
   isRepaired?: boolean | undefined;
+  /** Why a value could not be published. */
+  publishError?: JobError | undefined;
   /** One of its steps has waited for permits. */
   hasLimits?: boolean | undefined;
   /** Its parent has given it another input since its steps ran. */

@@ -7,8 +7,19 @@ import type { NewRecord } from "./history.ts";
 const NAMES_MAX = 100;
 const BYTES_MAX = 2 * 1024 * 1024;
 
-/** @param record without an output, it deletes its value @returns the record to append */
-export function published({ state, facts }: FunctionDraft, record: NewRecord): NewRecord {
+/** Once a value is refused, later values and replies fail too: a reply promises all that was published. @returns the record to append */
+export function posted(run: FunctionDraft, record: NewRecord): NewRecord {
+  if (record.kind !== "publish" && record.kind !== "reply") return record;
+  const error = run.own.publishError;
+  if (error !== undefined) return { ...record, state: "failed", output: undefined, error };
+  if (record.kind === "reply") return record;
+  const checked = published(run, record);
+  if (checked.state === "failed") run.own.publishError = checked.error;
+  return checked;
+}
+
+/** @param record without an output, it deletes its value */
+function published({ state, facts }: FunctionDraft, record: NewRecord): NewRecord {
   const { target = "", output } = record;
   if (record.state !== "succeeded") return record;
   const sizes = new Map(state.mailbox?.published);

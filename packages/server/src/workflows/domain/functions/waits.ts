@@ -18,7 +18,7 @@ import {
 } from "./function-state.ts";
 import { compensationOf, type RecordedStep, type RecordHead } from "./history.ts";
 import { arrivalsOf, giveBack, handSignal, keepSignal, nextArrival } from "./signals.ts";
-import { published } from "./publish.ts";
+import { posted } from "./publish.ts";
 
 type Signalled = Extract<Happening, { readonly kind: "signalled" }>;
 
@@ -33,7 +33,7 @@ export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord
     if (place !== undefined) {
       if (record.state === "cancelled") run.cancelWait(place);
     } else if (request === undefined) {
-      run.append(record.kind === "publish" ? published(run, record) : record);
+      run.append(posted(run, record));
     } else if (places.size >= WAITS_MAX) {
       const message = `A function can wait for at most ${WAITS_MAX} steps at a time.`;
       run.append({ ...record, state: "failed", error: { code: "resource_exhausted", message } });
