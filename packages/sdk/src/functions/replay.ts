@@ -165,6 +165,7 @@ export class Replay {
       this.#refuse(
         `the code of step ${outer.name} creates the step ${spec.name}; use ctx only outside of steps`,
       );
+    if (spec.kind === "publish") this.trail.skipBefore(spec.name, this.#after);
     const step = new Step(spec, this.trail.nameOf(spec.name), this.#after, this.#delivered);
     if (this.#isClosed || (this.#ending?.kind === "continued" && !isCleanUp)) return step;
     if (this.isStopped || isCleanUp) step.cleanUp = isCleanUp ? "declared" : "undeclared";

@@ -79,6 +79,12 @@ export class Trail {
     this.#ahead.delete(name);
   }
 
+  /** Leaves out the numbers of a name whose steps had ended before this record, as when a deployment has removed one of its uses. */
+  skipBefore(given: string, after: number): void {
+    while ((this.#history.steps.get(this.nameOf(given))?.number ?? Infinity) < after)
+      this.#counts.set(given, (this.#counts.get(given) ?? 0) + 1);
+  }
+
   /** For a run that no other code has begun. Any other may have used an old name in a key, even without a record. */
   useNewNames(): void {
     for (const [, name] of this.#renamed) this.mark(`(renamed) ${name}`);

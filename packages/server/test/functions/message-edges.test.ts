@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import { workflow } from "@baton/sdk";
+import { testFunction } from "@baton/sdk/testing";
 
 import { TestedBaton } from "./a-baton.ts";
 
@@ -28,5 +29,29 @@ describe("messages", { timeout: 120_000 }, () => {
     await assert.rejects(run.ask({ name: "publish", payload: 101 }), { code: "no_reply" });
 
     assert.equal((await run.get()).error?.code, "resource_exhausted");
+  });
+
+  it("publish each value after a deployment adds or removes a publish of its name", async () => {
+    const version = (showsBusy: boolean) =>
+      workflow({
+        name: "status",
+        async run(_input: null, ctx): Promise<never> {
+          for (;;) {
+            const { payload, reply } = await ctx.receive("set");
+            if (showsBusy) await ctx.publish("status", "busy");
+            await ctx.now();
+            await ctx.publish("status", payload);
+            await reply();
+          }
+        },
+      });
+    for (const showsBusy of [true, false]) {
+      const run = await testFunction(version(showsBusy), null);
+      for (const payload of [1, 2, 3, 4]) {
+        if (payload === 3) await run.deploy(version(!showsBusy));
+        await run.send({ name: "set", payload });
+        assert.equal(run.published("status"), payload);
+      }
+    }
   });
 });
