@@ -19,9 +19,19 @@ const publisher = workflow({
   },
 });
 
+/** Leaves its wait for a letter behind, unless it is told to read. */
+const reader = workflow({
+  name: "reader",
+  async run(_input: null, ctx): Promise<string | null> {
+    await ctx.step("begin", () => null);
+    const letter = ctx.receive<string>("letter");
+    return (await ctx.waitFor<boolean>("read")) ? (await letter).payload : null;
+  },
+});
+
 describe("messages", { timeout: 120_000 }, () => {
   const baton = new TestedBaton();
-  before(() => baton.worker({ workflows: [publisher] }));
+  before(() => baton.worker({ workflows: [publisher, reader] }));
 
   it("get no reply after a value that is refused, which fails even an endless run", async () => {
     const run = await baton.client.runs.start(publisher, null);
@@ -54,4 +64,27 @@ describe("messages", { timeout: 120_000 }, () => {
       }
     }
   });
+
+  for (const step of ["begin", "signal:read"])
+    it(`that have gone to the next run are not read again in a rerun of ${step}`, async () => {
+      const { runs } = baton.client;
+      const to = { workflow: "reader", key: step, start: {} };
+      const first = await runs.start(reader, null, { uniqueKey: step });
+      await runs.send(to, { name: "letter", payload: "old" });
+      await first.send({ name: "read", payload: false });
+      await first.result();
+      const { runId } = await runs.send(to, { name: "read", payload: true });
+      assert.equal(await runs.handle(runId).result(), "old");
+
+      await runs.rerun(first.id, step);
+      if (step === "begin") {
+        await first.result();
+        await runs.rerun(first.id, "signal:read");
+      }
+      await baton.suspendedAt(first.id, "signal:read");
+      await first.send({ name: "letter", payload: "new" });
+      await first.send({ name: "read", payload: true });
+
+      assert.equal(await first.result(), "new");
+    });
 });

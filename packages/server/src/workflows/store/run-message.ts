@@ -143,17 +143,18 @@ export async function messageNextStart(tx: Db, runId: string): Promise<KeyedStar
   return row?.start;
 }
 
-/** Moves the unread messages that were addressed by key. */
-export async function messageForward(tx: Db, fromId: string, toId: string): Promise<void> {
-  const rows = await tx.query<{ payload: string; start: KeyedStart | null }>(sql`
+/** Moves the unread messages that were addressed by key. @returns their arrivals */
+export async function messageForward(tx: Db, fromId: string, toId: string): Promise<Set<number>> {
+  const rows = await tx.query<{ arrival: number; payload: string; start: KeyedStart | null }>(sql`
     update baton.run_message set run_id = ${toId}, is_forwarded = true
      where run_id = ${fromId} and read_in is null and reply is null and key_hash is not null
-    returning payload, start::json`);
+    returning arrival, payload, start::json`);
   const inputs = rows.flatMap(({ payload, start }) => [payload, start?.input]);
   await valuesOwn(
     tx,
     inputs.map((input) => ({ id: toId, input })),
   );
+  return new Set(rows.map(({ arrival }) => arrival));
 }
 
 /** Deletes the old messages that earlier generations of endless runs have read. @returns how many of at most `limit` */

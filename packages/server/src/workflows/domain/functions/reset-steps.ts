@@ -17,7 +17,7 @@ import {
   UNWIND,
   type RecordedStep,
 } from "./history.ts";
-import { restoreSignals } from "./signals.ts";
+import { holdsForwarded, restoreSignals } from "./signals.ts";
 import { keepDecision } from "./waits.ts";
 
 /** @param steps by the numbers of their last records @param rerun it and its followers repeat their effects @throws RefusedChange */
@@ -38,7 +38,11 @@ export function resetSteps(
   const discarded = discardedSteps(
     run,
     steps,
-    (step) => undone.has(step) || step === rerun || (step.after ?? 0) >= repeatedFrom,
+    (step) =>
+      undone.has(step) ||
+      step === rerun ||
+      (step.after ?? 0) >= repeatedFrom ||
+      holdsForwarded(run, step),
   );
   const places = placesOf(steps);
   const beforeUndone = new Set([...undone].map(({ after }) => after));

@@ -45,6 +45,7 @@ export function handSignal(run: FunctionDraft, step: number, name: string): void
 /** It was accepted once, so the limits of the buffer do not apply. */
 export function giveBack(run: FunctionDraft, { name, payload, arrival = 0 }: ReceivedSignal): void {
   const { state } = run;
+  if (state.mailbox?.forwarded?.includes(arrival) === true) return;
   run.hasReturnedSignals = true;
   const arrivals = arrivalsOf(run, name);
   if (arrival > 0 && arrivals.includes(arrival)) return;
@@ -83,6 +84,17 @@ export function restoreSignals(
   );
   dropSignals(run, held);
   [run.held, run.hasReturnedSignals] = [[...held], true];
+}
+
+/** Whether a wait was left behind with a message that has since gone to a later run. After a repair the function could read it. */
+export function holdsForwarded(
+  { state, facts }: FunctionDraft,
+  { arrival = 0, number }: RecordedStep,
+): boolean {
+  if (state.mailbox?.forwarded?.includes(arrival) !== true) return false;
+  return !facts.steps
+    .values()
+    .some((one) => one.after === number || (one.number > number && one.returned?.includes(arrival)));
 }
 
 /** Takes the signals with these arrivals out of the buffer. */

@@ -5,6 +5,8 @@ export interface Mailbox {
   readonly count: number;
   readonly bytes: number;
   readonly lastArrival?: number;
+  /** The arrivals of the messages that have gone to a later run of its key, and of which its history has copies. */
+  readonly forwarded?: readonly number[];
   /** A function has asked or joined the run. */
   readonly isAwaited?: boolean;
   /** The sizes of its published values. */

@@ -8,6 +8,7 @@ import { replyHint } from "../../domain/messages/mailbox.ts";
 import { keyHashOf } from "../../domain/messages/message.ts";
 import { warn } from "../../domain/repairs/unresolved.ts";
 import { initialState, writeState, type RunState } from "../../domain/run-state.ts";
+import { recordListForDecider } from "../../store/function-record.ts";
 import { keyPass } from "../../store/run-key.ts";
 import * as store from "../../store/run-message.ts";
 import { outgoingWake } from "../../store/run-outgoing.ts";
@@ -93,7 +94,11 @@ async function startSuccessor(
   const { start } = prepared;
   const { id, correlationId, tags, limit } = start;
   if (!(await keyPass(tx, keyHashOf(to.namespaceId, to), row.id, id))) return;
-  await store.messageForward(tx, row.id, id);
+  const moved = await store.messageForward(tx, row.id, id);
+  const forwarded = new Set(state.mailbox?.forwarded);
+  for (const { arrival = 0 } of await recordListForDecider(tx, row.id))
+    if (moved.has(arrival)) forwarded.add(arrival);
+  state.mailbox &&= { ...state.mailbox, forwarded: [...forwarded] };
   const { count, bytes } = await store.messagesUnread(tx, id);
   const mailbox = { count, bytes, lastArrival: state.mailbox?.lastArrival ?? 0 };
   const program = await parts.programs.get(tx, start.programId);
