@@ -75,6 +75,11 @@ describe("messages", { timeout: 120_000 }, () => {
       await first.result();
       const { runId } = await runs.send(to, { name: "read", payload: true });
       assert.equal(await runs.handle(runId).result(), "old");
+      const events = await baton.pool.query(
+        "select from baton.event where kind = 'run_started' and data::jsonb -> 'runIds' ? $1",
+        [runId],
+      );
+      assert.equal(events.rowCount, 1);
 
       await runs.rerun(first.id, step);
       if (step === "begin") {

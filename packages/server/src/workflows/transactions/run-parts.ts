@@ -94,6 +94,8 @@ export interface BatchBudget {
 /** What one run's decisions do to the runs below it. */
 export interface Children {
   readonly started: NewRun[];
+  /** The one of those that takes over the key and the unread messages. */
+  successorId?: string;
   /** Live runs that a step waits for again. */
   readonly adopted: {
     readonly id: string;

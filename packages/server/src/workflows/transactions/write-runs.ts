@@ -75,8 +75,9 @@ export async function writeRuns(
     decided.flatMap((one) => one.values.map((value) => ({ ...value, runId: row.id }))),
   );
   const events = eventsOf(
-    runs.flatMap(({ row, end }) => {
+    runs.flatMap(({ row, end, children: { successorId: id } }) => {
       const ends = end === undefined ? [] : [{ kind: `run_${end.state}` as const, row }];
+      if (id !== undefined) return [...ends, { kind: "run_started" as const, row: { ...row, id } }];
       return isNew ? [{ kind: "run_started", row }, ...ends] : ends;
     }),
   );

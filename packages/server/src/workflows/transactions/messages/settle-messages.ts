@@ -108,6 +108,7 @@ async function startSuccessor(
     // Until its timer wakes it and finds room.
     isWaiting: limit !== undefined,
   });
+  children.successorId = id;
   children.timers.push({ runId: id, step: 0, what: "start" });
 }
 
