@@ -5,6 +5,7 @@ import { before, describe, it } from "node:test";
 import { workflow } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
+import { runCli } from "../cli.ts";
 import { TestedBaton } from "./a-baton.ts";
 
 /** Publishes as many values as each message says. */
@@ -92,4 +93,18 @@ describe("messages", { timeout: 120_000 }, () => {
 
       assert.equal(await first.result(), "new");
     });
+
+  it("are sent, asked and read with the CLI", async (t) => {
+    const env = { BATON_ADDRESS: baton.server.address };
+    const cli = async (words: string, input = "") => {
+      const ended = await runCli(t, ["runs", ...words.split(" ")], { env, input });
+      assert.equal(ended.exitCode, 0, ended.stderr);
+      return ended.stdout.trim();
+    };
+
+    const runId = await cli("send publisher publish - --key cli --start null --id one", "2");
+
+    assert.equal(await cli(`ask ${runId} publish 3 --id one --wait-timeout-ms 20s`), "2");
+    assert.equal(await cli("state publisher value1 --key cli"), "2");
+  });
 });
