@@ -18,6 +18,7 @@ import {
   type EventRow,
 } from "../store/event.ts";
 import { jobGet, jobGlance, jobMatching, type JobGlance } from "../store/jobs/job-read.ts";
+import { Hint, HintListeners } from "./hint-listeners.ts";
 import { holdsText, isWaiting, type HoldReader } from "./hold-reader.ts";
 import type { Lanes } from "./lanes.ts";
 
@@ -48,7 +49,7 @@ interface Hints extends Disposable {
 
 export class Watchers {
   readonly #options: WatchersOptions;
-  readonly #jobs = new Map<string, Set<() => void>>();
+  readonly #listeners = new HintListeners();
   readonly #events = new Set<() => void>();
   #tail: Promise<void> | undefined;
   #wakeTail: (() => void) | undefined;
@@ -61,11 +62,7 @@ export class Watchers {
 
   /** Hints that these jobs changed. */
   hint(jobIds: readonly string[]): void {
-    if (this.#jobs.size > 0) {
-      for (const jobId of jobIds) {
-        for (const wake of this.#jobs.get(jobId) ?? []) wake();
-      }
-    }
+    this.#listeners.wake(jobIds);
     if (this.#events.size > 0) this.hintEvents();
   }
 
@@ -200,7 +197,7 @@ export class Watchers {
         const { size } = own;
         for (const id of hints) {
           own.add(id);
-          this.#jobs.set(id, (this.#jobs.get(id) ?? new Set()).add(hint.wake));
+          this.#listeners.add(id, hint);
         }
         return own.size > size;
       },
@@ -209,10 +206,7 @@ export class Watchers {
         await hint.wait(Math.min(waitMsMax, this.#options.pollMs), signal);
       },
       [Symbol.dispose]: () => {
-        for (const id of own) {
-          const wakes = this.#jobs.get(id);
-          if (wakes?.delete(hint.wake) && wakes.size === 0) this.#jobs.delete(id);
-        }
+        for (const id of own) this.#listeners.remove(id, hint);
         this.#leave();
       },
     };
@@ -222,7 +216,7 @@ export class Watchers {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#wakeTail?.();
-    for (const wakes of this.#jobs.values()) for (const wake of wakes) wake();
+    this.#listeners.wake();
     for (const wake of this.#events) wake();
     await this.#tail;
   }
@@ -231,12 +225,10 @@ export class Watchers {
   #listen(id: string): { readonly hint: Hint; readonly end: () => void } {
     this.#enter();
     const hint = new Hint();
-    const wakes = this.#jobs.get(id) ?? new Set();
-    this.#jobs.set(id, wakes.add(hint.wake));
+    this.#listeners.add(id, hint);
     void this.#follow();
     const end = (): void => {
-      wakes.delete(hint.wake);
-      if (wakes.size === 0) this.#jobs.delete(id);
+      this.#listeners.remove(id, hint);
       this.#leave();
     };
     return { hint, end };
@@ -300,9 +292,7 @@ export class Watchers {
       });
       position = lastSequence;
       if (events.length > 0) {
-        for (const row of events) {
-          for (const jobId of row.job_ids) for (const wake of this.#jobs.get(jobId) ?? []) wake();
-        }
+        for (const row of events) this.#listeners.wake(row.job_ids);
         for (const wake of this.#events) wake();
       } else {
         await hint.wait(TAIL_POLL_MS);
@@ -392,34 +382,6 @@ function resumable(events: readonly JobEventView[]): readonly JobEventView[] {
 
 /** Behind the hints of other servers. */
 const TAIL_POLL_MS = 500;
-
-/** Something to wait for that may have happened already. */
-class Hint {
-  #isWoken = false;
-  #resolve: (() => void) | undefined;
-
-  readonly wake = (): void => {
-    this.#isWoken = true;
-    this.#resolve?.();
-  };
-
-  async wait(timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    if (!this.#isWoken && signal?.aborted !== true) {
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(done, timeoutMs);
-        function done(): void {
-          clearTimeout(timer);
-          signal?.removeEventListener("abort", done);
-          resolve();
-        }
-        this.#resolve = done;
-        signal?.addEventListener("abort", done, { once: true });
-      });
-      this.#resolve = undefined;
-    }
-    this.#isWoken = false;
-  }
-}
 
 /** What a watcher of a job is told the changes of. */
 function glanceText({ state, attempt, progress, cancelRequestedAt }: JobGlance): string {
