@@ -6,7 +6,7 @@ import { createWorker, task, workflow } from "@baton/sdk";
 import { opaqueText } from "@baton/sdk/internal";
 
 import { upload } from "../../../sdk/src/values/stored-parts.ts";
-import { partsOf } from "../../src/api/value-calls.ts";
+import { partsOf } from "../../src/api/values/value-calls.ts";
 import { jobTaskId } from "../../src/compat/conductor/domain/task-id.ts";
 import { aTask } from "../compat/a-conductor-door.ts";
 import { present } from "../engine/a-job.ts";

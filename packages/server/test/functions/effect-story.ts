@@ -1,7 +1,7 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
 import { audit, auditAnswers } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
-import { approvalSignal } from "../../src/workflows/domain/approval-link.ts";
+import { approvalSignal } from "../../src/workflows/domain/approvals/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Sdks } from "./memory-site.ts";

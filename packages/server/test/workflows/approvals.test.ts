@@ -8,7 +8,7 @@ import { createClient } from "@baton/sdk";
 import { createHttpApp } from "../../src/api/http/http.ts";
 import type { Operations } from "../../src/app/operations.ts";
 import { sql } from "../../src/db/sql.ts";
-import { APPROVAL_LINK_MS } from "../../src/workflows/domain/approval-link.ts";
+import { APPROVAL_LINK_MS } from "../../src/workflows/domain/approvals/approval-link.ts";
 import { linkKey } from "../../src/workflows/store/link-key.ts";
 import { aPlayedWorker, refOf } from "../an-engine.ts";
 import { startGrpc } from "../grpc.ts";

@@ -20,7 +20,7 @@ import type { CallTally } from "../call-tally.ts";
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";
-import { fromPeer, isPlainPeer, withValues } from "./plain-peer.ts";
+import { fromPeer, isPlainPeer, withValues } from "../values/plain-peer.ts";
 
 /** Adds one method to a server. */
 export type Method = (server: Server) => void;

@@ -36,12 +36,12 @@ import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
 import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
-import { WaitingApproval } from "../../workflows/domain/approval-view.ts";
+import { WaitingApproval } from "../../workflows/domain/approvals/approval-view.ts";
 import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import { RunHistory, StepDetails } from "../../workflows/domain/run-history.ts";
 import { RetryPlan, Run, Workflow } from "../../workflows/domain/run-schemas.ts";
 import { Delivery } from "../rest/channels.ts";
-import { CalendarEntry } from "../rest/schedule-json.ts";
+import { CalendarEntry } from "../rest/schedules/schedule-json.ts";
 
 const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   AuditRecord: AuditEntry,

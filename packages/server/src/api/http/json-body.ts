@@ -5,7 +5,7 @@ import type { FastifyInstance, FastifyRequest } from "fastify";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
-import { wantsReferences } from "./inline-values.ts";
+import { wantsReferences } from "../values/inline-values.ts";
 
 declare module "fastify" {
   interface FastifyRequest {

@@ -8,7 +8,7 @@ import type { ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { EVENT_STREAM_RETRY_MS } from "../../base/limits.ts";
-import { inlined, needsInlining } from "./inline-values.ts";
+import { inlined, needsInlining } from "../values/inline-values.ts";
 import { asAppError, problemJson } from "./problem.ts";
 import type { RouteOptions } from "./routes.ts";
 

@@ -30,7 +30,7 @@ import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";
-import { ApprovalList } from "../../workflows/domain/approval-view.ts";
+import { ApprovalList } from "../../workflows/domain/approvals/approval-view.ts";
 import { RunChanges, RunCounts } from "../../workflows/domain/run-filter.ts";
 import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import {
@@ -59,7 +59,7 @@ import {
   Schedule,
   ScheduleBody,
   SchedulePage,
-} from "./schedule-json.ts";
+} from "./schedules/schedule-json.ts";
 import { Settings } from "./settings.ts";
 import { TaskList } from "./tasks.ts";
 

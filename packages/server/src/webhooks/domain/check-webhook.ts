@@ -11,7 +11,7 @@ import { EXPRESSION_CHARACTERS_MAX, KEY_CHARACTERS_MAX } from "../../base/limits
 import { checkName, checkText, checkWorkName, show } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
 import { mayNameSecrets } from "../../base/secret-text.ts";
-import { approvedStep } from "../../workflows/domain/approval-link.ts";
+import { approvedStep } from "../../workflows/domain/approvals/approval-link.ts";
 import { inField, KEY_FIELDS, TEMPLATE_HEADERS } from "./delivery.ts";
 import type { WebhookDefinition } from "./webhook.ts";
 import { ASK_WAIT_MS } from "../../workflows/domain/messages/message.ts";

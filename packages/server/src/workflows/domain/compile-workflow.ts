@@ -14,7 +14,7 @@ import { readJson } from "../../base/json/exact-json.ts";
 import { RUN_VARIABLES_CHARACTERS_MAX, STEP_NUMBERS } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import { nearestName } from "../../base/nearest-name.ts";
-import { approvalSignal } from "./approval-link.ts";
+import { approvalSignal } from "./approvals/approval-link.ts";
 import { orderProblems } from "./check-order.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
 import { partInput } from "./part-input.ts";

@@ -5,7 +5,7 @@ import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { show, type SpecProblem } from "../../base/names.ts";
 import type { Permission } from "../../base/scope.ts";
-import { approvedStep } from "./approval-link.ts";
+import { approvedStep } from "./approvals/approval-link.ts";
 
 const KINDS = ["streams", "messages", "state"] as const;
 export type GrantKind = (typeof KINDS)[number];

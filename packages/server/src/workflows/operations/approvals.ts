@@ -5,8 +5,8 @@ import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages
 import { isPermitted } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
-import type { ApprovalListView } from "../domain/approval-view.ts";
-import { decisionText, isApprover } from "../domain/approvers.ts";
+import type { ApprovalListView } from "../domain/approvals/approval-view.ts";
+import { decisionText, isApprover } from "../domain/approvals/approvers.ts";
 import { approvalOf } from "../domain/program.ts";
 import {
   approvalPlaces,

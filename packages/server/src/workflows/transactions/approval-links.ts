@@ -10,7 +10,7 @@ import {
   openApproval,
   sealApproval,
   type Approval,
-} from "../domain/approval-link.ts";
+} from "../domain/approvals/approval-link.ts";
 import { runAncestors } from "../store/run-tree.ts";
 
 /** `[approval-link:…]` is the whole link. `[approval-signature:…]` is its secret part, in a text that a worker made from it. */

@@ -14,8 +14,8 @@ import type { Database, Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import { approvedStep } from "../domain/approval-link.ts";
-import type { Approver } from "../domain/approvers.ts";
+import { approvedStep } from "../domain/approvals/approval-link.ts";
+import type { Approver } from "../domain/approvals/approvers.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,

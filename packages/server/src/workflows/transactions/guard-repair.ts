@@ -1,6 +1,6 @@
 /** Prevents repairs from bypassing a run's approvers. All functions throw ForbiddenChange. */
 import type { Db } from "../../db/db.ts";
-import { requireApprover, type Approver } from "../domain/approvers.ts";
+import { requireApprover, type Approver } from "../domain/approvals/approvers.ts";
 import { graphOf, stepsFrom } from "../domain/program-graph.ts";
 import { approvalOf, childOf, unpackStep, type Program, type Step } from "../domain/program.ts";
 import { StepStates, type Repair } from "../domain/run-state.ts";

@@ -11,7 +11,7 @@ import type { Decoded } from "../decode.ts";
 import { asciiJson, boundDetails, boundMessage } from "../error-bounds.ts";
 import { type Logger, publicError } from "../error-status.ts";
 import { messageOf } from "../methods.ts";
-import { fromPeer } from "../plain-peer.ts";
+import { fromPeer } from "../../values/plain-peer.ts";
 import { jobSpecsFromMessages } from "./job-spec-message.ts";
 
 /** Batches between arrival and commit: enough that the database never waits for the network. */

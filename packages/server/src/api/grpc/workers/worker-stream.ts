@@ -16,7 +16,7 @@ import { errorStatus, type Logger } from "../error-status.ts";
 import { messageOf } from "../methods.ts";
 import { AppendStream, type AppendStreamParts } from "./append-stream.ts";
 import { CheckpointStream } from "./checkpoint-stream.ts";
-import { fromPeer, isPlainPeer } from "../plain-peer.ts";
+import { fromPeer, isPlainPeer } from "../../values/plain-peer.ts";
 import {
   helloFromMessage,
   logLineFromMessage,

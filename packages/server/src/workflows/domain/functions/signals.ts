@@ -94,7 +94,9 @@ export function holdsForwarded(
   if (state.mailbox?.forwarded?.includes(arrival) !== true) return false;
   return !facts.steps
     .values()
-    .some((one) => one.after === number || (one.number > number && one.returned?.includes(arrival)));
+    .some(
+      (one) => one.after === number || (one.number > number && one.returned?.includes(arrival)),
+    );
 }
 
 /** Takes the signals with these arrivals out of the buffer. */

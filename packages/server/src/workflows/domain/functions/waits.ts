@@ -1,8 +1,8 @@
 /** What a durable function waits for on the server: calls, timers, signals and approvals. */
 import { hash } from "node:crypto";
 
-import { approvedStep } from "../approval-link.ts";
-import { readDecision, requireApprover } from "../approvers.ts";
+import { approvedStep } from "../approvals/approval-link.ts";
+import { readDecision, requireApprover } from "../approvals/approvers.ts";
 import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../decision.ts";
 import { unpackStep } from "../program.ts";

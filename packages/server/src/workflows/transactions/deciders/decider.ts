@@ -8,8 +8,8 @@ import type { PageOptions } from "../../../base/pages.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { Approval } from "../../domain/approval-link.ts";
-import type { ApprovalListView } from "../../domain/approval-view.ts";
+import type { Approval } from "../../domain/approvals/approval-link.ts";
+import type { ApprovalListView } from "../../domain/approvals/approval-view.ts";
 import type { Happening } from "../../domain/decision.ts";
 import type { Program } from "../../domain/program.ts";
 import type {

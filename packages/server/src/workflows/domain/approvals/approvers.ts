@@ -1,10 +1,10 @@
 /** Who may decide about an approval step, and what a decision says. */
-import { cutText } from "../../base/cut-text.ts";
-import { isJsonObject } from "../../base/json/exact-json.ts";
-import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
-import type { Caller } from "../../base/scope.ts";
-import { ForbiddenChange, RefusedChange, type Decision } from "./decision.ts";
-import type { Approvers } from "./program.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
+import type { Caller } from "../../../base/scope.ts";
+import { ForbiddenChange, RefusedChange, type Decision } from "../decision.ts";
+import type { Approvers } from "../program.ts";
 
 export type Approver = Pick<Caller, "name" | "roles">;
 

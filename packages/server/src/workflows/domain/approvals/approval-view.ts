@@ -1,8 +1,8 @@
 /** Approvals that wait, as callers see them. */
 import { Type } from "typebox";
 
-import { instant, optional, resource, type View } from "../../base/schema.ts";
-import { requestFields, StepApprovers } from "./run-schemas.ts";
+import { instant, optional, resource, type View } from "../../../base/schema.ts";
+import { requestFields, StepApprovers } from "../run-schemas.ts";
 
 export const WaitingApproval = resource({
   runId: Type.String({ format: "uuid", description: "In an `each`, the run of the item." }),

@@ -1,8 +1,8 @@
 /** Lets the SDK's code for opaque values work in the server, for peers that cannot do it themselves. */
 import { BatonError, type PartStore } from "@baton/sdk/internal";
 
-import type { Operations } from "../app/operations.ts";
-import { AppError } from "../base/errors.ts";
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
 
 const CODES = ["payload_too_large", "malformed_json", "opaque_value", "value_unreadable"] as const;
 

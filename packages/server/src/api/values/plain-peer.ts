@@ -13,9 +13,9 @@ import {
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { Turns } from "../../values/dispatch/turns.ts";
-import { partsOf, throwAsOwn } from "../value-calls.ts";
-import type { Decoded } from "./decode.ts";
-import type { IncomingCall } from "./entrance-request.ts";
+import { partsOf, throwAsOwn } from "./value-calls.ts";
+import type { Decoded } from "../grpc/decode.ts";
+import type { IncomingCall } from "../grpc/entrance-request.ts";
 
 /** A message is in memory several times. */
 const INLINED_BYTES_MAX = 16 * 1024 * 1024;

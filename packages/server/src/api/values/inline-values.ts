@@ -6,8 +6,8 @@ import type { FastifyRequest } from "fastify";
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { partsOf, throwAsOwn } from "../value-calls.ts";
-import type { HttpApp } from "./app.ts";
+import { partsOf, throwAsOwn } from "./value-calls.ts";
+import type { HttpApp } from "../http/app.ts";
 
 export function wantsReferences({ headers }: Pick<FastifyRequest, "headers">): boolean {
   return headers[VALUES_HEADER] === "references";

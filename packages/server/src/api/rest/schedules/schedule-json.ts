@@ -1,15 +1,15 @@
 /** Schedules, ticks and calendars as REST shows and takes them. */
 import { optionsAt } from "@baton/sdk/internal";
 import { type Static, Type } from "@fastify/type-provider-typebox";
-import { jsonText, optional, orNull, refTo, resource, type View } from "../../base/schema.ts";
-import { CALENDAR_FIELDS, POLICY_FIELDS, RULE_FIELDS } from "../../schedules/domain/rule.ts";
-import { ScheduleStatus, type ScheduleView } from "../../schedules/domain/schedule-view.ts";
-import type { Tick } from "../../schedules/domain/tick.ts";
-import { optionSchemas } from "../../engine/domain/option-schemas.ts";
-import { shapeProperties } from "../http/shape-properties.ts";
-import { JobBody } from "./jobs/job-body.ts";
-import { Instant } from "./jobs/job-json.ts";
-import { closed } from "./route.ts";
+import { jsonText, optional, orNull, refTo, resource, type View } from "../../../base/schema.ts";
+import { CALENDAR_FIELDS, POLICY_FIELDS, RULE_FIELDS } from "../../../schedules/domain/rule.ts";
+import { ScheduleStatus, type ScheduleView } from "../../../schedules/domain/schedule-view.ts";
+import type { Tick } from "../../../schedules/domain/tick.ts";
+import { optionSchemas } from "../../../engine/domain/option-schemas.ts";
+import { shapeProperties } from "../../http/shape-properties.ts";
+import { JobBody } from "../jobs/job-body.ts";
+import { Instant } from "../jobs/job-json.ts";
+import { closed } from "../route.ts";
 
 export const RuleBody = Type.Object(shapeProperties(RULE_FIELDS), {
   additionalProperties: false,

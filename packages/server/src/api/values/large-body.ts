@@ -7,8 +7,8 @@ import type { FastifyRequest } from "fastify";
 
 import { REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
 import { Turns } from "../../values/dispatch/turns.ts";
-import { partsOf, throwAsOwn } from "../value-calls.ts";
-import type { HttpApp } from "./app.ts";
+import { partsOf, throwAsOwn } from "./value-calls.ts";
+import type { HttpApp } from "../http/app.ts";
 import { wantsReferences } from "./inline-values.ts";
 
 const WITH_PAYLOADS =

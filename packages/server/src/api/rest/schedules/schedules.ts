@@ -1,23 +1,23 @@
 /** Schedules, their ticks, and calendars. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { exactJson } from "../../base/json/exact-json.ts";
-import { PREVIEW_TICKS_DEFAULT } from "../../base/limits.ts";
-import { contentTag } from "../../base/precondition.ts";
-import { optional, refTo } from "../../base/schema.ts";
-import { TickEntry } from "../../schedules/domain/schedule-view.ts";
-import type { HttpApp } from "../http/app.ts";
-import { memberOf } from "../http/json-body.ts";
-import { listOf, pageOf, viewOf } from "../http/view-json.ts";
-import { jobTargetOf } from "../job-target.ts";
-import { until } from "./holds.ts";
-import { parseInstant, parseOptionalInstant } from "./instant.ts";
-import { jobSpecOf } from "./jobs/job-body.ts";
-import { reason } from "./jobs/job-change.ts";
-import { Instant } from "./jobs/job-json.ts";
-import { conditionally, preconditionOf, setTag } from "./precondition.ts";
-import { refusals } from "./refusals.ts";
-import { closed, paging, routesOf } from "./route.ts";
+import { exactJson } from "../../../base/json/exact-json.ts";
+import { PREVIEW_TICKS_DEFAULT } from "../../../base/limits.ts";
+import { contentTag } from "../../../base/precondition.ts";
+import { optional, refTo } from "../../../base/schema.ts";
+import { TickEntry } from "../../../schedules/domain/schedule-view.ts";
+import type { HttpApp } from "../../http/app.ts";
+import { memberOf } from "../../http/json-body.ts";
+import { listOf, pageOf, viewOf } from "../../http/view-json.ts";
+import { jobTargetOf } from "../../job-target.ts";
+import { until } from "../holds.ts";
+import { parseInstant, parseOptionalInstant } from "../instant.ts";
+import { jobSpecOf } from "../jobs/job-body.ts";
+import { reason } from "../jobs/job-change.ts";
+import { Instant } from "../jobs/job-json.ts";
+import { conditionally, preconditionOf, setTag } from "../precondition.ts";
+import { refusals } from "../refusals.ts";
+import { closed, paging, routesOf } from "../route.ts";
 import {
   CalendarBody,
   CalendarEntry,
