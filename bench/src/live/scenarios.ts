@@ -73,7 +73,10 @@ export const LARGE_VALUES: Scenario = {
     await other.ask("warmUp");
     const [waits, seconds] = await Promise.all([
       other.ask("visit"),
-      sender.ask("send").finally(() => other.ask("leave")),
+      sender.ask("send").then(async (sent) => {
+        await other.ask("leave");
+        return sent;
+      }),
     ]);
     const peakMib = await peakMemoryMib(site.pids.server ?? 0);
     turn.record(cost("peak memory of the server", "MiB"), peakMib);

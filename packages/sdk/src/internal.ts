@@ -38,7 +38,19 @@ export {
   openFields,
   unescapeFields,
 } from "./values/message-payloads.ts";
-export * from "./values/opaque.ts";
+export {
+  escapeOpaque,
+  hasOpaque,
+  hasOpaqueForm,
+  OPAQUE_MARKER,
+  opaqueText,
+  opaqueValuesIn,
+  PART_BYTES,
+  piecesOf,
+  unescapeOpaque,
+  unreadableDelayMs,
+  VALUES_HEADER,
+} from "./values/opaque.ts";
 export { open, storedBytesOf } from "./values/open.ts";
 export { sealMembers, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";

@@ -963,7 +963,7 @@ export type RunStep = {
   readonly signal: string | null;
   /** When the wait expires. */
   readonly dueAt: string | null;
-  /** The limits whose permits it waits for. */
+  /** The limits or the run that it waits for. */
   readonly waitsFor: string | null;
   /** Its latest child run. */
   readonly childId: string | null;

@@ -15,7 +15,11 @@ function nodeUtil() {
 }
 
 export const inspect: (value: unknown, options: InspectOptions) => string =
-  util?.inspect ?? ((value) => (typeof value === "object" ? JSON.stringify(value) : String(value)));
+  util?.inspect ??
+  ((value) =>
+    typeof value === "bigint" || typeof value === "number"
+      ? String(value)
+      : (JSON.stringify(value) ?? typeof value));
 
 /** For JSON values. */
 export const isDeepStrictEqual: (one: unknown, other: unknown) => boolean =

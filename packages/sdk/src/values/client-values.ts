@@ -35,6 +35,8 @@ export interface ValueCalls {
 /** A request, or an item of one. */
 interface Sent {
   readonly input?: string | Buffer | undefined;
+  /** Then the input counts as base64. */
+  readonly inputContentType?: string | undefined;
   readonly payload?: string | Buffer | undefined;
 }
 
@@ -49,6 +51,7 @@ export class ClientValues {
   #payloadBytesMax = RESULT_BYTES_MAX_DEFAULT;
   #limits: Promise<ValueLimits | undefined> | undefined;
   #askedAtMs = 0;
+  #encoding: Promise<void> = Promise.resolve();
 
   constructor(calls: ValueCalls, codec: Codec | undefined) {
     this.calls = calls;
@@ -66,12 +69,18 @@ export class ClientValues {
     signal?: AbortSignal,
   ): Promise<Response> {
     const assumed = this.#payloadBytesMax;
-    const isOrdinary = (item: Sent): boolean =>
+    const areSmall = items.every((item) =>
       "to" in item
         ? payloadFields(item).every(({ content }) => fits(content, assumed))
-        : fits(item.input ?? item.payload ?? "", assumed);
-    if (this.#codec?.keyId !== undefined || !items.every(isOrdinary))
-      return this.#sealAll(items, signal).then(send);
+        : fits(item.input ?? item.payload ?? "", item.inputContentType ? assumed * 0.74 : assumed),
+    );
+    if (!areSmall) return this.#sealAll(items, signal).then(send);
+    if (this.#codec?.keyId !== undefined) {
+      // Concurrent calls keep their order, however long each takes to encode.
+      const sealed = this.#sealAll(items, signal);
+      this.#encoding = Promise.allSettled([this.#encoding, sealed]).then(() => undefined);
+      return this.#encoding.then(() => sealed).then(send);
+    }
     return send(items).catch(async (error: unknown) => {
       // The server's limit may be lower than assumed.
       const limits = isTooLarge(error) ? await this.limits().catch(() => undefined) : undefined;
@@ -169,10 +178,8 @@ async function sealField(field: PayloadField, sealing: Sealing): Promise<void> {
   );
 }
 
-/** With room for UTF-8 and base64. */
 function fits(content: string | Buffer, bytesMax: number): boolean {
-  const bytes = content.length * (typeof content === "string" ? 3 : 4 / 3);
-  return bytes + 4 <= bytesMax && !hasMarker(content);
+  return Buffer.byteLength(content) <= bytesMax && !hasMarker(content);
 }
 
 function isTooLarge(error: unknown): boolean {

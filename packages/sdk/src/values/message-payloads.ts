@@ -27,12 +27,12 @@ const marked = new WeakSet<object>();
 
 /** Every decoder of responses calls it: a search in their bytes is cheaper than a walk through their fields. */
 export function noteMarker<Response>(bytes: Buffer, response: Response): Response {
-  if (hasMarker(bytes)) marked.add(Object(response));
+  if (hasMarker(bytes) && response instanceof Object) marked.add(response);
   return response;
 }
 
 export function isMarked(response: unknown): boolean {
-  return marked.has(Object(response));
+  return response instanceof Object && marked.has(response);
 }
 
 /** @param list the name of `holder`, if that is a list */

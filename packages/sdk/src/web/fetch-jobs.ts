@@ -97,12 +97,12 @@ export function jobHandle<Output>(
 
 /** Throws the error of a cancel, unless it only says that an earlier try has succeeded. */
 export async function unlessCancelled(
-  error: unknown,
+  refusal: unknown,
   get: () => Promise<{ readonly state: string }>,
 ): Promise<undefined> {
-  const isRepeat = error instanceof BatonError && error.details["mayHaveHappened"] === true;
-  if (!isRepeat || !error.code.endsWith("_finished")) throw error;
-  if ((await get().catch(() => undefined))?.state !== "cancelled") throw error;
+  const isRepeat = refusal instanceof BatonError && refusal.details["mayHaveHappened"] === true;
+  if (!isRepeat || !refusal.code.endsWith("_finished")) throw refusal;
+  if ((await get().catch(() => undefined))?.state !== "cancelled") throw refusal;
   return undefined;
 }
 

@@ -82,10 +82,10 @@ export class Http {
   }
 
   /** The shape is trusted. */
-  #parse<Value>(text: string): Value {
+  #parse(text: string): never {
     try {
-      const value: Value = JSON.parse(text);
-      return value;
+      // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- See above.
+      return JSON.parse(text) as never;
     } catch (cause) {
       const message = `expected JSON from ${this.#base}, got ${shown(text)}`;
       throw new BatonError("connection_failed", message, {}, { cause });
@@ -96,10 +96,10 @@ export class Http {
   async call<Answer>(method: Method, path: string, given: Call = {}): Promise<Answer> {
     const { codec } = this;
     const isSealed = codec !== undefined && method === "POST" && typeof given.body === "string";
-    const call = isSealed ? { ...given, body: await codec.seal(path, String(given.body)) } : given;
+    const call = isSealed ? { ...given, body: await codec.seal(path, given.body) } : given;
     const [text, answer] = await this.exchange(method, path, call, async (response) => {
       const read = response.status === 204 ? "null" : await response.text();
-      return [read, this.#parse<Answer>(read)] as const;
+      return [read, this.#parse(read)] as const;
     });
     return codec === undefined ? answer : this.#parse(await codec.open(text));
   }
@@ -169,7 +169,7 @@ export class Http {
           if (Date.now() - openedAtMs > REPEAT_DELAY_MS_MAX) [failures, lostAtMs] = [0, undefined];
           for (const { event, data } of parse(value)) {
             if (event === "problem") throw this.#problemOf(data);
-            const parsed = this.#parse<Data>(this.codec ? await this.codec.open(data) : data);
+            const parsed: Data = this.#parse(this.codec ? await this.codec.open(data) : data);
             signal?.throwIfAborted();
             [failures, lostAtMs] = [0, undefined];
             yield parsed;
@@ -221,7 +221,7 @@ export class Http {
   }
 
   #problemOf(text: string): BatonError {
-    const problem = this.#parse<Pick<BatonError, "code" | "details"> & { detail: string }>(text);
+    const problem: Pick<BatonError, "code" | "details"> & { detail: string } = this.#parse(text);
     return new BatonError(problem.code, problem.detail, problem.details);
   }
 

@@ -35,6 +35,7 @@ export class Watchdog {
     let stop = (): void => undefined;
     try {
       return await new Promise<Result>((resolve, reject) => {
+        // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- The reason is the caller's own.
         stop = () => reject(signal.reason);
         signal.addEventListener("abort", stop);
         work().then(resolve, reject);

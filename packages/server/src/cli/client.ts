@@ -113,7 +113,9 @@ export async function useClient<Result>(
     timeoutMs,
     logger: warningLogger,
     parseJson: readJson,
-    codec: process.env["BATON_CODEC_KEYS"] || (flags.needsValues ? undefined : WITHOUT_KEYS),
+    codec:
+      process.env["BATON_CODEC_KEYS"] ||
+      (flags.needsValues || ("wait" in flags && flags.wait) ? undefined : WITHOUT_KEYS),
   });
   try {
     return await work(client);

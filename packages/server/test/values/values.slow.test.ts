@@ -398,10 +398,10 @@ it("a stored value lives exactly as long as a job or run refers to it", async (t
     return own;
   };
 
-  const before = await count();
+  const stored = await count();
   await second.skipTime(3 * DAY_MS);
   // The orphan, the first result of each child run, and the input of the first generation.
-  const third = await pruned(before - 4);
+  const third = await pruned(stored - 4);
 
   await third.work(WORK);
   const outputs = [];

@@ -1,10 +1,9 @@
 /** Request bodies: JSON only, checked once, the numbers of inputs kept as their author wrote them. */
-import { isUtf8 } from "node:buffer";
-import { escapeOpaque, hasMarker } from "@baton/sdk/internal";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
+import { asData } from "../../base/json/opaque-json.ts";
 import { wantsReferences } from "../values/inline-values.ts";
 
 declare module "fastify" {
@@ -26,10 +25,7 @@ declare module "fastify" {
 export function acceptJson(app: FastifyInstance, depthAround: number): void {
   app.removeAllContentTypeParsers();
   const parseAs = { parseAs: "buffer" } as const;
-  app.addContentTypeParser<Buffer>("application/json", parseAs, (request, sent, done) => {
-    const isData =
-      hasMarker(sent) && isUtf8(sent) && !request.isBodySealed && !wantsReferences(request);
-    const bytes = isData ? Buffer.from(escapeOpaque(String(sent))) : sent;
+  app.addContentTypeParser<Buffer>("application/json", parseAs, (request, bytes, done) => {
     if (bytes.length === 0) return done(null, undefined);
     const fault = encodingFault(request);
     if (fault !== undefined) return done(fault);
@@ -39,8 +35,9 @@ export function acceptJson(app: FastifyInstance, depthAround: number): void {
     }
     // Fastify shows a body that is not there as null too.
     if (json.value === null) return done(NULL_BODY);
-    request.bodyText = json.text;
-    return done(null, json.value);
+    const isData = !request.isBodySealed && !wantsReferences(request);
+    request.bodyText = isData ? asData(json.text) : json.text;
+    return done(null, request.bodyText === json.text ? json.value : JSON.parse(request.bodyText));
   });
 }
 

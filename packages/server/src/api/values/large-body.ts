@@ -1,6 +1,7 @@
 /** Stores the large payloads of a request's body before it is parsed, as the SDK does before it sends one. */
 import { isUtf8 } from "node:buffer";
 import { Readable } from "node:stream";
+import { callbackify } from "node:util";
 
 import { hasMarker, sealMembers, tooLarge, type ValueLimits } from "@baton/sdk/internal";
 import type { FastifyRequest } from "fastify";
@@ -60,9 +61,7 @@ export function acceptLargeBodies(app: HttpApp, limits: ValueLimits): void {
     const isJson = mayBeLarge && /^application\/json/i.test(headers["content-type"] ?? "");
     if (!isJson || method !== "POST" || !WITH_PAYLOADS.test(request.routeOptions.url ?? ""))
       return done(null, body);
-    shrink(request, body, length)
-      .catch(throwAsOwn)
-      .then((small) => done(null, small), done);
+    callbackify(() => shrink(request, body, length).catch(throwAsOwn))(done);
   });
 }
 

@@ -21,8 +21,11 @@ export function containsOpaque(value: unknown): boolean {
   return false;
 }
 
-/** A value from a sender that knows no opaque values. @param text its JSON, in which `\u00` may hide a letter */
-export function asData(value: unknown, text: string): unknown {
-  if (!text.includes(OPAQUE_MARKER) && !text.includes("\\u00")) return value;
-  return readJson(escapeOpaque(JSON.stringify(value)));
+/** JSON from a sender that knows no opaque values, as a payload. */
+export function asData(text: string): string {
+  // An escape can hide a letter.
+  if (!text.includes(OPAQUE_MARKER) && !/\\u00[2-7]/.test(text)) return text;
+  const plain = JSON.stringify(readJson(text));
+  const escaped = escapeOpaque(plain);
+  return escaped === plain ? text : escaped;
 }

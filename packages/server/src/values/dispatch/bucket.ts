@@ -99,7 +99,8 @@ export async function openBucket(settings: BucketSettings): Promise<Bucket> {
     const key = `probe-${randomUUID()}`;
     const written = Buffer.from(key);
     await put(key, written, signal);
-    const read = await get(key, signal).finally(() => remove([key], signal));
+    const read = await get(key, signal);
+    await remove([key], signal);
     if (read === undefined || !written.equals(read))
       throw new BadAnswer("it did not return the object that was just written");
   }

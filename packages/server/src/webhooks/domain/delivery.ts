@@ -49,7 +49,8 @@ export function readDelivery(
   const json = parseJsonText(isForm ? formPayload(bytes) : bytes, { bytesMax: bytes.length });
   if (json.kind === "invalid")
     throw new AppError(json.code, `the body must be valid JSON: ${json.message}`);
-  const body = asData(exactJson(json.value, json.text), json.text);
+  const text = asData(json.text);
+  const body = text === json.text ? exactJson(json.value, text) : readJson(text);
   const sources = {
     standard: ["the header webhook-id", headers["webhook-id"]],
     github: ["the header X-GitHub-Delivery", headers["x-github-delivery"]],

@@ -72,6 +72,7 @@ export function openToken(key: string, token: string, nowMs: number): RunGrant {
     const message = "This route needs a run token of this server. Create one with tokens.create.";
     throw new AppError("unauthenticated", message, { reason: token ? "unknown" : "missing" });
   }
+  // oxlint-disable-next-line typescript/no-unsafe-assignment -- The signature shows that a server has written it.
   const grant: RunGrant = JSON.parse(Buffer.from(said, "base64url").toString());
   if (grant.expiresAtMs <= nowMs) throw tokenExpired();
   return grant;

@@ -61,7 +61,7 @@ export interface StepRecord {
   dueMs?:
     | number
     | undefined;
-  /** Of a step that waits for permits: its limits, in words. Set by the server. */
+  /** Of a step that waits for limits or for another run: which, in words. Set by the server. */
   waitsFor?: string | undefined;
 }
 

@@ -403,7 +403,7 @@ export interface RunStep {
   progress?:
     | Buffer
     | undefined;
-  /** Of a step of a function that waits for permits: its limits, in words. */
+  /** Of a step of a function that waits for limits or for another run: which, in words. */
   waitsFor?: string | undefined;
 }
 

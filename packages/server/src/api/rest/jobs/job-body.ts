@@ -57,7 +57,7 @@ function inputOf(body: JobBody, exactInput: unknown): Pick<JobSpec, "input" | "i
   if (contentType === undefined || contentType.toLowerCase() === "application/json") {
     return { input: JSON.stringify(exactInput ?? null), inputContentType: undefined };
   }
-  if (isOpaque(Object(body.input)))
+  if (body.input instanceof Object && isOpaque(body.input))
     return { input: JSON.stringify(body.input), inputContentType: contentType };
   if (typeof body.input !== "string" || !isBase64(body.input)) {
     throw new AppError(

@@ -48,7 +48,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
       const { runId } = holderOf(request, "streams", name);
       const query = { owner: { runId }, name, after: request.query.after ?? 0 };
       await sendStream(reply, request.operations, query, options);
-      return await reply;
+      return reply;
     },
   });
 
