@@ -68,7 +68,7 @@ export function durableModel(
   });
 
   async function respond(request: ModelRequest, isStreamed: boolean): Promise<ModelResponse> {
-    const name = numbered(ctx, ownName ?? modelStepName(request));
+    const name = numbered(ctx, ownName ?? modelStepName(ctx.run.id, request));
     const attempt = async (step: StepContext): Promise<unknown> => {
       const abortSignal = AbortSignal.any([step.signal, request.abortSignal ?? step.signal]);
       const onPart = (part: ModelPart): Promise<void> | undefined => {

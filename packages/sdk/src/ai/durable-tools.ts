@@ -17,9 +17,10 @@ import type {
   WorkflowContext,
 } from "../functions/workflow-context.ts";
 import type { AgentStream } from "./agent-chunk.ts";
+import { guardApproval } from "./durable-approval.ts";
 import { numbered, toolStepName } from "./step-names.ts";
 import { fromTagged, toTagged } from "./tagged-json.ts";
-import { askApproval } from "./tool-approval.ts";
+import { askApproval, originalOf } from "./tool-approval.ts";
 
 export interface ToolStepOptions<Output = unknown> extends FunctionStepOptions<Output> {
   /** Waits for `ctx.approval` first. The model is told of a rejection or a timeout. @default the tool's `needsApproval` */
@@ -52,6 +53,7 @@ type Compensation = ToolStepOptions["compensate"];
 interface PlainTool {
   readonly execute?: (input: unknown, call: Call) => unknown;
   readonly needsApproval?: boolean | ((input: unknown, call: Call) => PromiseLike<boolean>);
+  readonly onInputAvailable?: (call: { readonly input: unknown }) => unknown;
   readonly toModelOutput?: (result: { readonly output: unknown }) => unknown;
 }
 
@@ -120,12 +122,7 @@ function durableTool(
     if (inline) checkOptionNames(given, ["approval", "inline"]);
     if (typeof approval === "function" ? await approval(input, call) : approval) {
       const request = typeof approval === "object" ? approval : {};
-      const refusal = await askApproval(
-        ctx,
-        { name, toolName, toolCallId, input },
-        request,
-        stream,
-      );
+      const refusal = await askApproval(ctx, { toolName, toolCallId, input }, request, stream);
       if (refusal !== undefined) return refusal;
     }
     try {
@@ -145,6 +142,10 @@ function durableTool(
   return {
     ...tool,
     needsApproval: false,
+    onInputAvailable(call) {
+      guardApproval(ctx, call.input);
+      return tool.onInputAvailable?.(call);
+    },
     async execute(input, call) {
       const ending =
         interruptions.get(call.messages) ??
@@ -196,10 +197,4 @@ function withOutput(undo: Compensation): Compensation {
   if (typeof undo === "function") return (json, step) => undo(fromTagged(json), step);
   if (undo === undefined || !("input" in undo)) return undo;
   return { ...undo, input: (json) => undo.input(fromTagged(json)) };
-}
-
-/** The model reads the error as the tool has thrown it. */
-function originalOf(cause: StepFailed): Error {
-  const message = cause.message.replace(`Step ${cause.step} failed: `, "");
-  return Object.assign(new Error(message, { cause }), { name: cause.code });
 }

@@ -165,6 +165,27 @@ it("a deployment can add a model call to a run's past", async (t) => {
   assert.deepEqual([run.state, requests.length], ["succeeded", 1]);
 });
 
+it("a prompt can have the current time, and that of a named model can change freely", async (t) => {
+  const { model, requests } = await aModel(t, calling());
+  const agent = (now: Date) =>
+    anAgent(async (ctx) => {
+      const local = ["en-US", "de-DE"].map((locale) => now.toLocaleString(locale));
+      const prompt = [now.toISOString(), now.toString(), now.toUTCString(), ...local].join(" or ");
+      await generateText({ model: durableModel(ctx, model), prompt });
+      await generateText({
+        model: durableModel(ctx, model, { name: "ask" }),
+        prompt: `${now.getTime()}`,
+      });
+      return ctx.waitFor("go");
+    });
+  const run = await testFunction(agent(new Date(0)), null);
+
+  await run.deploy(agent(new Date("2030-10-20T17:18:19.123Z")));
+  await run.signal("go");
+
+  assert.deepEqual([run.state, requests.length], ["succeeded", 2]);
+});
+
 it("an agent's history grows linearly with its turns", async (t) => {
   const bytesOf = async (length: number): Promise<number> => {
     const { model } = await aModel(t, calling(...Array.from({ length }, () => ["a"])));

@@ -4,6 +4,10 @@ import { createHash } from "node:crypto";
 import type { ModelRequest } from "./model-interface.ts";
 import { toTagged } from "./tagged-json.ts";
 
+/** As `toISOString`, `toString` and `toUTCString` of a date write it, and `toLocaleString` with a numeric date. */
+const INSTANT =
+  /\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z|\w{3},? \w{2,3} \w{2,3} \d{4} [\d:]{8} GMT(?:[+-]\d{4} \([^)]{1,60}\))?|\d\d?[./]\d\d?[./]\d{4},? \d\d?:\d\d:\d\d(?:\s[AP]M)?/g;
+
 /** By the `ctx` of a replay. */
 const counts = new WeakMap<object, Map<string, number>>();
 
@@ -17,17 +21,18 @@ export function numbered(ctx: object, name: string): string {
 
 /**
  * Names a call by its last user message. With a number alone, a deployment or a retry that changes the order of two calls would give each
- * the other's answer. Instructions, tools and settings are left out, so that they can change under live runs.
+ * the other's answer. Instructions, tools, settings and timestamps are left out, so that they can change under live runs.
+ * Names are not encrypted: the run's id hides that two runs ask the same.
  */
-export function modelStepName({ prompt }: ModelRequest): string {
+export function modelStepName(runId: string, { prompt }: ModelRequest): string {
   const parts = prompt.findLast((message) => message.role === "user")?.content ?? [];
   const contents = parts.map((part) => {
-    if (part.type === "text") return part.text;
+    if (part.type === "text") return part.text.replace(INSTANT, "");
     const { data } = part;
     if (data.type === "url") return data.url.href;
     return data.type === "data" ? toTagged(data.data) : data;
   });
-  return `model ${digest(JSON.stringify(contents))}`;
+  return `model ${digest(JSON.stringify([runId, contents]))}`;
 }
 
 /** The model chooses the id, so it can be any text. */
