@@ -34,7 +34,7 @@ test("the example agent", { skip: whyNoBrowser() ?? false }, async (t) => {
     yield "on Friday.";
   });
   const { server, client, address } = await aSite(stage);
-  const worker = await aWorker(stage, address, model.url);
+  const worker = await aWorker(stage, address, model.url, 7_000);
   using web = await startWeb(client, server.origin);
   const browser = await aBrowser();
   stage.after(() => browser.close());
@@ -52,7 +52,8 @@ test("the example agent", { skip: whyNoBrowser() ?? false }, async (t) => {
     await seen("A draft");
 
     await worker.end("SIGKILL");
-    await aWorker(stage, address, model.url);
+    // Its lease outlasts the server's restart.
+    await aWorker(stage, address, model.url, 120_000);
     await seen("Your lamp");
 
     await server.kill();
@@ -70,8 +71,7 @@ test("the example agent", { skip: whyNoBrowser() ?? false }, async (t) => {
       "Tool: findOrder",
       "Your lamp arrives on Friday.",
     ]);
-    // The unfinished call is made a third time if the server's restart outlasts the worker's lease.
-    assert.match(asked.join(), /^2,4,4(,4)?$/);
+    assert.deepEqual(asked, [2, 4, 4]);
   });
 
   await t.test("refunds only after an approval, and repeats no earlier call", async () => {
@@ -88,12 +88,17 @@ test("the example agent", { skip: whyNoBrowser() ?? false }, async (t) => {
   });
 });
 
-async function aWorker(stage: Stage, address: string, modelUrl: string): Promise<RunningProgram> {
+async function aWorker(
+  stage: Stage,
+  address: string,
+  modelUrl: string,
+  leaseMs: number,
+): Promise<RunningProgram> {
   const directory = await mkdtemp(path.join(os.tmpdir(), "baton-agent-"));
   const logFile = path.join(directory, "worker.log");
   const worker = startProgram({
     program: path.join(import.meta.dirname, "worker-program.ts"),
-    arguments: [address],
+    arguments: [address, String(leaseMs)],
     environment: { MODEL_URL: modelUrl },
     logFile,
   });

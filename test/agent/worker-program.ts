@@ -5,5 +5,6 @@ import { chat } from "../../examples/agent/chat.ts";
 import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";
 
 onParentExit(() => process.exit(1));
-await createWorker({ address: process.argv[2] ?? "", workflows: [chat] }).start();
+const [address = "", leaseMs] = process.argv.slice(2);
+await createWorker({ address, leaseMs: Number(leaseMs), workflows: [chat] }).start();
 process.send?.("ready");
