@@ -112,6 +112,23 @@ describe("live work in the dashboard", { skip: whyNoBrowser() }, () => {
     await shows(page, "result", /^2000000$/);
   });
 
+  it("describes stored values in a comparison and in the whole text", async (test) => {
+    const submit = (letter: string) =>
+      site.client.enqueue(
+        "idle",
+        { text: letter.repeat(2_000_000), rest: "r".repeat(30_000) },
+        { queue: "idle" },
+      );
+    const [one, other] = [await submit("a"), await submit("b")];
+    const page = await site.visit(test, `compare?a=${one.id}&b=${other.id}`);
+    const described = page.getByText(/<Stored value, 2\.0 MB \(/);
+
+    await described.nth(1).waitFor();
+    await page.goto(`${site.origin}/ui/jobs/${one.id}`);
+    await page.getByRole("button", { name: /^Show all/ }).click();
+    await described.waitFor();
+  });
+
   it("names the key of an encrypted value of any size", async (test) => {
     const codec = aesCodec(`key-1:${randomBytes(32).toString("base64")}`);
     const client = createClient({ address: site.address, apiKey: site.apiKey, codec });

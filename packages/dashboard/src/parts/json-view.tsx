@@ -1,5 +1,10 @@
 import { Fragment, type ReactNode, useMemo, useState } from "react";
-import { type OpaqueValue, opaqueValuesIn, piecesOf } from "../../../sdk/src/values/opaque.ts";
+import {
+  type OpaqueValue,
+  opaqueValuesIn,
+  piecesOf,
+  unescapeOpaque,
+} from "../../../sdk/src/values/opaque.ts";
 import { addressOf } from "../api/client.ts";
 import { formatJson, visibleText, withoutCiphertexts } from "../json/format-json.ts";
 import { Button } from "./button.tsx";
@@ -21,7 +26,10 @@ interface JsonViewProps {
 export function JsonView({ text, what }: JsonViewProps) {
   const [isWhole, setWhole] = useState(false);
   const formatted = useMemo(
-    () => (isWhole ? formatJson(text) : formatJson(withoutCiphertexts(text), SHOWN_CHARACTERS_MAX)),
+    () =>
+      isWhole
+        ? formatJson(describedJson(text))
+        : formatJson(withoutCiphertexts(text), SHOWN_CHARACTERS_MAX),
     [text, isWhole],
   );
   const isCut = formatted.length > SHOWN_CHARACTERS_MAX;
@@ -56,12 +64,28 @@ export function withOpaqueValues(text: string, show: (text: string) => ReactNode
   ));
 }
 
-function Opaque({ stored, keyId }: OpaqueValue) {
+/** The same as JSON text. A part of the fingerprint lets a comparison tell values apart. */
+export function describedJson(text: string): string {
+  return unescapeOpaque(text, (value) => {
+    const mark =
+      value.fingerprint.slice(0, 16) || value.base64.slice(0, 16) + value.base64.slice(-16);
+    return JSON.stringify(`<${descriptionOf(value)} (${mark})>`);
+  });
+}
+
+function descriptionOf({ stored, keyId }: OpaqueValue): string {
+  return stored === undefined || keyId !== ""
+    ? `Encrypted with key ${keyId}`
+    : `Stored value, ${sizeText(stored.bytes)}`;
+}
+
+function Opaque(value: OpaqueValue) {
+  const { stored, keyId } = value;
   if (stored === undefined || keyId !== "")
-    return <span className={styles.opaque}>Encrypted with key {visibleText(keyId)}</span>;
+    return <span className={styles.opaque}>{descriptionOf(value)}</span>;
   return (
     <span className={styles.opaque}>
-      Stored value, {sizeText(stored.bytes)}{" "}
+      {descriptionOf(value)}{" "}
       <a href={addressOf(`values/${stored.id}`).href} download={`${stored.id}.json`}>
         Download
       </a>

@@ -7,6 +7,7 @@ import type { Attempt } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { withoutColours } from "../../log-colours.ts";
 import { buttonClass } from "../../parts/button.tsx";
+import { describedJson } from "../../parts/json-view.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -199,5 +200,5 @@ function errorText({ attempt }: Side): string {
 }
 
 function jsonText(text: string | undefined): string {
-  return text === undefined ? "" : visibleText(formatJson(text));
+  return text === undefined ? "" : visibleText(formatJson(describedJson(text)));
 }
