@@ -85,6 +85,8 @@ describe("live work in the dashboard", { skip: whyNoBrowser() }, () => {
 
     for (let count = 0; count < 6; count += 1) {
       const page = await first.context().newPage();
+      // Six spinners would take most of the CPU time.
+      await page.emulateMedia({ reducedMotion: "reduce" });
       await page.goto(first.url());
       await shows(page, "Chunks", /^Hello$/);
     }

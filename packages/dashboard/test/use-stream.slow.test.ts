@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 
 import { build } from "esbuild";
 
+import { testCleanup } from "../../server/test/suite.ts";
 import { aChat, chat, GRANT } from "../../server/test/web/a-chat.ts";
 import { aBrowser, whyNoBrowser } from "./a-browser.ts";
 
@@ -31,7 +32,8 @@ const PAGE = `
 
 describe("useStream", { skip: whyNoBrowser() ?? false }, () => {
   it("hydrates under StrictMode, and shows each chunk once on another origin", async (t) => {
-    const { client, url } = await aChat(t);
+    const cleanup = testCleanup(t);
+    const { client, url } = await aChat(cleanup);
     const { token } = await client.tokens.create((await client.runs.start(chat, null)).id, GRANT);
     const { outputFiles } = await build({
       stdin: { contents: PAGE, resolveDir: import.meta.dirname },
@@ -44,9 +46,9 @@ describe("useStream", { skip: whyNoBrowser() ?? false }, () => {
       response.setHeader("content-type", "text/html").end("<main></main>"),
     ).listen(0, "127.0.0.1");
     await once(site, "listening");
-    t.after(() => site.close().closeAllConnections());
+    cleanup.after(() => site.close().closeAllConnections());
     const browser = await aBrowser();
-    t.after(() => browser.close());
+    cleanup.after(() => browser.close());
     const page = await browser.newPage();
     const errors: Error[] = [];
     page.on("pageerror", (error) => errors.push(error));
