@@ -26,7 +26,7 @@ function Chat(): ReactNode {
   const [draft, setDraft] = useState("");
   const [problem, setProblem] = useState<string>();
   const [isSending, setIsSending] = useState(false);
-  const isBusy = chunks.length > 0 && chunks.at(-1)?.type !== "done";
+  const isBusy = status !== "live" || (chunks.length > 0 && chunks.at(-1)?.type !== "done");
   const failure = problem ?? error?.message;
 
   function track(request: Promise<unknown>): void {
@@ -48,7 +48,7 @@ function Chat(): ReactNode {
       </header>
       <main>
         <div role="log" aria-busy={isBusy}>
-          {chunks.length === 0 && <h2>How can I help with your order?</h2>}
+          {!isBusy && chunks.length === 0 && <h2>How can I help with your order?</h2>}
           {transcriptOf(chunks).map(({ kind, text, step, decision }, index) => (
             <div key={index} className={`entry ${kind}`}>
               {text}
