@@ -117,7 +117,7 @@ describe("live work in the dashboard", { skip: whyNoBrowser() }, () => {
   it("describes stored values in a comparison and in the whole text", async (test) => {
     const submit = (letter: string) =>
       site.client.enqueue(
-        "idle",
+        "measure",
         { text: letter.repeat(2_000_000), rest: "r".repeat(30_000) },
         { queue: "idle" },
       );
