@@ -49,7 +49,7 @@ test("an agent repeats no finished call after a failure, a cancel and retries", 
   const { id } = await client.runs.start(agent, "?");
   for await (const event of client.streams.read({ runId: id }, "answer")) {
     if (JSON.stringify(event).includes("approval-request"))
-      await client.runs.approve(id, "approve work b");
+      await client.runs.approve(id, "allow work b");
   }
   await assert.rejects(client.runs.handle(id).result(), /Bad Request/);
   await client.runs.retry(id);

@@ -45,8 +45,8 @@ for (const way of ["generateText", "streamText"]) {
       it(`waits for a person, with rules ${form}`, async (t) => {
         const { run, done, requests } = await aRun(t, way, rules);
 
-        await run.reject("approve work a", "too much");
-        await run.approve("approve work b");
+        await run.reject("allow work a", "too much");
+        await run.approve("allow work b");
 
         assert.deepEqual([await run.result(), done], ["All done.", [1, 3]]);
         assert.match(JSON.stringify(requests[1]), /too much/);

@@ -33,8 +33,10 @@ export function durableApproval<Tools extends ToolSet, Context>(
 ): ToolApprovalConfiguration<Tools, Context> {
   async function decide(given: ToolApprovalStatus, call: ToolCall): Promise<ToolApprovalStatus> {
     const { type, reason } = typeof given === "object" ? given : { type: given, reason: undefined };
+    // Every call counts: where ids repeat, changed rules must not pass an approval to a later call.
+    const step = numbered(ctx, `allow ${toolStepName(call.toolName, call.toolCallId)}`);
     if (type !== "user-approval") return given;
-    const refusal = await askApproval(ctx, call, { title: reason, ...options }, stream);
+    const refusal = await askApproval(ctx, step, call, { title: reason, ...options }, stream);
     return refusal ? { type: "denied", reason: originalOf(refusal).message } : "approved";
   }
   const wrap =
@@ -65,7 +67,7 @@ const GUARD: Telemetry = {
       if (part.type !== "tool-approval-request" || part.isAutomatic) continue;
       const { toolName, toolCallId } = part.toolCall;
       const ctx = contexts.get(trusted(part.toolCall.input));
-      void ctx?.step(numbered(ctx, `approve ${toolStepName(toolName, toolCallId)}`), () => {
+      void ctx?.step(numbered(ctx, `allow ${toolStepName(toolName, toolCallId)}`), () => {
         throw new Fatal(
           `Nothing waits for the approval of ${toolName}. Write toolApproval: durableApproval(ctx, …).`,
         );

@@ -122,7 +122,13 @@ function durableTool(
     if (inline) checkOptionNames(given, ["approval", "inline"]);
     if (typeof approval === "function" ? await approval(input, call) : approval) {
       const request = typeof approval === "object" ? approval : {};
-      const refusal = await askApproval(ctx, { toolName, toolCallId, input }, request, stream);
+      const refusal = await askApproval(
+        ctx,
+        `approve ${name}`,
+        { toolName, toolCallId, input },
+        request,
+        stream,
+      );
       if (refusal !== undefined) return refusal;
     }
     try {

@@ -9,7 +9,6 @@ import {
   type AgentChunk,
   type AgentStream,
 } from "./agent-chunk.ts";
-import { numbered, toolStepName } from "./step-names.ts";
 import { toTagged } from "./tagged-json.ts";
 
 const BEGINNING_CHARACTERS = 4_000;
@@ -23,11 +22,11 @@ export interface ToolCall {
 /** @returns the rejection or the timeout; undefined if the call is approved */
 export async function askApproval(
   ctx: WorkflowContext,
+  step: string,
   { toolName, toolCallId, input }: ToolCall,
   options: FunctionApprovalOptions,
   stream: AgentStream | undefined,
 ): Promise<StepFailed | undefined> {
-  const step = numbered(ctx, `approve ${toolStepName(toolName, toolCallId)}`);
   const tell = async (what: string, chunk: AgentChunk): Promise<void> => {
     if (stream !== undefined)
       await ctx.step(`${step} ${what}`, (own) => writeChunk(own, stream, chunk));
