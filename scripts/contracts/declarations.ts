@@ -49,6 +49,9 @@ interface Use {
   readonly within: readonly Type[];
 }
 
+/** A program gets these from the SDK, and can only hand them back. */
+const HANDED_BACK: ReadonlySet<string> = new Set(["WorkflowContext"]);
+
 class Declarations {
   readonly #checker: Checker;
   readonly #exported: ReadonlyMap<TypeSymbol, Surface>;
@@ -91,7 +94,8 @@ class Declarations {
   /** Names a type, and records the members of those that have no public name. */
   #text(type: Type, use: Use): string {
     const named = (symbol: TypeSymbol, parameters: readonly Type[]): string => {
-      if (this.#exported.has(symbol)) this.#export(symbol, use.isInput);
+      if (this.#exported.has(symbol))
+        this.#export(symbol, use.isInput && !HANDED_BACK.has(symbol.name));
       const texts = parameters.map((parameter, index) =>
         this.#text(
           parameter,

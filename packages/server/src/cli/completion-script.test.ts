@@ -39,7 +39,10 @@ _baton; printf '%s\\n' "\${COMPREPLY[@]}"`;
   }
 
   const offers: readonly (readonly [readonly string[], readonly string[]])[] = [
-    [["baton", "st"], ["status"]],
+    [
+      ["baton", "st"],
+      ["status", "streams"],
+    ],
     [
       ["baton", "dlq", ""],
       ["list", "errors", "redrive", "--help"],

@@ -155,7 +155,7 @@ describe("a durable function", () => {
       return Promise.all([
         ctx.step("card", () => Promise.reject(new Fatal("no", { code: "declined" }))).catch(codeOf),
         ctx.step("map", () => new Map()).catch(codeOf),
-        ctx.step("huge", () => "x".repeat(2 ** 20)).catch(codeOf),
+        ctx.step("huge", () => "x".repeat(100 * 2 ** 20)).catch(codeOf),
         ctx.call("gone", { workflow: "missing" }).catch(codeOf),
         ctx.call("bad", echo, 1, { priority: 1_000 }).catch(codeOf),
         ctx.waitFor("never", { timeoutMs: 1 }).catch(codeOf),

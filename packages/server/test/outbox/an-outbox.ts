@@ -15,7 +15,7 @@ export async function anOutbox(
   cleanup: Parameters<typeof aServer>[0],
   settings: Readonly<Record<string, string>> = {},
 ) {
-  const server = await aServer(cleanup, settings);
+  const server = await aServer(cleanup, { BATON_VALUE_BYTES_MAX: "0", ...settings });
   const connection = await anEmptyDatabaseConnection(cleanup);
   const pool = new pg.Pool(connection).on("error", quiet);
   const baton = new pg.Pool({ connectionString: server.databaseUrl }).on("error", quiet);

@@ -265,8 +265,8 @@ describe("runs on call", () => {
   });
 
   it("names the same size and limit for the result of a function as for a step", async () => {
-    const { error } = await ended("huge", () => "x".repeat(2_000_000));
+    const { error } = await ended("huge", () => "x".repeat(105_000_000));
 
-    assert.match(error?.message ?? "", /is 2000002 bytes of JSON, the server takes 1048576;/);
+    assert.match(error?.message ?? "", /is 105000002 bytes of JSON, the server takes 104857600;/);
   });
 });

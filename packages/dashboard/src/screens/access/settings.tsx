@@ -113,7 +113,8 @@ function Server() {
         <Fact name="Succeeded and cancelled jobs are kept for">{data.finishedDays} days</Fact>
         <Fact name="Dead jobs are kept for">{data.deadDays} days</Fact>
         <Fact name="Largest input or result">
-          {numberText(Math.floor(data.payloadBytesMax / KIBIBYTE))} KiB
+          {numberText(Math.floor(Math.max(data.payloadBytesMax, data.valueBytesMax) / KIBIBYTE))}{" "}
+          KiB
         </Fact>
         <Fact name="Jobs in one call">{numberText(data.bulkJobsMax)}</Fact>
       </dl>

@@ -80,8 +80,6 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   /** @default none */
   readonly compat?: CompatibilityApis | undefined;
   readonly compatSettings?: CompatibilitySettings | undefined;
-  /** @default 0: no value is stored by reference */
-  readonly valueBytesMax?: number | undefined;
   /** Of this server, as in `operations.serverList()`. @default none of them */
   readonly serverId?: (() => string) | undefined;
   /** Where calls are counted. @default nowhere */

@@ -41,6 +41,7 @@ interface Document {
 
 const REQUIRED_QUERIES: Readonly<Record<string, string>> = {
   "/api/v1/search": "q=1",
+  "/api/v1/state": `runId=${JOB_ID}`,
   "/api/v1/live/state": "name=t",
 };
 const AT = new Date("2026-11-22T10:00:00.000Z");
@@ -222,6 +223,8 @@ function fullOperations(): Operations {
         },
       ],
     }),
+    stateGet: async () => ({ runId: JOB_ID, values: [{ name: "t", value: "1" }] }),
+    valueLimits: async () => ({ payloadBytesMax: 1, valueBytesMax: 2, isSupported: true }),
     streamList: async () => [{ name: "out", position: 1, bytes: 2 }],
     webhookList: async () => [WEBHOOK],
     webhookGet: async () => ({ ...WEBHOOK, input: '{"a":"${body}"}' }),

@@ -13,7 +13,13 @@ describe("GET /api/v1/settings", () => {
     const { version, ...settings }: Record<string, unknown> = response.json();
     assert.equal(typeof version, "string");
     const payloadBytesMax = 1_048_576;
-    const expected = { finishedDays: 7, deadDays: 30, payloadBytesMax, bulkJobsMax: 10_000 };
+    const expected = {
+      finishedDays: 7,
+      deadDays: 30,
+      payloadBytesMax,
+      valueBytesMax: 0,
+      bulkJobsMax: 10_000,
+    };
     assert.deepEqual(settings, expected);
   });
 });

@@ -17,7 +17,10 @@ export const Settings = Type.Object(
       description: "Retention of succeeded and cancelled jobs, in days.",
     }),
     deadDays: Type.Integer({ description: "Retention of dead jobs, in days." }),
-    payloadBytesMax: Type.Integer({ description: "Maximum size of an input or a result." }),
+    payloadBytesMax: Type.Integer({
+      description: "Maximum size of an input or a result that is stored in place.",
+    }),
+    valueBytesMax: Type.Integer({ description: "The same for one that is stored by reference." }),
     bulkJobsMax: Type.Integer({ description: "Jobs that one call can submit." }),
   },
   { $id: "Settings", description: "The server's retention periods and size limits." },
@@ -27,6 +30,8 @@ export interface SettingsOptions {
   readonly version: string;
   /** Bytes of one job's input. @default PAYLOAD_BYTES_MAX_DEFAULT */
   readonly payloadBytesMax?: number | undefined;
+  /** @default 0: no value is stored by reference */
+  readonly valueBytesMax?: number | undefined;
   /** For how long jobs are kept. @default what the settings have without a change */
   readonly retention?: { readonly finishedDays: number; readonly deadDays: number } | undefined;
 }
@@ -38,6 +43,7 @@ export function settingsRoutes(app: HttpApp, options: SettingsOptions): void {
     finishedDays: retention?.finishedDays ?? RETENTION_FINISHED_DAYS_DEFAULT,
     deadDays: retention?.deadDays ?? RETENTION_DEAD_DAYS_DEFAULT,
     payloadBytesMax,
+    valueBytesMax: options.valueBytesMax ?? 0,
     bulkJobsMax: BULK_JOBS_MAX,
   };
   routesOf(app, "cluster")("GET /settings", {

@@ -10,7 +10,10 @@ import { refusals } from "./refusals.ts";
 import { routesOf } from "./route.ts";
 
 const BYTES = "application/octet-stream";
-const Bytes = Type.Unsafe<Uint8Array | Readable>({ type: "string", contentMediaType: BYTES });
+const Bytes = Type.Unsafe<Uint8Array | Readable>({
+  description: "Its bytes.",
+  content: { [BYTES]: { schema: { type: "string" } } },
+});
 const Part = Type.Object({ id: Type.String(), index: Type.String({ pattern: "^\\d{1,4}$" }) });
 
 export function valueRoutes(parent: HttpApp): void {

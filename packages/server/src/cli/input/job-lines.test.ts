@@ -214,7 +214,7 @@ describe("checkJobLines", () => {
   });
 
   it("does not read on after a line without end, but names those before", async () => {
-    const parts = ["{\n", "x".repeat(65 * 1024 * 1024), "\n{"];
+    const parts = ["{\n", "x".repeat(129 * 1024 * 1024), "\n{"];
 
     await assert.rejects(checkJobLines(chunks(...parts), NO_DEFAULTS), (error) => {
       assert.deepEqual(linesOf(error), [1, 2]);

@@ -223,11 +223,11 @@ describe("baton submit", () => {
 
   it("refuses an input over the limit with both sizes", async () => {
     const { exitCode, stderr } = await submit(["echo", "-"], {
-      input: JSON.stringify("x".repeat(1024 * 1024)),
+      input: JSON.stringify("x".repeat(100 * 1024 * 1024)),
     });
 
     assert.equal(exitCode, 2);
-    assert.match(stderr, /1048576.*1048578.*\(payload_too_large\)/s);
+    assert.match(stderr, /104857600.*104857602.*BATON_VALUE_BYTES_MAX.*\(payload_too_large\)/s);
   });
 
   it("refuses JSON that is nested 10,000 levels deep", async () => {
