@@ -1170,6 +1170,7 @@ create table baton.step_claim (
   attempt integer not null,
   limits json not null,
   keys text[] not null,
+  worker_id bigint,
   line text,
   due_ms double precision,
   job_id uuid,

@@ -1340,8 +1340,10 @@ export type Settings = {
   readonly finishedDays: number;
   /** Retention of dead jobs, in days. */
   readonly deadDays: number;
-  /** Maximum size of an input or a result. */
+  /** Maximum size of an input or a result that is stored in place. */
   readonly payloadBytesMax: number;
+  /** The same for one that is stored by reference. */
+  readonly valueBytesMax: number;
   /** Jobs that one call can submit. */
   readonly bulkJobsMax: number;
 };
