@@ -207,7 +207,9 @@ describe("payloads and credentials", () => {
   });
 
   it("were shown to the administrator, unless no caller may see them", () => {
-    const visible = [...watched.values()].filter(({ maySee }) => maySee(admin, rest("GET /")));
+    const visible = [...watched.values()].filter(({ maySee }) =>
+      maySee(admin, { ...rest("GET /"), knowsValueId: true }),
+    );
 
     assert.deepEqual(seenByAdmin, new Set(visible.map(({ name }) => name)));
   });

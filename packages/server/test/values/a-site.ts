@@ -50,8 +50,8 @@ export async function aSite(
       stops.push(() => client.close());
       return client;
     };
-    const work = async (options: WorkerOptions) => {
-      const worker = createWorker({ address, logger, ...options });
+    const work = async (options: Partial<WorkerOptions>) => {
+      const worker = createWorker({ address, logger, tasks: [], ...options });
       stops.push(() => worker.stop());
       await worker.start();
       return worker;
