@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { Agent, request, type IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { createClient, createWorker, workflow } from "@baton/sdk";
 
@@ -20,10 +21,11 @@ let expected = 0;
 
 serveCommands({
   work: engine === "restate" ? serveObject : serveFunction,
-  async call({ seconds = 1 }) {
+  async call({ seconds = 1, pauseMs = 0 }) {
     const callsMs: number[] = [];
     const endMs = performance.now() + seconds * 1_000;
     while (performance.now() < endMs && callsMs.length < CALLS_MAX) {
+      if (pauseMs > 0) await sleep(pauseMs);
       const startMs = performance.now();
       const total = await add(1);
       callsMs.push(performance.now() - startMs);

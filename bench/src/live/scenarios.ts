@@ -55,6 +55,9 @@ export const ASK: Scenario = {
       const calls = await caller.ask("call", { seconds: 4 });
       for (const percent of [50, 99])
         turn.record(cost(`ask, p${percent}`, "ms"), percentile(calls, percent), row, durability);
+      // Long enough for a function to be suspended.
+      const paused = await caller.ask("call", { seconds: 4, pauseMs: 100 });
+      turn.record(cost("ask after 100 ms, p50", "ms"), percentile(paused, 50), row, durability);
     }
   },
 };
