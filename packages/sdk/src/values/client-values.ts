@@ -1,4 +1,6 @@
 /** The opaque values of a gRPC client: seals its requests and opens its responses. */
+import { addAbortListener } from "node:events";
+
 import { BatonError } from "../base/errors.ts";
 import { RESULT_BYTES_MAX_DEFAULT } from "../base/limits.ts";
 import { fromBase64 } from "./bytes.ts";
@@ -14,7 +16,7 @@ import {
   type PayloadField,
 } from "./message-payloads.ts";
 import { hasOpaqueForm, opaqueValuesIn } from "./opaque.ts";
-import { open, type Opening } from "./open.ts";
+import { open, storedBytesOf, type Opening } from "./open.ts";
 import { needsUpgrade, placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
 import type { PartStore } from "./stored-parts.ts";
 
@@ -42,6 +44,8 @@ interface Sent {
 
 /** How long the server's limits are believed. */
 const LIMITS_MS = 10_000;
+/** Larger payloads are downloaded in turn. */
+const CONCURRENT_BYTES_MAX = 8 * 1024 * 1024;
 
 export class ClientValues {
   readonly calls: ValueCalls;
@@ -52,6 +56,7 @@ export class ClientValues {
   #limits: Promise<ValueLimits | undefined> | undefined;
   #askedAtMs = 0;
   #encoding: Promise<void> = Promise.resolve();
+  #downloading: Promise<void> = Promise.resolve();
 
   constructor(calls: ValueCalls, codec: Codec | undefined) {
     this.calls = calls;
@@ -103,7 +108,23 @@ export class ClientValues {
     { known, ...options }: Pick<Opening, "known"> & PartOptions,
   ): Promise<void> {
     const opening = { store: this.calls.store(options), codec: this.#codec, known };
-    return openFields(markedFields(response), (payload) => open(payload, opening));
+    return openFields(markedFields(response), (payload) =>
+      storedBytesOf(payload) > CONCURRENT_BYTES_MAX
+        ? this.#openInTurn(payload, opening, options.signal)
+        : open(payload, opening),
+    );
+  }
+
+  /** Concurrent downloads end together, and parsing them all without a break can outlast a worker's lease. */
+  #openInTurn(payload: string, opening: Opening, signal?: AbortSignal): Promise<string> {
+    const before = this.#downloading;
+    const opened = new Promise<unknown>((resolve) => {
+      // After an abort, the store throws at once.
+      const listener = signal && addAbortListener(signal, resolve);
+      void before.then(() => resolve(listener?.[Symbol.dispose]()));
+    }).then(() => open(payload, opening));
+    this.#downloading = Promise.allSettled([before, opened]).then(() => undefined);
+    return opened;
   }
 
   /** @throws BatonError unavailable: with a codec, while a server of an earlier release runs */

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+
+import { ClientValues, type PartOptions } from "./client-values.ts";
+import { seal } from "./seal.ts";
+import type { PartStore } from "./stored-parts.ts";
+
+it("downloads large values in turn, and an aborted call does not wait for its turn", async () => {
+  const parts = new Map<string, Uint8Array>();
+  const readIds: string[] = [];
+  const gate = Promise.withResolvers<void>();
+  const store = ({ signal }: PartOptions): PartStore => ({
+    put: ({ id, index, data }) => Promise.resolve(parts.set(id + index, data)),
+    async get({ id, index }) {
+      signal?.throwIfAborted();
+      if (readIds.at(-1) !== id) readIds.push(id);
+      await gate.promise;
+      return parts.get(id + index) ?? assert.fail("unknown part");
+    },
+  });
+  const limits = { payloadBytesMax: 1_000, valueBytesMax: Infinity };
+  const values = new ClientValues({ store, limits: () => Promise.resolve(limits) }, undefined);
+  const json = JSON.stringify("x".repeat(9_000_000));
+  const sealed = () => seal("result", Buffer.from(json), { ...limits, store: store({}) });
+  const [first, last] = [{ result: await sealed() }, { result: await sealed() }];
+  const caller = new AbortController();
+
+  const opening = [values.open(first, {})];
+  const aborted = values.open({ ...last }, { signal: caller.signal });
+  opening.push(values.open(last, {}));
+  caller.abort();
+  await assert.rejects(aborted, { name: "AbortError" });
+  gate.resolve();
+  await Promise.all(opening);
+
+  assert.equal(readIds.length, 2);
+  assert.ok(first.result === json && last.result === json);
+});
