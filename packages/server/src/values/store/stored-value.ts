@@ -9,6 +9,9 @@ export interface PartKey {
   readonly index: number;
 }
 
+/** A part is read in rows of this size. As one row of hex, the driver allocates about ten times its size. */
+const SLICE_BYTES = 24 * 1024;
+
 /** The time between an upload and the commit of its owner, with room for outages. */
 const GRACE_END = sql`(select baton.clock() - interval '1 hour')`;
 
@@ -71,11 +74,20 @@ export async function partFind(
   db: Db,
   { namespaceId, id, index }: PartKey,
 ): Promise<Buffer | null | undefined> {
-  const [row] = await db.query<{ data: Buffer | null }>(sql`
-    select data
-      from baton.value_part join baton.stored_value on stored_value.id = value_id
-     where value_id = ${id} and index = ${index} and namespace_id = ${namespaceId} and not is_abandoned`);
-  return row?.data;
+  const slices = await db.query<{ bytes: number | null; start: number; text: string }>(
+    sql`
+    select octet_length(data) as bytes, start, encode(substr(data, start + 1, ${SLICE_BYTES}::integer), 'base64') as text
+      from baton.value_part
+     cross join generate_series(0, greatest(octet_length(data) - 1, 0), ${SLICE_BYTES}::integer) as start
+     where value_id = ${id} and index = ${index}
+       and exists (select from baton.stored_value where id = ${id} and namespace_id = ${namespaceId} and not is_abandoned)`,
+    "value_part_find",
+  );
+  const bytes = slices[0]?.bytes;
+  if (typeof bytes !== "number") return bytes;
+  const data = Buffer.alloc(bytes);
+  for (const { start, text } of slices) data.write(text, start, "base64");
+  return data;
 }
 
 /** Locks the next values that are past their grace period, except those that are getting an owner. */
