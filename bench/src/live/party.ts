@@ -12,7 +12,7 @@ export interface Party {
 }
 
 /** A command that takes longer is stuck. */
-const COMMAND_MS_MAX = 120_000;
+const COMMAND_MS_MAX = 600_000;
 
 /** Starts `<name>-process.ts` of this folder. It ends with the stack. */
 export async function startParty(
