@@ -20,7 +20,7 @@ import {
 } from "../domain/stream.ts";
 import { streamList, streamOwner, type OwnerRow } from "../store/stream-read.ts";
 
-interface StreamContext extends EngineContext {
+export interface StreamContext extends EngineContext {
   readonly appends: Appends;
   readonly readers: Readers;
 }

@@ -7,18 +7,18 @@ import { operation, stream } from "../../base/operation.ts";
 import { isPermitted, type Permission, type Scope } from "../../base/scope.ts";
 import { notFound, type ValueStore } from "../dispatch/value-store.ts";
 
-interface Context extends Scope {
+export interface Context extends Scope {
   readonly values: ValueStore;
   readonly payloadBytesMax: number;
   readonly valueBytesMax: number;
 }
 
-interface Part {
+export interface Part {
   readonly id: string;
   readonly index: number;
 }
 
-interface NewPart extends Part {
+export interface NewPart extends Part {
   readonly data: Uint8Array;
   readonly jobId?: string | undefined;
 }
