@@ -36,7 +36,7 @@ export function awaitReply<Reply>(
   message: EncodedMessage,
   options: ResultOptions = {},
 ): Promise<Reply> {
-  const missing = `the run has not replied to ${JSON.stringify(message.name)}`;
+  const missing = `the run has not replied to ${JSON.stringify(message.name)} with the id ${message.id}`;
   return waitWithin(options, { missing, messageId: message.id }, async (signal) => {
     const call = { body: messageBody(message, POLL_MS), waitMs: POLL_MS, signal };
     for (let isSent = false; ; isSent = true) {

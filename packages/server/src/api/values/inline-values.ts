@@ -51,8 +51,9 @@ export async function* inlined(request: FastifyRequest, text: string): AsyncGene
     isIncidental && typeof one !== "string" && one.keyId !== "" ? one.text : one,
   );
   if (pieces.some((one) => typeof one !== "string" && (one.keyId !== "" || !operations))) {
-    const message =
-      "The response has a value that is encrypted, or too large for this route. Read it with a client that has the codec, or send the header Baton-Values: references.";
+    const message = operations
+      ? "The response has an encrypted value. Set the client's option codec or BATON_CODEC_KEYS. To see the rest without keys, send the header Baton-Values: references."
+      : "The request was carried out, but this route cannot return a value that is encrypted or stored by reference.";
     throw new AppError("opaque_value", message);
   }
   let before = "";

@@ -37,7 +37,11 @@ export function askCommand(): Command {
     .action(async (run: string, name: string, text: string | undefined, flags: MessageFlags) => {
       const [to, message] = [addressOf(run, flags), await messageOf(name, text, flags)];
       const wait = { timeoutMs: flags.waitTimeoutMs };
-      await writeJson(await useClient(flags, (client) => client.runs.ask(to, message, wait)));
+      await writeJson(
+        await useClient({ ...flags, needsValues: true }, (client) =>
+          client.runs.ask(to, message, wait),
+        ),
+      );
     });
 }
 
@@ -45,7 +49,7 @@ export function stateCommand(): Command {
   return addressCommand("state", "Prints a value that a run has published.")
     .argument("<name>", "name of the value")
     .action(async (run: string, name: string, flags: MessageFlags) => {
-      const value = await useClient(flags, (client) =>
+      const value = await useClient({ ...flags, needsValues: true }, (client) =>
         client.runs.state(addressOf(run, flags), name),
       );
       if (value === undefined) note(`The run has not published ${printable(name)}.`);

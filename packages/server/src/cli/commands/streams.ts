@@ -61,7 +61,7 @@ function readCommand(): Command {
     )
     .option("--no-follow", "print only what is stored now")
     .action((id: string, name: string, flags: ReadFlags) =>
-      useClient(flags, async (client) => {
+      useClient({ ...flags, needsValues: true }, async (client) => {
         const { after = 0 } = flags;
         const owner = await ownerOf(client, id);
         const names = (await client.streams.list(owner)).map((stream) => stream.name);
