@@ -15,11 +15,14 @@ function repeating(call: Call): Call & { readonly sign: () => string } {
     alsoNeeds: ["payloads:read"],
     sign: () => "isReplied",
     ask: async (as, theirs, doors) => {
-      await theirs.operations.messageSend({
-        ...NOTE,
-        to: theirs.runIds.paused,
-        payload: markerJson("request"),
-      });
+      const { operations, runIds } = theirs;
+      // Another case may have cancelled it.
+      if ((await operations.runGet(runIds.paused)).state === "running")
+        await operations.messageSend({
+          ...NOTE,
+          to: runIds.paused,
+          payload: markerJson("request"),
+        });
       return call.ask(as, theirs, doors);
     },
   };
