@@ -30,7 +30,7 @@ it("runs script and jq without a worker of users, in each namespace", async (t) 
   );
 });
 
-it("takes large results of scripts only in workflows of Conductor", async () => {
+it("takes large results of scripts, in native workflows and those of Conductor", async () => {
   await using baton = await startBaton();
   const script = "'a'.repeat(2_000_000)";
   const inputParameters = { evaluatorType: "javascript", expression: script };
@@ -45,7 +45,7 @@ it("takes large results of scripts only in workflows of Conductor", async () => 
   const native = await runs.start({ definition: { name: "own", steps: { make: { script } } } });
 
   assert.equal((await runs.wait(await started.text())).state, "succeeded");
-  assert.match((await runs.wait(native.id)).error?.message ?? "", /1048576/);
+  assert.ok(JSON.stringify(await native.result()).includes("a".repeat(2_000_000)));
 });
 
 it("lets stand-ins run these steps in tests", async () => {

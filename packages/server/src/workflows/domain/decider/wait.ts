@@ -197,7 +197,7 @@ export function buffer({ state }: Pick<RunDraft, "state">, signal: string, paylo
   state.signals = { ...state.signals, [signal]: [...kept, payload] };
   if (JSON.stringify(state.signals).length > RUN_SIGNALS_CHARACTERS_MAX) {
     const most = `at most ${RUN_SIGNALS_CHARACTERS_MAX} characters`;
-    throw new RefusedChange(`Buffered signals must have ${most} together.`);
+    throw new RefusedChange(`Buffered signals must have ${most} together, in names and payloads.`);
   }
 }
 
