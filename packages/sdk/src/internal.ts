@@ -54,3 +54,4 @@ export {
 export { open, storedBytesOf } from "./values/open.ts";
 export { sealMembers, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
+export { TRANSFER_MS_MAX } from "./base/limits.ts";

@@ -93,6 +93,9 @@ export const RECONNECT_PATIENT_AFTER_MS = 60_000;
 export const RECONNECT_PATIENT_MAX_MS = 10_000;
 /** How long stop() waits for aborted handlers, and then again for the last acknowledgements. */
 export const STOP_GRACE_MS = 500;
+
+/** How long timeouts and grace periods wait for an attempt that moves values: 100 MiB at 3 Mbit/s. */
+export const TRANSFER_MS_MAX = 300_000;
 /** How long to wait for the answer to Drain. A busy server needs less. */
 export const DRAIN_TIMEOUT_MS = 5_000;
 /** How long to wait for the server to close its side after the worker has closed its own. */

@@ -13,7 +13,7 @@ import type { LeasedJob, Welcome } from "../gen/baton/v1/worker.ts";
 import type { Attempt, Ending } from "../worker/attempt.ts";
 import { threw, type Settlement } from "../worker/execute.ts";
 import { messageOf, wireError } from "../worker/job-error.ts";
-import { isOfPayload, type ClientValues } from "./client-values.ts";
+import { isOfPayload, type ClientValues, type OpenOptions } from "./client-values.ts";
 import type { Codec } from "./codec.ts";
 import { hasMarker } from "./message-payloads.ts";
 import { escapeOpaque, unreadableDelayMs } from "./opaque.ts";
@@ -40,6 +40,8 @@ export class Unreadable extends Error {
 export class AttemptValues {
   /** Of the latest server. Absent: it is of an earlier release. */
   limits: ValueLimits | undefined;
+  /** Replaced by the holder of the attempts, which keeps their time. */
+  transfer = <Result>(_attempt: Attempt, work: () => Promise<Result>): Promise<Result> => work();
   readonly #options: AttemptValuesOptions;
   readonly #encodes: boolean;
 
@@ -79,7 +81,9 @@ export class AttemptValues {
   ): Promise<Settlement> {
     const job = { ...attempt.job };
     try {
-      await this.#open(attempt, job);
+      // A job that has not started frees its slot during an outage. A function may have running steps.
+      const options = { isImpatient: true, signal: attempt.signal };
+      await this.transfer(attempt, () => this.#open(attempt, job, options));
       attempt.signal.throwIfAborted();
     } catch (error) {
       return threw(error);
@@ -88,14 +92,14 @@ export class AttemptValues {
   }
 
   /** Changes a job or an acknowledgement. @throws Unreadable */
-  async #open(attempt: Attempt, message: object, known?: Sealing["known"]): Promise<void> {
+  async #open(attempt: Attempt, message: object, options: OpenOptions): Promise<void> {
     const client = this.#options.client();
     try {
       // No work starts whose result could not be sent.
       if (this.#encodes) await client.limits();
-      // A job that has not started frees its slot during an outage. A function may have running steps.
-      await client.open(message, { known, isImpatient: "input" in message });
+      await client.open(message, options);
     } catch (error) {
+      options.signal?.throwIfAborted();
       const { jobId, task } = attempt.job;
       this.#options.logger.warn(`a job cannot run: ${messageOf(error)}`, { jobId, task });
       throw new Unreadable(endingOf(attempt.job, error));
@@ -112,12 +116,13 @@ export class AttemptValues {
       const json = secrets
         ? Buffer.from(redactJson(String(result), new Redactor(secrets.secrets).data))
         : result;
-      const sealed = await this.#patiently(attempt, async (sealing) => {
+      const work = async (sealing: Sealing): Promise<string> => {
         if (!task.startsWith(FUNCTION_TASK_PREFIX)) return seal("result", json, sealing);
         // Its value is a reason, which the server shows.
         const isMismatch = json.subarray(0, 20).includes('"kind":"mismatch"');
         return isMismatch ? String(json) : sealMembers(json, sealing);
-      });
+      };
+      const sealed = await this.transfer(attempt, () => this.#patiently(attempt, work));
       return { kind: "succeeded", result: sealed };
     } catch (error) {
       return { kind: "failed", error: resultError(error) };
@@ -135,10 +140,15 @@ export class AttemptValues {
       !this.needsSealing(record?.output) &&
       returned.every(({ payload }) => !this.needsSealing(payload));
     const known = given.every(isOrdinary) ? undefined : new Map<string, Uint8Array>();
-    const records = known ? [] : given;
-    for (const one of known ? given : []) records.push(await this.#sealRecord(attempt, one, known));
-    const ack = await send(records);
-    if (ack.records.some(({ output }) => hasMarker(output))) await this.#open(attempt, ack, known);
+    const sealAll = async (): Promise<NewStepRecord[]> => {
+      const records: NewStepRecord[] = [];
+      for (const one of given) records.push(await this.#sealRecord(attempt, one, known));
+      return records;
+    };
+    const ack = await send(known ? await this.transfer(attempt, sealAll) : given);
+    // The results of other steps may wait behind it.
+    if (ack.records.some(({ output }) => hasMarker(output)))
+      await this.transfer(attempt, () => this.#open(attempt, ack, { known }));
     return ack;
   }
 

@@ -28,6 +28,8 @@ export interface PartOptions {
   readonly isImpatient?: boolean;
 }
 
+export type OpenOptions = Pick<Opening, "known"> & PartOptions;
+
 export interface ValueCalls {
   /** @returns undefined while a server of an earlier release runs */
   limits(): Promise<ValueLimits | undefined>;
@@ -105,7 +107,7 @@ export class ClientValues {
   /** Changes a response. @throws BatonError as {@link open} */
   open(
     response: unknown,
-    { known, ...options }: Pick<Opening, "known"> & PartOptions,
+    { known, ...options }: OpenOptions,
   ): Promise<void> {
     const opening = { store: this.calls.store(options), codec: this.#codec, known };
     return openFields(markedFields(response), (payload) =>

@@ -1,5 +1,6 @@
 /** Encrypts payloads in clients and workers, so that the server never sees them. */
 import { refuse } from "../base/errors.ts";
+import { environmentVariable } from "../base/runtime.ts";
 import { bytesOf, fromBase64, unshared } from "./bytes.ts";
 
 export interface Codec {
@@ -89,7 +90,7 @@ async function deriveKey(
 
 /** The option `codec`. @throws BatonError invalid_argument */
 export function readCodec(given: Codec | string | undefined): Codec | undefined {
-  const codec = given ?? (globalThis.process?.env["BATON_CODEC_KEYS"] || undefined);
+  const codec = given ?? (environmentVariable("BATON_CODEC_KEYS") || undefined);
   if (codec === undefined) return undefined;
   if (typeof codec === "string") return aesCodec(codec);
   const methods = ["encode", "decode", "fingerprint"];

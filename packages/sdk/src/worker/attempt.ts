@@ -8,6 +8,7 @@ import {
   type TimeoutReason,
 } from "../jobs/control-errors.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
+import type { Transfers } from "../values/transfers.ts";
 
 /** Why an attempt shall end before its handler does. */
 export type StopReason = "cancelled" | TimeoutReason | "worker_stopped" | "lease_lost";
@@ -59,6 +60,8 @@ export class Attempt {
   chunks: ChunkSource | undefined;
   /** Chunks may exist that a new attempt of its handler, or of a step in it, must void. */
   hasStreams: boolean;
+  /** Made for its first opaque value. */
+  transfers: Transfers | undefined;
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 

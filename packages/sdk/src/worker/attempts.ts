@@ -17,6 +17,7 @@ import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { aroundRun } from "../middleware/around-run.ts";
 import { Unreadable, type AttemptValues } from "../values/attempt-values.ts";
+import { afterTransfers, Transfers } from "../values/transfers.ts";
 import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
 import { Attempt, type Ending, type StopReason } from "./attempt.ts";
 import { BlockWatch } from "./block-watch.ts";
@@ -65,7 +66,9 @@ export class Attempts {
   constructor(options: AttemptsOptions) {
     this.#options = options;
     this.#knownTasks = [...options.settings.tasks.keys()];
-    const { settings, clock, outbox, hasLease } = options;
+    const { settings, clock, outbox, hasLease, values, sink } = options;
+    values.transfer = (attempt, work) =>
+ (attempt.transfers ??= new Transfers(clock, () => sink.progress(attempt, undefined))).run(work);
     this.slots = new Slots({
       settings,
       clock,
@@ -95,12 +98,13 @@ export class Attempts {
   /** What to present to a new server: everything that is claimed, outcomes on their way included. */
   held(): HeldAttempt[] {
     const now = this.#options.clock.now();
+    for (const { transfers } of this.#byJob.values()) transfers?.restart();
     return [...this.#byJob.values()]
       .filter((attempt) => attempt.phase !== "lost")
-      .map(({ job, phase, startedAt }) => ({
+      .map(({ job, phase, startedAt, transfers }) => ({
         jobId: job.jobId,
         attempt: job.attempt,
-        runningMs: phase === "running" ? Math.round(now - startedAt) : undefined,
+        runningMs: phase === "running" ? Math.round(Math.max(0, now - (transfers?.endsAt ?? startedAt))) : undefined,
       }));
   }
 
@@ -223,6 +227,11 @@ export class Attempts {
     }
   }
 
+  /** Calls back when this time is over, and returned results are uploaded. @returns what cancels it */
+  afterGrace(graceMs: number, callback: () => void): () => void {
+    return afterTransfers(this.#options.clock, [...this.#byJob.values()], graceMs, callback);
+  }
+
   /** Reports everything that still runs as lost. */
   giveUpAll(): void {
     for (const attempt of this.#byJob.values()) {
@@ -341,7 +350,7 @@ export class Attempts {
       this.slots.release(attempt);
       this.#report(attempt, endingOfStop(reason, message));
     } else if (attempt.phase === "running" && attempt.stopReason === undefined) {
-      attempt.cancelGrace = this.#options.clock.after(graceMs, () => {
+      attempt.cancelGrace = afterTransfers(this.#options.clock, [attempt], graceMs, () => {
         this.#giveUp(attempt, `${message} The handler did not end within ${graceMs} ms.`);
         this.pump();
       });

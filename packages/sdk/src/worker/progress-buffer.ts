@@ -28,6 +28,7 @@ export class ProgressBuffer {
       jobId: attempt.job.jobId,
       attempt: attempt.job.attempt,
       value,
+      isTransferring: attempt.transfers?.reported,
     }));
     this.#values = new Map();
     this.#takenAt = now;

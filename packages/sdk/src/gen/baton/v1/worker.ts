@@ -263,7 +263,14 @@ export interface ProgressReport {
   jobId: string;
   attempt: number;
   /** JSON, at most 16 KiB. Absent: a heartbeat of the handler only. */
-  value?: Buffer | undefined;
+  value?:
+    | Buffer
+    | undefined;
+  /**
+   * The attempt moves or encodes values. Its timeouts wait for up to 5 minutes, and start anew when this becomes false. After either
+   * value, the server leaves the end of a grace period to the worker for 5 minutes. Repeat true on a new connection.
+   */
+  isTransferring?: boolean | undefined;
 }
 
 export interface LogBatch {
@@ -2479,7 +2486,7 @@ export const ProgressReports: MessageFns<ProgressReports> = {
 };
 
 function createBaseProgressReport(): ProgressReport {
-  return { jobId: "", attempt: 0, value: undefined };
+  return { jobId: "", attempt: 0, value: undefined, isTransferring: undefined };
 }
 
 export const ProgressReport: MessageFns<ProgressReport> = {
@@ -2492,6 +2499,9 @@ export const ProgressReport: MessageFns<ProgressReport> = {
     }
     if (message.value !== undefined) {
       writer.uint32(26).bytes(message.value);
+    }
+    if (message.isTransferring !== undefined) {
+      writer.uint32(32).bool(message.isTransferring);
     }
     return writer;
   },
@@ -2533,6 +2543,14 @@ export const ProgressReport: MessageFns<ProgressReport> = {
             message.value = Buffer.from(reader.bytes());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isTransferring = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2553,6 +2571,7 @@ export const ProgressReport: MessageFns<ProgressReport> = {
     message.jobId = object.jobId ?? "";
     message.attempt = object.attempt ?? 0;
     message.value = object.value ?? undefined;
+    message.isTransferring = object.isTransferring ?? undefined;
     return message;
   },
 };

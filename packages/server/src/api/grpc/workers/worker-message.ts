@@ -28,6 +28,7 @@ import {
 } from "../../../engine/domain/job.ts";
 import { LOG_LEVELS } from "../../../engine/domain/views/job-view.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
+import type { SentProgress } from "../../../engine/dispatch/workers/worker-connection.ts";
 import { taskDefinitionFromMessage } from "../task-message.ts";
 
 const OUTCOME_BY_NAME: ReadonlyMap<string, Outcome> = new Map(
@@ -114,8 +115,9 @@ export function outcomeFromMessage(
 /** Progress that is no JSON, or too large, counts as a heartbeat. */
 export function progressFromMessage(
   message: ProgressMessage,
-): AttemptRef & { readonly value: string | undefined } {
-  const ref = refOf(message);
+): SentProgress {
+  const { isTransferring } = message;
+  const ref = { ...refOf(message), ...(isTransferring !== undefined && { isTransferring }) };
   if (message.value === undefined) return { ...ref, value: undefined };
   const value = parseJsonText(message.value, { bytesMax: PROGRESS_BYTES_MAX });
   return { ...ref, value: value.kind === "ok" ? value.text : undefined };

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
+import { TRANSFER_MS_MAX } from "@baton/sdk/internal";
+
 import { aStoppedClock } from "../../../../test/a-clock.ts";
 import { aDatabase } from "../../../../test/database.ts";
 import { aDispatch, type Dispatch, type JoinOptions } from "../../../../test/engine/a-dispatch.ts";
@@ -69,6 +71,18 @@ describe("Stops", () => {
     assert.deepEqual(stops, [
       { jobId, attempt: 1, reason: "timed_out", graceMs: CANCEL_GRACE_MS_DEFAULT },
     ]);
+  });
+
+  it("waits only so long for a transfer that never ends", async () => {
+    const { stops, held } = await anAttempt({ options: { attemptTimeoutMs: 1_000 } });
+
+    const counts = [TRANSFER_MS_MAX, 1_000, TRANSFER_MS_MAX, 60_000].map((ms) => {
+      dispatch.workers.noteTransfer(held, true, nowMs);
+      pass(ms);
+      return stops.length;
+    });
+
+    assert.deepEqual(counts, [0, 1, 1, 2]);
   });
 
   it("ends the attempt itself when grace and slack are over, and tells the worker so", async () => {

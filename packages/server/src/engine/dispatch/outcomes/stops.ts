@@ -1,4 +1,6 @@
 /** Tells workers to stop attempts whose time is up or that were cancelled, and ends those that do not. */
+import { TRANSFER_MS_MAX } from "@baton/sdk/internal";
+
 import {
   ATTEMPT_TIMEOUT_MS_DEFAULT,
   CANCEL_GRACE_MS_DEFAULT,
@@ -146,7 +148,7 @@ export class Stops {
   }
 
   #dueAtMs(held: HeldAttempt): number {
-    if (held.stop !== undefined) return held.stop.endsAtMs;
+    if (held.stop !== undefined) return held.stop.endsAtMs + (held.transfer ? TRANSFER_MS_MAX : 0);
     if (held.isCancelRequested) return Number.NEGATIVE_INFINITY;
     const task = this.#options.lanes.task(held.lane.namespaceId, held.lane.task);
     return Math.min(
@@ -182,23 +184,29 @@ export class Stops {
   }
 }
 
+/** The time of a transfer is not the handler's. */
+function afterTransfer(atMs: number, transfer: HeldAttempt["transfer"]): number {
+  if (transfer === undefined) return atMs;
+  return Math.max(atMs, transfer.sinceMs + (transfer.isUnderWay ? TRANSFER_MS_MAX : 0));
+}
+
 function timesOutAtMs(
-  { options, startedAtMs }: HeldAttempt,
+  { options, startedAtMs, transfer }: HeldAttempt,
   task: TaskDefinition | undefined,
   usualMs: number,
 ): number {
   if (startedAtMs === undefined) return Number.POSITIVE_INFINITY;
   const timeoutMs = options?.attemptTimeoutMs ?? task?.attemptTimeoutMs ?? usualMs;
-  return timeoutMs > 0 ? startedAtMs + timeoutMs : Number.POSITIVE_INFINITY;
+  return timeoutMs > 0 ? afterTransfer(startedAtMs, transfer) + timeoutMs : Number.POSITIVE_INFINITY;
 }
 
 function fallsSilentAtMs(
-  { options, startedAtMs, heardAtMs }: HeldAttempt,
+  { options, startedAtMs, heardAtMs, transfer }: HeldAttempt,
   task: TaskDefinition | undefined,
 ): number {
   if (startedAtMs === undefined) return Number.POSITIVE_INFINITY;
   const timeoutMs = options?.heartbeatTimeoutMs ?? task?.heartbeatTimeoutMs ?? 0;
-  return timeoutMs > 0 ? heardAtMs + timeoutMs : Number.POSITIVE_INFINITY;
+  return timeoutMs > 0 ? afterTransfer(heardAtMs, transfer) + timeoutMs : Number.POSITIVE_INFINITY;
 }
 
 const DUE_MESSAGES: Readonly<Record<StopReason, string>> = {

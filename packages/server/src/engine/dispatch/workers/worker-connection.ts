@@ -9,7 +9,7 @@ import { secretInputs } from "../../store/secret.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
-import type { WorkerSession } from "./worker-session.ts";
+import type { HeldAttempt, WorkerSession } from "./worker-session.ts";
 
 export interface ConnectionParts {
   readonly db: Database;
@@ -22,8 +22,14 @@ export interface ConnectionParts {
   readonly renewedAgoMs: () => number;
   readonly take: (jobId: string) => Promise<number | undefined>;
   readonly refer: (ref: AttemptRef) => Promise<void>;
+  readonly onTransfer: (held: HeldAttempt, isUnderWay: boolean) => void;
   readonly onDrain: () => void;
   readonly onClosed: (inOrder: boolean) => Promise<void>;
+}
+
+export interface SentProgress extends AttemptRef {
+  readonly value: string | undefined;
+  readonly isTransferring?: boolean | undefined;
 }
 
 /** One worker's open stream. */
@@ -62,17 +68,18 @@ export class WorkerConnection {
   }
 
   /** Keeps progress and handlers' heartbeats. Those of attempts that are not this worker's are answered by a stop. */
-  progress(reports: readonly (AttemptRef & { readonly value: string | undefined })[]): void {
+  progress(reports: readonly SentProgress[]): void {
     this.#heard();
     const kept: ProgressReport[] = [];
     const foreign: AttemptRef[] = [];
-    for (const { jobId, attempt, value } of this.#parts.secrets.progress(reports)) {
+    for (const { jobId, attempt, value, isTransferring } of this.#parts.secrets.progress(reports)) {
       const held = this.#parts.session.find(jobId, attempt);
       if (held === undefined) {
         foreign.push({ jobId, attempt });
         continue;
       }
       held.heardAtMs = this.#parts.now();
+      if (isTransferring !== undefined) this.#parts.onTransfer(held, isTransferring);
       if (value !== undefined) kept.push({ jobId, attempt, value });
     }
     this.#disown(foreign);

@@ -356,6 +356,7 @@ export class WorkerDoor {
       renewedAgoMs,
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       refer: (ref) => referToNewerWorker(this.#options, session, ref),
+      onTransfer: (held, isUnderWay) => workers.noteTransfer(held, isUnderWay, now()),
       onDrain: () => {
         session.isDraining = true;
         session.recall();

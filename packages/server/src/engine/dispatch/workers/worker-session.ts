@@ -89,6 +89,8 @@ export interface HeldAttempt {
   startedAtMs: number | undefined;
   /** When its handler was last heard of. */
   heardAtMs: number;
+  /** Whether it moves stored values, and since when that is so. Absent: it never has. */
+  transfer?: { readonly isUnderWay: boolean; readonly sinceMs: number };
   isCancelRequested: boolean;
   /** Told to stop, and when the server ends the attempt itself. */
   stop: { readonly reason: StopReason; readonly endsAtMs: number } | undefined;

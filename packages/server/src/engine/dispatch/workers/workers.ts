@@ -79,6 +79,13 @@ export class Workers {
     this.#onHeld = listener;
   }
 
+  /** An attempt begins or ends to move stored values, which changes when it is due. */
+  noteTransfer(held: HeldAttempt, isUnderWay: boolean, sinceMs: number): void {
+    if (held.transfer?.isUnderWay === isUnderWay) return;
+    held.transfer = { isUnderWay, sinceMs };
+    this.#onHeld(held);
+  }
+
   /** Calls `listener` when a worker may have room for suspects, or may be reserved for no reason. */
   onSuspects(listener: (session: WorkerSession) => void): void {
     this.#onSuspects = listener;

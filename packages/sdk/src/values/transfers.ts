@@ -1,0 +1,63 @@
+/** The time in which an attempt moves or encodes values counts for no timeout or grace period, so their size changes no outcome. */
+import { STOP_GRACE_MS, TRANSFER_MS_MAX } from "../base/limits.ts";
+import type { Attempt } from "../worker/attempt.ts";
+import type { Clock } from "../worker/clock.ts";
+
+/** A shorter one, such as the encryption of a small value, is not worth a message. */
+const UNREPORTED_MS = 10;
+
+/** Of one attempt, one at a time. */
+export class Transfers {
+  /** For its progress reports: whether one is under way. Absent: the server has nothing to learn. */
+  reported: boolean | undefined;
+  /** Infinity while one is under way. */
+  endsAt = -Infinity;
+  readonly #clock: Clock;
+  readonly #report: () => void;
+
+  constructor(clock: Clock, report: () => void) {
+    this.#clock = clock;
+    this.#report = report;
+  }
+
+  async run<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.endsAt = Infinity;
+    const cancel = this.#clock.after(UNREPORTED_MS, () => this.#tell(true));
+    try {
+      return await work();
+    } finally {
+      cancel();
+      this.endsAt = this.#clock.now();
+      if (this.reported === true) this.#tell(false);
+    }
+  }
+
+  /** For a new connection. */
+  restart(): void {
+    if (this.reported === true) this.#report();
+    else this.reported = undefined;
+  }
+
+  #tell(isUnderWay: boolean): void {
+    this.reported = isUnderWay;
+    this.#report();
+  }
+}
+
+/** As `clock.after`, but also waits for the transfers of these attempts, and a moment more: a function may have further results. */
+export function afterTransfers(
+  clock: Clock,
+  attempts: readonly Attempt[],
+  delayMs: number,
+  callback: () => void,
+): () => void {
+  const lastAt = clock.now() + delayMs + TRANSFER_MS_MAX;
+  const isMoving = ({ phase, transfers }: Attempt): boolean =>
+    phase === "running" && clock.now() < (transfers?.endsAt ?? -Infinity) + STOP_GRACE_MS;
+  const check = (): void => {
+    if (clock.now() < lastAt && attempts.some(isMoving)) cancel = clock.after(STOP_GRACE_MS, check);
+    else callback();
+  };
+  let cancel = clock.after(delayMs, check);
+  return () => cancel();
+}

@@ -1,0 +1,111 @@
+/** What happens to an attempt while its input or result is on its way. A lock on the table of parts holds transfers back. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { before, describe, it } from "node:test";
+
+import { task, workflow } from "@baton/sdk";
+
+import { STOP_SLACK_MS } from "../../src/base/limits.ts";
+import { sql } from "../../src/db/sql.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+import { aSite } from "./a-site.ts";
+
+const LARGE = "x".repeat(10_000);
+const STRICT = { maxAttempts: 1, cancelGraceMs: 0 };
+
+describe("a slow transfer", () => {
+  const cleanup = suiteCleanup();
+  let site: Awaited<ReturnType<typeof aSite>>;
+  let server: Awaited<ReturnType<typeof site.start>>;
+  const stuck = task({ name: "stuck", run: (_input, ctx) => once(ctx.signal, "abort").then(() => null) });
+  /** Ends after the server has acted on all timeouts of this length that began before. */
+  const outlast = async (attemptTimeoutMs: number) =>
+    (await server.client.enqueue(stuck, null, { attemptTimeoutMs })).result();
+  const whileHeld = <Result>(work: () => Promise<Result>) =>
+    site.db.transaction(async (tx) => {
+      await tx.query(sql`lock table baton.value_part`);
+      return work();
+    });
+
+  before(async () => {
+    const limits = { BATON_PAYLOAD_BYTES_MAX: "4096", BATON_VALUE_BYTES_MAX: "100000" };
+    site = await aSite(cleanup, limits);
+    server = await site.start();
+    await server.work({ tasks: [stuck] });
+  });
+
+  it("loses no returned result to a timeout or a cancel", async () => {
+    const { client } = server;
+    let calls = 0;
+    const pay = task({ name: "pay", ...STRICT, run: () => (calls += 1) && LARGE });
+    await server.work({ tasks: [pay] });
+
+    const jobs = await whileHeld(async () => {
+      const options = [{}, { attemptTimeoutMs: 500 }, { heartbeatTimeoutMs: 1_000 }];
+      const made = await Promise.all(options.map((one) => client.enqueue(pay, null, one)));
+      await until(() => calls === 3);
+      await made[0]?.cancel();
+      await outlast(STOP_SLACK_MS + 200);
+      return made;
+    });
+
+    for (const job of jobs) assert.equal(await job.result(), LARGE);
+    assert.equal(calls, 3);
+  });
+
+  it("leaves a handler its whole timeout and no more, and does not delay its cancel", async () => {
+    const { client } = server;
+    const read = task({
+      name: "read",
+      maxAttempts: 1,
+      run: (text: string, { signal }) => once(signal, "abort").then(() => text.length),
+    });
+    const options = [{}, { attemptTimeoutMs: 1_500 }, { heartbeatTimeoutMs: 1_500 }];
+    const jobs = await Promise.all(options.map((one) => client.enqueue(read, LARGE, one)));
+    const running = async () =>
+      (await site.db.query(sql`select from baton.job where worker_id is not null`)).length;
+
+    await whileHeld(async () => {
+      await server.work({ tasks: [read] });
+      await until(async () => (await running()) === 3);
+      await outlast(1_600);
+      const path = `/api/v1/jobs/${jobs[0]?.id}/cancel?batonValues=references`;
+      assert.ok((await fetch(server.url + path, { method: "POST" })).ok);
+      await until(async () => (await running()) < 3);
+    });
+
+    for (const job of jobs.slice(1)) assert.equal(await job.result(), LARGE.length);
+  });
+
+  it("loses no result of a handler, step or function to the stop of its worker", async () => {
+    const { client } = server;
+    let calls = 0;
+    const run = () => (calls += 1) && LARGE;
+    const work = {
+      tasks: [task({ name: "last", run })],
+      workflows: [
+        workflow({ name: "step", run: (_input, ctx) => ctx.step("pay", run) }),
+        workflow({ name: "whole", run: async () => run() }),
+      ],
+    };
+    const worker = await server.work(work);
+
+    const started = await whileHeld(async () => {
+      const made = [
+        await client.enqueue("last"),
+        await client.runs.start("step", null),
+        await client.runs.start("whole", null),
+      ];
+      await until(() => calls === 3);
+      void worker.stop();
+      await outlast(1_200);
+      return made;
+    });
+    await worker.closed;
+    await server.work(work);
+
+    for (const one of started) assert.equal(await one.result(), LARGE);
+    assert.equal(calls, 3);
+  });
+});
