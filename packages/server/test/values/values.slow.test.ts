@@ -113,6 +113,22 @@ describe("opaque values", () => {
     assert.deepEqual(await (await client.schedules.run("copy")).result(), reference);
   });
 
+  it("are not made from the constants or templates of a definition", async () => {
+    for (const value of [reference, { $baton: `~${reference.$baton}` }]) {
+      const input = [value, { $baton: "${input.text}" }, { ...value, absent: "${input.absent}" }];
+      const steps = { step: { task: echo.name, input } };
+      const definition = { name: "constant", steps, output: "${step.output}" };
+
+      const stored = await client.workflows.put(definition);
+
+      assert.deepEqual(stored.definition.steps, steps);
+      for (const target of ["constant", { definition }]) {
+        const run = await client.runs.start(target, { text: value.$baton });
+        assert.deepEqual(await run.result(), [value, value, value]);
+      }
+    }
+  });
+
   it("pass through the fetch client", async () => {
     for (const options of [{}, { namespace: "secure", codec: KEY }]) {
       const own = createFetchClient({ url: server.url, ...options });

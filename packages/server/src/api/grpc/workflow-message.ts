@@ -4,6 +4,7 @@ import {
   type RunLogLine as RunLogLineMessage,
   type Workflow as WorkflowMessage,
 } from "@baton/sdk/contract";
+import { unescapeOpaque } from "@baton/sdk/internal";
 import type {
   RunLogLine,
   RunSummary,
@@ -14,7 +15,7 @@ import { toMessage } from "./serve.ts";
 
 export function workflowMessage(workflow: WorkflowView): WorkflowMessage {
   const { name, version, createdAt, definition } = workflow;
-  return { name, version, createdAt, definition: JSON.stringify(definition) };
+  return { name, version, createdAt, definition: unescapeOpaque(JSON.stringify(definition)) };
 }
 
 /** A run with its steps. */

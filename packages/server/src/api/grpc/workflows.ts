@@ -12,7 +12,8 @@ import { RUN_OPTIONS } from "@baton/sdk/internal";
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { exactJson } from "../../base/json/exact-json.ts";
+import { readJson } from "../../base/json/exact-json.ts";
+import { asData } from "../../base/json/opaque-json.ts";
 import { checkJsonText } from "../../base/json/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
@@ -173,8 +174,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
 
 /** @throws AppError malformed_json, payload_too_large */
 function definitionOf(given: string): unknown {
-  const { value, text } = checkedJson("definition", given, MESSAGE_BYTES_MAX);
-  return exactJson(value, text);
+  // Its constants become parts of payloads.
+  return readJson(asData(checkedJson("definition", given, MESSAGE_BYTES_MAX).text));
 }
 
 /** @throws AppError malformed_json, payload_too_large */

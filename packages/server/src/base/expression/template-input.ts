@@ -4,6 +4,7 @@
  * and so do references to secrets, which are filled in when a worker gets the job.
  */
 import { isNested } from "../json/exact-json.ts";
+import { filledAsData } from "../json/opaque-json.ts";
 import { JSON_DEPTH_MAX, PAYLOAD_BYTES_MAX_DEFAULT } from "../limits.ts";
 import type { SpecProblem } from "../names.ts";
 import {
@@ -246,7 +247,7 @@ function mapTexts(
     const mapped = mapTexts(item, `${field}.${name}`, map, depth + 1);
     if (mapped !== undefined) members.push([name, mapped]);
   }
-  return Object.fromEntries(members);
+  return filledAsData(value, Object.fromEntries(members));
 }
 
 /** The expression of a text that consists of nothing else. @throws ExpressionError */

@@ -1,5 +1,5 @@
 /** Opaque values in parsed JSON: the server can pass them on, but not look into them. */
-import { escapeOpaque, hasOpaque, OPAQUE_MARKER } from "@baton/sdk/internal";
+import { escapeOpaque, hasOpaque, hasOpaqueForm, OPAQUE_MARKER } from "@baton/sdk/internal";
 
 import { readJson } from "./exact-json.ts";
 
@@ -19,6 +19,13 @@ export function containsOpaque(value: unknown): boolean {
     for (const member of Object.values(one)) if (typeof member === "object") pending.push(member);
   }
   return false;
+}
+
+/** An object that has got the form of an opaque value only by the filling of its template is data. */
+export function filledAsData(template: object, filled: Readonly<Record<string, unknown>>): unknown {
+  if (typeof filled["$baton"] !== "string") return filled;
+  const isNew = hasOpaqueForm(JSON.stringify(filled)) && !hasOpaqueForm(JSON.stringify(template));
+  return isNew ? { $baton: `~${filled["$baton"]}` } : filled;
 }
 
 /** JSON from a sender that knows no opaque values, as a payload. */
