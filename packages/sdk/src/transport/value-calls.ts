@@ -8,6 +8,12 @@ interface ValueStubs {
   readonly getLimits: UnaryMethod<wire.GetValueLimitsRequest, wire.ValueLimits>;
   readonly putPart: UnaryMethod<wire.PutValuePartRequest, wire.PutValuePartResponse>;
   readonly getPart: UnaryMethod<wire.GetValuePartRequest, wire.ValuePart>;
+  readonly getChildInput: UnaryMethod<wire.GetChildInputRequest, wire.ChildInput>;
+}
+
+function ignoreOldServer(error: unknown): undefined {
+  if (error instanceof BatonError && error.code === "route_not_found") return undefined;
+  throw error;
 }
 
 /** @param limits of each part */
@@ -21,10 +27,12 @@ export function valueCalls(
     limits: () =>
       callUnary(target, valueParts.getLimits, {}, options).then(
         (told) => (told.isSupported ? told : undefined),
-        (error: unknown) => {
-          if (error instanceof BatonError && error.code === "route_not_found") return undefined;
-          throw error;
-        },
+        ignoreOldServer,
+      ),
+    childInput: (call) =>
+      callUnary(target, valueParts.getChildInput, call, options).then(
+        ({ input }) => input,
+        ignoreOldServer,
       ),
     store: ({ signal, jobId, isImpatient = false }) => ({
       put: ({ data: { buffer, byteOffset, length }, ...part }) => {

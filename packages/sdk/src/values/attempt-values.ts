@@ -6,15 +6,16 @@ import { BatonError } from "../base/errors.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import { redactJson, Redactor } from "../base/redactor.ts";
 import { pause } from "../base/timeout.ts";
-import { isMarker } from "../functions/fold-record.ts";
+import { isFinal, isMarker } from "../functions/fold-record.ts";
 import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
-import type { CheckpointAck, NewStepRecord } from "../gen/baton/v1/function.ts";
+import type { CheckpointAck, NewStepRecord, StepRecord } from "../gen/baton/v1/function.ts";
 import type { LeasedJob, Welcome } from "../gen/baton/v1/worker.ts";
 import type { Attempt, Ending } from "../worker/attempt.ts";
 import { threw, type Settlement } from "../worker/execute.ts";
 import { messageOf, wireError } from "../worker/job-error.ts";
 import { isOfPayload, type ClientValues, type OpenOptions } from "./client-values.ts";
 import type { Codec } from "./codec.ts";
+import { mayContinueChild, withEarlierInput } from "./earlier-input.ts";
 import { hasMarker } from "./message-payloads.ts";
 import { escapeOpaque, unreadableDelayMs } from "./opaque.ts";
 import { seal, sealMembers, type Sealing, type ValueLimits } from "./seal.ts";
@@ -137,13 +138,25 @@ export class AttemptValues {
   ): Promise<CheckpointAck> {
     const isOrdinary = ({ record, request, returned }: NewStepRecord): boolean =>
       !this.needsSealing(request) &&
+      (this.limits === undefined || !mayContinueChild(attempt.job, record)) &&
       !this.needsSealing(record?.output) &&
       returned.every(({ payload }) => !this.needsSealing(payload));
     const known = given.every(isOrdinary) ? undefined : new Map<string, Uint8Array>();
     const sealAll = async (): Promise<NewStepRecord[]> => {
       const records: NewStepRecord[] = [];
-      for (const one of given) records.push(await this.#sealRecord(attempt, one, known));
-      return records;
+      let unreadable: Unreadable | undefined;
+      for (const one of given) {
+        try {
+          records.push(await this.#sealRecord(attempt, one, known));
+        } catch (error) {
+          if (!(error instanceof Unreadable)) throw error;
+          unreadable = error;
+        }
+      }
+      if (unreadable === undefined) return records;
+      // What is done must not repeat when the run goes on.
+      await send(records.filter(({ record }) => isFinal(record)));
+      throw unreadable;
     };
     const ack = await send(known ? await this.transfer(attempt, sealAll) : given);
     // The results of other steps may wait behind it.
@@ -172,11 +185,29 @@ export class AttemptValues {
         if (this.limits === undefined) throw new Error("the server is of an earlier release");
         return Buffer.from(await work({ ...this.limits, store, codec }));
       } catch (error) {
-        if (isOfPayload(error) || attempt.phase !== "running") throw error;
+        if (isOfPayload(error) || error instanceof Unreadable || attempt.phase !== "running")
+          throw error;
         logger.warn(`a result cannot be stored yet: ${messageOf(error)}`, { jobId });
         await pause(RETRY_MS, undefined);
       }
     }
+  }
+
+  /** The request of a call whose earlier child has its input. @throws Unreadable */
+  async #repeatedCall(
+    attempt: Attempt,
+    record: StepRecord,
+    request: Buffer,
+  ): Promise<string | undefined> {
+    if (!mayContinueChild(attempt.job, record)) return undefined;
+    const [{ runId = "", jobId }, { name, compensates }] = [attempt.job, record];
+    const input = await this.#options
+      .client()
+      .calls.childInput({ runId, jobId, name, compensates });
+    if (input === undefined) return undefined;
+    const opened = { input };
+    await this.#open(attempt, opened, {});
+    return withEarlierInput(request, input, opened.input);
   }
 
   async #sealRecord(
@@ -195,11 +226,14 @@ export class AttemptValues {
       // The server reads markers, such as the failure.
       const output =
         record.output && !isMarker(record.name) ? await sealed(record.output) : record.output;
-      // A retry continues a child run only if its input is the same.
-      const facts = { namesSecrets, isCompared: record.kind === "workflow" };
       const own =
         request &&
-        (await this.#patiently(attempt, (one) => sealMembers(request, { ...one, ...facts })));
+        (await this.#patiently(
+          attempt,
+          async (one) =>
+            (await this.#repeatedCall(attempt, record, request)) ??
+            sealMembers(request, { ...one, namesSecrets }),
+        ));
       return { ...given, record: { ...record, output }, request: own, returned };
     } catch (cause) {
       if (!isOfPayload(cause)) throw cause;

@@ -19,7 +19,10 @@ it("downloads large values in turn, and an aborted call does not wait for its tu
     },
   });
   const limits = { payloadBytesMax: 1_000, valueBytesMax: Infinity };
-  const values = new ClientValues({ store, limits: () => Promise.resolve(limits) }, undefined);
+  const values = new ClientValues(
+    { store, childInput: () => assert.fail(), limits: () => Promise.resolve(limits) },
+    undefined,
+  );
   const json = JSON.stringify("x".repeat(9_000_000));
   const sealed = () => seal("result", Buffer.from(json), { ...limits, store: store({}) });
   const [first, last] = [{ result: await sealed() }, { result: await sealed() }];

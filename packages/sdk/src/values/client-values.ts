@@ -3,6 +3,7 @@ import { addAbortListener } from "node:events";
 
 import { BatonError } from "../base/errors.ts";
 import { RESULT_BYTES_MAX_DEFAULT } from "../base/limits.ts";
+import type { GetChildInputRequest } from "../gen/baton/v1/value.ts";
 import { fromBase64 } from "./bytes.ts";
 import type { Codec } from "./codec.ts";
 import {
@@ -33,6 +34,7 @@ export type OpenOptions = Pick<Opening, "known"> & PartOptions;
 export interface ValueCalls {
   /** @returns undefined while a server of an earlier release runs */
   limits(): Promise<ValueLimits | undefined>;
+  childInput(call: GetChildInputRequest): Promise<string | undefined>;
   store(options: PartOptions): PartStore;
 }
 
@@ -105,10 +107,7 @@ export class ClientValues {
   }
 
   /** Changes a response. @throws BatonError as {@link open} */
-  open(
-    response: unknown,
-    { known, ...options }: OpenOptions,
-  ): Promise<void> {
+  open(response: unknown, { known, ...options }: OpenOptions): Promise<void> {
     const opening = { store: this.calls.store(options), codec: this.#codec, known };
     return openFields(markedFields(response), (payload) =>
       storedBytesOf(payload) > CONCURRENT_BYTES_MAX

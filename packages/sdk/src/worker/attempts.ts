@@ -68,7 +68,9 @@ export class Attempts {
     this.#knownTasks = [...options.settings.tasks.keys()];
     const { settings, clock, outbox, hasLease, values, sink } = options;
     values.transfer = (attempt, work) =>
- (attempt.transfers ??= new Transfers(clock, () => sink.progress(attempt, undefined))).run(work);
+      (attempt.transfers ??= new Transfers(clock, () => sink.progress(attempt, undefined))).run(
+        work,
+      );
     this.slots = new Slots({
       settings,
       clock,
@@ -104,7 +106,10 @@ export class Attempts {
       .map(({ job, phase, startedAt, transfers }) => ({
         jobId: job.jobId,
         attempt: job.attempt,
-        runningMs: phase === "running" ? Math.round(Math.max(0, now - (transfers?.endsAt ?? startedAt))) : undefined,
+        runningMs:
+          phase === "running"
+            ? Math.round(Math.max(0, now - (transfers?.endsAt ?? startedAt)))
+            : undefined,
       }));
   }
 

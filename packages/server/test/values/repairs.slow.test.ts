@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { Fatal, workflow } from "@baton/sdk";
+import { aesCodec, Fatal, workflow } from "@baton/sdk";
+import { z } from "zod";
 
 import { sql } from "../../src/db/sql.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -12,6 +13,8 @@ import { aSite, DAY_MS, logger } from "./a-site.ts";
 
 const LARGE = "x".repeat(10_000);
 const KEY = `k1:${randomBytes(32).toString("base64")}`;
+const ROTATED = `k0:${randomBytes(32).toString("base64")},${KEY}`;
+const DECODING = { ...aesCodec(KEY), keyId: undefined };
 
 describe("a run with opaque values", () => {
   const cleanup = suiteCleanup();
@@ -24,33 +27,56 @@ describe("a run with opaque values", () => {
     server = await site.start();
   });
 
-  it("continues its child after a retry, and repeats no finished step", async () => {
-    for (const options of [{}, { namespace: "secure", codec: KEY }]) {
+  for (const [namespace, first, second, text, nextText] of [
+    ["stored", undefined, undefined, LARGE, LARGE],
+    ["encrypted", KEY, KEY, LARGE, LARGE],
+    ["codec-on", undefined, KEY, "a", "a"],
+    ["codec-on-stored", undefined, KEY, LARGE, LARGE],
+    ["codec-off", KEY, DECODING, "a", "a"],
+    ["new-key", KEY, ROTATED, "a", "a"],
+    ["codec-on-new-input", undefined, KEY, "a", "private"],
+    ["new-key-new-input", KEY, ROTATED, "a", "private"],
+  ] as const)
+    it(`repeats the finished steps of its child only for another input: ${namespace}`, async () => {
       const effects: string[] = [];
       const child = workflow({
         name: "child",
-        async run(_input: unknown, ctx) {
+        input: z.object({ text: z.string(), currency: z.string().default("EUR") }),
+        async run(input, ctx) {
           await ctx.step("charge", () => effects.push("charge"));
           await ctx.step("ship", () => {
             if (effects.push("ship") === 2) throw new Fatal("closed");
           });
+          return input.text;
         },
       });
-      const parent = workflow({
-        name: "parent",
-        run: (_input, ctx) => ctx.call("child", child, LARGE),
-      });
-      await server.work({ ...options, workflows: [parent, child] });
-      const { runs } = server.connect(options);
-      const run = await runs.start(parent, null);
+      const parent = (own: string) =>
+        workflow({
+          name: "parent",
+          run: async (isFirst: boolean, ctx) =>
+            isFirst ? ctx.continueAsNew(false) : ctx.call("child", child, { text: own }),
+        });
+      const old = await server.work({ namespace, codec: first, workflows: [parent(text), child] });
+      const run = await server
+        .connect({ namespace, codec: first })
+        .runs.start("parent", text === LARGE);
       await assert.rejects(run.result(), /closed/);
+      await old.drain();
+      await server.work({ namespace, codec: second, workflows: [parent(nextText), child] });
+      const { runs } = server.connect({ namespace, codec: second });
 
       await runs.retry(run.id);
-      await run.result();
 
-      assert.deepEqual(effects, ["charge", "ship", "ship"]);
-    }
-  });
+      assert.equal((await runs.wait(run.id)).output, nextText);
+      assert.deepEqual(effects, [
+        "charge",
+        "ship",
+        ...(text === nextText ? [] : ["charge"]),
+        "ship",
+      ]);
+      const clear = sql`select from baton.run_finished where input like '%private%'`;
+      assert.deepEqual(await site.db.query(clear), []);
+    });
 
   it("keeps its compensations when a worker without the key gets its cancel", async () => {
     const effects: string[] = [];

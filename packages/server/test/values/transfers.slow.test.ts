@@ -18,7 +18,10 @@ describe("a slow transfer", () => {
   const cleanup = suiteCleanup();
   let site: Awaited<ReturnType<typeof aSite>>;
   let server: Awaited<ReturnType<typeof site.start>>;
-  const stuck = task({ name: "stuck", run: (_input, ctx) => once(ctx.signal, "abort").then(() => null) });
+  const stuck = task({
+    name: "stuck",
+    run: (_input, ctx) => once(ctx.signal, "abort").then(() => null),
+  });
   /** Ends after the server has acted on all timeouts of this length that began before. */
   const outlast = async (attemptTimeoutMs: number) =>
     (await server.client.enqueue(stuck, null, { attemptTimeoutMs })).result();

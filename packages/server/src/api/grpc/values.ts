@@ -8,6 +8,7 @@ export function valueMethods(context: MethodContext): readonly Method[] {
   return serve(context, ValueServiceDefinition, {
     getLimits: (_request, operations) => operations.valueLimits(),
     putPart: (part, operations) => operations.valuePartPut(part),
+    getChildInput: (call, operations) => operations.childInputGet(call),
     getPart: async (part, operations) => {
       const { buffer, byteOffset, length } = await operations.valuePartGet(part);
       return { data: Buffer.from(buffer, byteOffset, length) };

@@ -1,6 +1,7 @@
 /** Operations on the histories of durable functions. */
 import { isUuid } from "../../base/job-id.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import { isPermitted } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import { OF_WORKER } from "../../engine/operations/job-policy.ts";
 import type { WakeUp } from "../domain/functions/checked-record.ts";
@@ -11,7 +12,9 @@ import {
   type HistoryPage,
   type SentRecord,
 } from "../domain/functions/checkpoint.ts";
+import { compensationOf } from "../domain/functions/history.ts";
 import { recordPages } from "../store/function-record.ts";
+import { runStartRead } from "../store/run-tree.ts";
 import { wakeFunction } from "../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
@@ -38,6 +41,29 @@ export const FUNCTIONS = {
         );
         return checkpoints.write({ namespaceId, ...checkpoint, records });
       });
+    },
+  }),
+
+  /** The input of the child run that a call would continue, for a worker that may make that call. @throws AppError run_not_found */
+  childInputGet: operation({
+    ...OF_WORKER,
+    run: async (
+      context: WorkflowContext,
+      {
+        runId,
+        jobId,
+        name,
+        compensates,
+      }: Readonly<Record<"runId" | "jobId" | "name" | "compensates", string>>,
+    ): Promise<{ readonly input?: string | undefined }> => {
+      const { db, caller } = context;
+      if (!isPermitted(caller, "runs:start") || caller.tasks !== undefined) return {};
+      const own = (await requireRun(context, runId, false)).state.function;
+      const step = name === compensationOf(compensates) ? name : compensates || name;
+      const [, childId] = own?.continued?.findLast(([one]) => one === step) ?? [];
+      if (childId === undefined || own?.job?.id !== jobId) return {};
+      const [child] = await withRetry(db, () => runStartRead(db, childId));
+      return { input: child?.input };
     },
   }),
 

@@ -21,6 +21,16 @@ export const VALUE_CASES = {
   valueLimits: {
     same: [rest("GET /api/v1/values/limits"), rpc(ValueServiceService.getLimits, nothing)],
   },
+  childInputGet: {
+    others: [
+      rpc(ValueServiceService.getChildInput, ({ runId }) => ({
+        runId,
+        jobId: "",
+        name: "",
+        compensates: "",
+      })),
+    ],
+  },
   valuePartPut: {
     same: [
       rest("PUT /api/v1/values/{id}/parts/{index}", { param: () => randomUUID(), step: "0" }),

@@ -54,6 +54,20 @@ export interface ValuePart {
   data: Buffer;
 }
 
+export interface GetChildInputRequest {
+  runId: string;
+  /** The job that runs the function now. */
+  jobId: string;
+  /** As in the record of the call. */
+  name: string;
+  compensates: string;
+}
+
+export interface ChildInput {
+  /** JSON. Absent: there is no such child. */
+  input?: string | undefined;
+}
+
 function createBaseGetValueLimitsRequest(): GetValueLimitsRequest {
   return {};
 }
@@ -432,6 +446,152 @@ export const ValuePart: MessageFns<ValuePart> = {
   },
 };
 
+function createBaseGetChildInputRequest(): GetChildInputRequest {
+  return { runId: "", jobId: "", name: "", compensates: "" };
+}
+
+export const GetChildInputRequest: MessageFns<GetChildInputRequest> = {
+  encode(message: GetChildInputRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.jobId !== "") {
+      writer.uint32(18).string(message.jobId);
+    }
+    if (message.name !== "") {
+      writer.uint32(26).string(message.name);
+    }
+    if (message.compensates !== "") {
+      writer.uint32(34).string(message.compensates);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetChildInputRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetChildInputRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.compensates = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetChildInputRequest>, I>>(base?: I): GetChildInputRequest {
+    return GetChildInputRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetChildInputRequest>, I>>(object: I): GetChildInputRequest {
+    const message = createBaseGetChildInputRequest();
+    message.runId = object.runId ?? "";
+    message.jobId = object.jobId ?? "";
+    message.name = object.name ?? "";
+    message.compensates = object.compensates ?? "";
+    return message;
+  },
+};
+
+function createBaseChildInput(): ChildInput {
+  return { input: undefined };
+}
+
+export const ChildInput: MessageFns<ChildInput> = {
+  encode(message: ChildInput, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.input !== undefined) {
+      writer.uint32(10).string(message.input);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChildInput {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChildInput();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.input = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChildInput>, I>>(base?: I): ChildInput {
+    return ChildInput.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChildInput>, I>>(object: I): ChildInput {
+    const message = createBaseChildInput();
+    message.input = object.input ?? undefined;
+    return message;
+  },
+};
+
 export type ValueServiceDefinition = typeof ValueServiceDefinition;
 export const ValueServiceDefinition = {
   name: "ValueService",
@@ -459,6 +619,15 @@ export const ValueServiceDefinition = {
       requestType: GetValuePartRequest as typeof GetValuePartRequest,
       requestStream: false,
       responseType: ValuePart as typeof ValuePart,
+      responseStream: false,
+      options: {},
+    },
+    /** For the worker of a function: the input of the child run that a call would continue. To continue it, send this payload again. */
+    getChildInput: {
+      name: "GetChildInput",
+      requestType: GetChildInputRequest as typeof GetChildInputRequest,
+      requestStream: false,
+      responseType: ChildInput as typeof ChildInput,
       responseStream: false,
       options: {},
     },
@@ -497,6 +666,16 @@ export const ValueServiceService = {
     responseSerialize: (value: ValuePart): Buffer => Buffer.from(ValuePart.encode(value).finish()),
     responseDeserialize: (value: Buffer): ValuePart => ValuePart.decode(value),
   },
+  /** For the worker of a function: the input of the child run that a call would continue. To continue it, send this payload again. */
+  getChildInput: {
+    path: "/baton.v1.ValueService/GetChildInput" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetChildInputRequest): Buffer => Buffer.from(GetChildInputRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetChildInputRequest => GetChildInputRequest.decode(value),
+    responseSerialize: (value: ChildInput): Buffer => Buffer.from(ChildInput.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChildInput => ChildInput.decode(value),
+  },
 } as const;
 
 export interface ValueServiceServer extends UntypedServiceImplementation {
@@ -504,6 +683,8 @@ export interface ValueServiceServer extends UntypedServiceImplementation {
   /** Can be repeated. A part that is stored never changes. */
   putPart: handleUnaryCall<PutValuePartRequest, PutValuePartResponse>;
   getPart: handleUnaryCall<GetValuePartRequest, ValuePart>;
+  /** For the worker of a function: the input of the child run that a call would continue. To continue it, send this payload again. */
+  getChildInput: handleUnaryCall<GetChildInputRequest, ChildInput>;
 }
 
 export interface ValueServiceClient extends Client {
@@ -552,6 +733,22 @@ export interface ValueServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ValuePart) => void,
+  ): ClientUnaryCall;
+  /** For the worker of a function: the input of the child run that a call would continue. To continue it, send this payload again. */
+  getChildInput(
+    request: GetChildInputRequest,
+    callback: (error: ServiceError | null, response: ChildInput) => void,
+  ): ClientUnaryCall;
+  getChildInput(
+    request: GetChildInputRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChildInput) => void,
+  ): ClientUnaryCall;
+  getChildInput(
+    request: GetChildInputRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChildInput) => void,
   ): ClientUnaryCall;
 }
 

@@ -113,9 +113,7 @@ export function outcomeFromMessage(
 }
 
 /** Progress that is no JSON, or too large, counts as a heartbeat. */
-export function progressFromMessage(
-  message: ProgressMessage,
-): SentProgress {
+export function progressFromMessage(message: ProgressMessage): SentProgress {
   const { isTransferring } = message;
   const ref = { ...refOf(message), ...(isTransferring !== undefined && { isTransferring }) };
   if (message.value === undefined) return { ...ref, value: undefined };

@@ -197,7 +197,9 @@ function timesOutAtMs(
 ): number {
   if (startedAtMs === undefined) return Number.POSITIVE_INFINITY;
   const timeoutMs = options?.attemptTimeoutMs ?? task?.attemptTimeoutMs ?? usualMs;
-  return timeoutMs > 0 ? afterTransfer(startedAtMs, transfer) + timeoutMs : Number.POSITIVE_INFINITY;
+  return timeoutMs > 0
+    ? afterTransfer(startedAtMs, transfer) + timeoutMs
+    : Number.POSITIVE_INFINITY;
 }
 
 function fallsSilentAtMs(
