@@ -1,6 +1,9 @@
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 
-const KEPT_BYTES_MAX = 256 * 1024;
+/** Enough for a part of a stored value. */
+const KEPT_BYTES_MAX = 2 * 1024 * 1024;
+/** Shorter messages may be on V8's heap, where asking for their buffer costs more than a copy. */
+const COPIED_BYTES_MAX = 4 * 1024;
 
 /** Absent while it is in use, and after a failure, which leaves part of a message in it. */
 let spare: BinaryWriter | undefined;
@@ -12,8 +15,9 @@ export function encoderOf<Message>(codec: {
   return (message) => {
     const writer = spare ?? new BinaryWriter();
     spare = undefined;
-    const bytes = Buffer.from(codec.encode(message, writer).finish());
+    const bytes = codec.encode(message, writer).finish();
     if (bytes.length <= KEPT_BYTES_MAX) spare = writer;
-    return bytes;
+    if (bytes.length <= COPIED_BYTES_MAX) return Buffer.from(bytes);
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   };
 }

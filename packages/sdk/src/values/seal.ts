@@ -42,7 +42,8 @@ export async function seal(name: string, json: Uint8Array, sealing: Sealing): Pr
   if (json.length > bytesMax) throw tooLarge(name, json.length, bytesMax);
   if (codec?.keyId !== undefined) return opaqueOf(json, sealing);
   if (json.length <= payloadBytesMax) return escapeOpaque(textOf(json));
-  const members = await membersOf(json, json.length / 1_000);
+  // A string has no members.
+  const members = json[0] === 0x22 ? [] : await membersOf(json, json.length / 1_000);
   const largest: Member[] = [];
   let left = json.length;
   for (const member of members.toSorted((a, b) => b.end - b.start - (a.end - a.start))) {

@@ -59,14 +59,20 @@ export async function partBegin(
   return row;
 }
 
-/** @param data null: it is in the bucket */
+/**
+ * The pages that it evicts go to the disk at once. Otherwise the kernel collects hundreds of MiB, and every commit waits while it writes them.
+ *
+ * @param data null: it is in the bucket
+ */
 export async function partInsert(
   db: Db,
   { id, index }: PartKey,
   data: Uint8Array | null,
 ): Promise<void> {
   await db.query(sql`
-    insert into baton.value_part (value_id, index, data) values (${id}, ${index}, ${data}) on conflict do nothing`);
+    insert into baton.value_part (value_id, index, data)
+    select ${id}::uuid, ${index}::integer, ${data}::bytea from set_config('backend_flush_after', '256kB', true)
+        on conflict do nothing`);
 }
 
 /** @returns null when it is in the bucket */
