@@ -32,7 +32,7 @@ export async function withEarlierInput(
   const [given = "null"] = members.map(({ start, end }) => textOf(request.subarray(start, end)));
   const repeated = () => replaceMembers(request, members, async () => payload, escapeOpaque);
   if (given === json) return repeated();
-  const [next, earlier]: unknown[] = [JSON.parse(given), JSON.parse(json)];
+  const [next, earlier] = [given, json].map((text): unknown => JSON.parse(text));
   // The server has added the defaults of the child's schema, and will again. It learns nothing new.
   if (!hasOpaque(payload))
     return isPartOf(next, earlier) ? escapeOpaque(String(request)) : undefined;

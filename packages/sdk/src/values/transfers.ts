@@ -1,6 +1,5 @@
 /** The time in which an attempt moves or encodes values counts for no timeout or grace period, so their size changes no outcome. */
 import { STOP_GRACE_MS, TRANSFER_MS_MAX } from "../base/limits.ts";
-import type { Attempt } from "../worker/attempt.ts";
 import type { Clock } from "../worker/clock.ts";
 
 /** A shorter one, such as the encryption of a small value, is not worth a message. */
@@ -42,6 +41,11 @@ export class Transfers {
     this.reported = isUnderWay;
     this.#report();
   }
+}
+
+interface Attempt {
+  readonly phase: string;
+  readonly transfers: Transfers | undefined;
 }
 
 /** As `clock.after`, but also waits for the transfers of these attempts, and a moment more: a function may have further results. */

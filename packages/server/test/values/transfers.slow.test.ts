@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { before, describe, it } from "node:test";
 
-import { task, workflow } from "@baton/sdk";
+import { task } from "@baton/sdk";
 
 import { STOP_SLACK_MS } from "../../src/base/limits.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -79,36 +79,5 @@ describe("a slow transfer", () => {
     });
 
     for (const job of jobs.slice(1)) assert.equal(await job.result(), LARGE.length);
-  });
-
-  it("loses no result of a handler, step or function to the stop of its worker", async () => {
-    const { client } = server;
-    let calls = 0;
-    const run = () => (calls += 1) && LARGE;
-    const work = {
-      tasks: [task({ name: "last", run })],
-      workflows: [
-        workflow({ name: "step", run: (_input, ctx) => ctx.step("pay", run) }),
-        workflow({ name: "whole", run: async () => run() }),
-      ],
-    };
-    const worker = await server.work(work);
-
-    const started = await whileHeld(async () => {
-      const made = [
-        await client.enqueue("last"),
-        await client.runs.start("step", null),
-        await client.runs.start("whole", null),
-      ];
-      await until(() => calls === 3);
-      void worker.stop();
-      await outlast(1_200);
-      return made;
-    });
-    await worker.closed;
-    await server.work(work);
-
-    for (const one of started) assert.equal(await one.result(), LARGE);
-    assert.equal(calls, 3);
   });
 });

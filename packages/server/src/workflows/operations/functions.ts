@@ -14,6 +14,7 @@ import {
 } from "../domain/functions/checkpoint.ts";
 import { compensationOf } from "../domain/functions/history.ts";
 import { recordPages } from "../store/function-record.ts";
+import { runFull } from "../store/run-read.ts";
 import { runStartRead } from "../store/run-tree.ts";
 import { wakeFunction } from "../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "./context.ts";
@@ -44,11 +45,11 @@ export const FUNCTIONS = {
     },
   }),
 
-  /** The input of the child run that a call would continue, for a worker that may make that call. @throws AppError run_not_found */
+  /** The input of the child run that a call would continue, for a worker that may make that call. */
   childInputGet: operation({
     ...OF_WORKER,
     run: async (
-      context: WorkflowContext,
+      { db, caller, namespaceId }: WorkflowContext,
       {
         runId,
         jobId,
@@ -56,9 +57,10 @@ export const FUNCTIONS = {
         compensates,
       }: Readonly<Record<"runId" | "jobId" | "name" | "compensates", string>>,
     ): Promise<{ readonly input?: string | undefined }> => {
-      const { db, caller } = context;
-      if (!isPermitted(caller, "runs:start") || caller.tasks !== undefined) return {};
-      const own = (await requireRun(context, runId, false)).state.function;
+      if (!isUuid(runId) || !isPermitted(caller, "runs:start") || caller.tasks !== undefined)
+        return {};
+      const own = (await withRetry(db, () => runFull(db, namespaceId, runId, false)))?.state
+        .function;
       const step = name === compensationOf(compensates) ? name : compensates || name;
       const [, childId] = own?.continued?.findLast(([one]) => one === step) ?? [];
       if (childId === undefined || own?.job?.id !== jobId) return {};

@@ -22,9 +22,9 @@ export const VALUE_CASES = {
     same: [rest("GET /api/v1/values/limits"), rpc(ValueServiceService.getLimits, nothing)],
   },
   childInputGet: {
-    others: [
-      rpc(ValueServiceService.getChildInput, ({ runId }) => ({
-        runId,
+    same: [
+      rpc(ValueServiceService.getChildInput, ({ runIds }) => ({
+        runId: runIds.waiting,
         jobId: "",
         name: "",
         compensates: "",
