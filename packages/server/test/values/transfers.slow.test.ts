@@ -27,6 +27,7 @@ describe("a slow transfer", () => {
     (await server.client.enqueue(stuck, null, { attemptTimeoutMs })).result();
   const whileHeld = <Result>(work: () => Promise<Result>) =>
     site.db.transaction(async (tx) => {
+      await tx.query(sql`set local idle_in_transaction_session_timeout = 0`);
       await tx.query(sql`lock table baton.value_part`);
       return work();
     });
