@@ -7,6 +7,7 @@ import { aNewJob } from "../../../../test/engine/a-job.ts";
 import { until } from "../../../../test/until.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobInsert } from "../../store/jobs/job-enqueue.ts";
+import type { WorkerSession } from "../workers/worker-session.ts";
 
 async function aFleet(t: TestContext) {
   const stops: (() => unknown)[] = [];
@@ -36,6 +37,10 @@ async function aFleet(t: TestContext) {
   return { clock, db, dispatch, queue, pass };
 }
 
+/** A lease that began before the worker was reserved may still take a new job. */
+const untilClosed = (session: WorkerSession) =>
+  until(() => session.isReserved && session.loadCount === 1);
+
 describe("a suspect", () => {
   it("waits a minute for a long job, and keeps new jobs away for a bounded time", async (t) => {
     const { clock, dispatch, queue, pass } = await aFleet(t);
@@ -43,7 +48,7 @@ describe("a suspect", () => {
     const long = await queue(0);
     await until(() => jobs.length === 1);
     const suspect = await queue(4);
-    await until(() => session.isReserved);
+    await untilClosed(session);
     const fresh = await queue(0);
 
     await until(async () => {
@@ -68,7 +73,7 @@ describe("a suspect", () => {
     await queue(0);
     await until(() => jobs.length === 1);
     const suspect = await queue(4);
-    await until(() => session.isReserved);
+    await untilClosed(session);
     const fresh = await queue(0);
 
     await db.query(sql`delete from baton.job where id = ${suspect}`);
