@@ -4,11 +4,12 @@ import type * as wire from "@baton/sdk/contract";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
-import { OUTCOME_PENDING_BYTES_MAX, PROGRESS_BYTES_MAX } from "../../../base/limits.ts";
+import { PROGRESS_BYTES_MAX } from "../../../base/limits.ts";
 import { checkName, checkText } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
 import { weightOf, type Append, type AppendAck } from "../../../streams/domain/stream.ts";
 import type { CheckpointStreamParts } from "./checkpoint-stream.ts";
+import { PendingWrites } from "./pending-writes.ts";
 
 /** Twice the SDK's limit for a chunk, and likewise for progress: an encrypted value is larger. */
 const APPEND_BYTES_MAX = 2 * 1024 * 1024;
@@ -20,8 +21,7 @@ export interface AppendStreamParts extends CheckpointStreamParts {
 
 export class AppendStream {
   readonly #parts: AppendStreamParts;
-  readonly #waiting = new Set<Promise<void>>();
-  #waitingBytes = 0;
+  readonly #pending = new PendingWrites();
   #acks: wire.StreamAck[] = [];
 
   constructor(parts: AppendStreamParts) {
@@ -50,13 +50,7 @@ export class AppendStream {
     const answers = acks.map((written, index) =>
       written.then((ack) => this.#answer(own[index]?.writer ?? 0, ack), fail),
     );
-    const answered: Promise<void> = Promise.all(answers).then(() => {
-      this.#waiting.delete(answered);
-      this.#waitingBytes -= bytes;
-    });
-    this.#waiting.add(answered);
-    this.#waitingBytes += bytes;
-    while (this.#waitingBytes > OUTCOME_PENDING_BYTES_MAX) await Promise.race(this.#waiting);
+    await this.#pending.add(answers, bytes);
   }
 
   /** Those of one batch share a message. */

@@ -4,7 +4,7 @@ import type * as wire from "@baton/sdk/contract";
 
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
-import { ENTRIES_PER_MESSAGE_MAX, OUTCOME_PENDING_BYTES_MAX } from "../../../base/limits.ts";
+import { ENTRIES_PER_MESSAGE_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
 import type {
@@ -13,6 +13,7 @@ import type {
   SentRecord,
 } from "../../../workflows/domain/functions/checkpoint.ts";
 import { recordFromMessage, recordMessage } from "./checkpoint-message.ts";
+import { PendingWrites } from "./pending-writes.ts";
 import type { WorkerStreamSink } from "./worker-sink.ts";
 
 const RECORDS_PER_CHECKPOINT_MAX = 1_000;
@@ -29,8 +30,7 @@ export interface CheckpointStreamParts {
 
 export class CheckpointStream {
   readonly #parts: CheckpointStreamParts;
-  readonly #waiting = new Set<Promise<void>>();
-  #waitingBytes = 0;
+  readonly #pending = new PendingWrites();
   #acks: wire.CheckpointAck[] = [];
 
   constructor(parts: CheckpointStreamParts) {
@@ -79,13 +79,7 @@ export class CheckpointStream {
         .then((ack) => (this.#parts.sink.isPlain ? this.#answerPlain(ack) : this.#answer(ack)))
         .catch(fail),
     );
-    const answered: Promise<void> = Promise.all(answers).then(() => {
-      this.#waiting.delete(answered);
-      this.#waitingBytes -= bytes;
-    });
-    this.#waiting.add(answered);
-    this.#waitingBytes += bytes;
-    while (this.#waitingBytes > OUTCOME_PENDING_BYTES_MAX) await Promise.race(this.#waiting);
+    await this.#pending.add(answers, bytes);
   }
 
   /** A worker that knows no opaque values loses a function whose history has any. */

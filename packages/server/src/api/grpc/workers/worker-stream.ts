@@ -17,6 +17,7 @@ import { messageOf } from "../methods.ts";
 import { AppendStream, type AppendStreamParts } from "./append-stream.ts";
 import { CheckpointStream } from "./checkpoint-stream.ts";
 import { fromPeer, isPlainPeer } from "../../values/plain-peer.ts";
+import { voidEarlierChunks } from "./void-chunks.ts";
 import {
   helloFromMessage,
   logLineFromMessage,
@@ -135,7 +136,12 @@ async function follow(following: Following): Promise<void> {
   const checkpoints = new CheckpointStream(following);
   const appends = new AppendStream(following);
   const bytesMaxOf = (ref: AttemptRef): number => connection.resultBytesMax(ref) ?? payloadBytesMax;
+  const track = (write: Promise<void>): void => {
+    const done = write.catch(fail).finally(() => waiting.delete(done));
+    waiting.add(done);
+  };
   for (;;) {
+    if (waiting.size >= OUTCOME_MESSAGES_MAX) await Promise.race(waiting);
     // What a worker says makes something to write, here or down to it: it is not read while either is full.
     await (sink.relief() ?? connection.room());
     const next = await messages.next();
@@ -146,21 +152,20 @@ async function follow(following: Following): Promise<void> {
       case "outcomes": {
         const { sequence } = message.value;
         const outcomes = bounded("outcomes", message.value.outcomes);
-        const booked = connection
-          .outcomes(outcomes.map((outcome) => outcomeFromMessage(outcome, bytesMaxOf(outcome))))
-          .then((stale) => sink.acknowledge(sequence, stale))
-          .catch(fail)
-          .finally(() => waiting.delete(booked));
-        waiting.add(booked);
-        if (waiting.size >= OUTCOME_MESSAGES_MAX) await Promise.race(waiting);
+        const parsed = outcomes.map((outcome) => outcomeFromMessage(outcome, bytesMaxOf(outcome)));
+        const book = (): Promise<void> =>
+          connection.outcomes(parsed).then((stale) => sink.acknowledge(sequence, stale));
+        track(voidEarlierChunks(following, outcomes)?.then(book) ?? book());
         break;
       }
-      case "checkpoints":
-        await checkpoints.take(
-          bounded("checkpoints", message.value.checkpoints),
-          message.value.wakeUp,
-        );
+      case "checkpoints": {
+        const sent = bounded("checkpoints", message.value.checkpoints);
+        const take = (): Promise<void> => checkpoints.take(sent, message.value.wakeUp);
+        const voided = voidEarlierChunks(following, sent);
+        if (voided === undefined) await take();
+        else track(voided.then(take));
         break;
+      }
       case "streamAppends":
         await appends.take(bounded("appends", message.value.appends));
         break;

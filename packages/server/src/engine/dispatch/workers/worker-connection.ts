@@ -43,6 +43,11 @@ export class WorkerConnection {
     return this.#parts.session.find(jobId, attempt)?.options?.resultBytesMax;
   }
 
+  /** Whether this worker holds the attempt, and earlier ones may have written chunks. */
+  hasStreams({ jobId, attempt }: AttemptRef): boolean {
+    return this.#parts.session.find(jobId, attempt)?.options?.hasStreams === true;
+  }
+
   /** The run that owns an attempt which this worker holds. */
   runOf({ jobId, attempt }: AttemptRef): string | undefined {
     this.#heard();
