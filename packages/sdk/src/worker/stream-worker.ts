@@ -10,35 +10,24 @@
  * - Everything that waits is bounded; at a bound no further job is started.
  */
 import { randomUUID } from "node:crypto";
-import { hostname } from "node:os";
-
-import { status as Rpc } from "@grpc/grpc-js";
 
 import { deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import { RESULT_BYTES_MAX_DEFAULT, STOP_GRACE_MS } from "../base/limits.ts";
-import { SDK } from "../base/version.ts";
 import { BatonClient } from "../create-client.ts";
-import type {
-  Hello,
-  LeasedJob,
-  OutcomesAck,
-  Welcome,
-  WorkerMessage,
-} from "../gen/baton/v1/worker.ts";
-import { toWireTaskDefinition } from "../jobs/job-spec.ts";
+import type { LeasedJob, OutcomesAck, Welcome } from "../gen/baton/v1/worker.ts";
 import { AppendOutbox } from "../streams/append-outbox.ts";
-import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
+import { toBatonError } from "../transport/rpc-error.ts";
 import { openServices, type Services } from "../transport/services.ts";
 import { AttemptValues } from "../values/attempt-values.ts";
 import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
-import { CheckpointOutbox, type Activation } from "./checkpoints.ts";
+import type { Activation } from "./checkpoints.ts";
 import type { Clock } from "./clock.ts";
 import { enqueueNext } from "./enqueue-next.ts";
 import { FailureLog } from "./failure-log.ts";
+import { helloOf, isRefusal } from "./hello.ts";
 import { Lease } from "./lease.ts";
-import { LogBuffer } from "./log-buffer.ts";
 import {
   checkSlots,
   resolveWorkerOptions,
@@ -46,8 +35,7 @@ import {
   type WorkerOptions,
   type WorkerSettings,
 } from "./options.ts";
-import { Outbox } from "./outbox.ts";
-import { ProgressBuffer } from "./progress-buffer.ts";
+import { Outgoing } from "./outgoing.ts";
 import { reconnectDelayMs } from "./reconnect-delay.ts";
 import { runUntilSignal } from "./run-until-signal.ts";
 import { sendSchedules } from "./send-schedules.ts";
@@ -77,14 +65,12 @@ class StreamWorker implements Worker {
   readonly #settings: WorkerSettings;
   readonly #environment: WorkerEnvironment;
   readonly #id = randomUUID();
-  readonly #outbox = new Outbox();
-  readonly #checkpoints = new CheckpointOutbox();
-  readonly #appends = new AppendOutbox(
-    () => this.#planFlush(),
-    (attempt, chunks) => this.#values.sealChunks(attempt, chunks),
+  readonly #outgoing = new Outgoing(
+    new AppendOutbox(
+      () => this.#planFlush(),
+      (attempt, chunks) => this.#values.sealChunks(attempt, chunks),
+    ),
   );
-  readonly #logs = new LogBuffer();
-  readonly #progress = new ProgressBuffer();
   readonly #lease = new Lease();
   readonly #failureLog: FailureLog;
   readonly #figures: WorkerFigures;
@@ -129,19 +115,19 @@ class StreamWorker implements Worker {
       failures: this.#failureLog,
       settings,
       clock: environment.clock,
-      outbox: this.#outbox,
+      outbox: this.#outgoing.outcomes,
       sink: {
         progress: (attempt, value) => {
           if (attempt.phase !== "running") return;
-          this.#progress.set(attempt, value);
+          this.#outgoing.progress.set(attempt, value);
           this.#planFlush();
         },
         log: (attempt, level, message, fields) => {
           if (attempt.phase !== "running") return;
-          this.#logs.add(attempt, level, message, fields);
+          this.#outgoing.logs.add(attempt, level, message, fields);
           this.#planFlush();
         },
-        chunks: (attempt) => (attempt.chunks ??= this.#appends.open(attempt)),
+        chunks: (attempt) => (attempt.chunks ??= this.#outgoing.appends.open(attempt)),
         enqueue: enqueueNext(() => this.#ownClient()),
         activation: (attempt) => this.#activation(attempt),
       },
@@ -234,13 +220,13 @@ class StreamWorker implements Worker {
       logger: this.#settings.logger,
       registered: this.#registered,
       supports: (feature) => this.#features.includes(feature),
-      openChunks: (step) => this.#appends.open(attempt, step),
+      openChunks: (step) => this.#outgoing.appends.open(attempt, step),
       hasStreams: () => attempt.hasStreams,
       isDraining: () => this.#phase !== "running",
       hasLease: () => !this.#lease.isOver(this.#environment.clock.now()),
       wake: (ms) => {
         const awaitedMs = Math.min(Math.ceil(ms), 2 ** 31 - 1);
-        this.#checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
+        this.#outgoing.checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
         this.#planFlush();
       },
       checkpoint: (revision, given, isIdle, onlyCalls) =>
@@ -248,7 +234,7 @@ class StreamWorker implements Worker {
           this.#planFlush();
           const { slots } = this.#attempts;
           const awaitsCall = (onlyCalls === true && slots.isHalfFree) || undefined;
-          const ack = this.#checkpoints.add(attempt, { revision, records, awaitsCall });
+          const ack = this.#outgoing.checkpoints.add(attempt, { revision, records, awaitsCall });
           if (isIdle !== true || !slots.lends(attempt)) return ack;
           // A function that is held starts nothing, and goes on in a new job.
           return (await slots.lendUntil(attempt, ack)) ? ack : { ...(await ack), isHeld: true };
@@ -264,9 +250,7 @@ class StreamWorker implements Worker {
 
   #connect(): void {
     this.#cancelReconnect = undefined;
-    this.#outbox.restart();
-    this.#checkpoints.restart();
-    this.#appends.restart();
+    this.#outgoing.restart();
     this.#connectionCount += 1;
     const { connection } = this.#settings;
     const events: SessionEvents = {
@@ -275,8 +259,8 @@ class StreamWorker implements Worker {
       onJobs: (jobs, leaseMsMin) => this.#onJobs(jobs, leaseMsMin),
       isIdle: () => this.#attempts.isIdle,
       onAck: (ack) => this.#onAck(ack),
-      onCheckpointAcks: (acks) => this.#checkpoints.acknowledge(acks),
-      onStreamAcks: (acks) => this.#appends.acknowledge(acks),
+      onCheckpointAcks: (acks) => this.#outgoing.checkpoints.acknowledge(acks),
+      onStreamAcks: (acks) => this.#outgoing.appends.acknowledge(acks),
       onStop: (stops) => this.#attempts.stop(stops),
       onWritable: () => this.#planFlush(),
       onDrainWanted: () => {
@@ -287,40 +271,21 @@ class StreamWorker implements Worker {
       onEnd: (end) => this.#onEnd(end),
     };
     const { clock } = this.#environment;
-    this.#session = new Session(connection, this.#hello(), clock, events, this.#leftServer);
-  }
-
-  #hello(): Hello {
-    const settings = this.#settings;
-    return {
-      workerId: this.#id,
-      name: settings.name,
-      tasks: [...settings.tasks.values()].map(toWireTaskDefinition),
-      queues: [...settings.queues],
-      slots: settings.slots,
-      prefetch: settings.prefetch,
-      automaticPrefetch: settings.isPrefetchAutomatic ? { lost: this.#attempts.lost() } : undefined,
-      labels: labelsOf(settings),
-      host: hostname().slice(0, 128),
-      pid: process.pid,
-      sdk: SDK,
-      leaseMs: settings.leaseMs,
-      held: this.#attempts.held(),
-      connection: this.#connectionCount,
-    };
+    const hello = helloOf(this.#settings, this.#attempts, this.#id, this.#connectionCount);
+    this.#session = new Session(connection, hello, clock, events, this.#leftServer);
   }
 
   #onWelcome(welcome: Welcome): void {
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
     this.#features = welcome.features?.split(" ") ?? [];
-    this.#appends.isServerOld = !this.#features.includes("streams");
+    this.#outgoing.appends.isServerOld = !this.#features.includes("streams");
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
     this.#values.welcome(welcome);
-    this.#outbox.discard(welcome.stale);
+    this.#outgoing.outcomes.discard(welcome.stale);
     this.#attempts.abandon(welcome.stale);
     // Only now it is known that no server has stored it.
-    const failed = this.#outbox.failUndeliverable();
+    const failed = this.#outgoing.outcomes.failUndeliverable();
     if (failed?.error !== undefined) {
       const { jobId, attempt, error } = failed;
       this.#settings.logger.error(error.message, { jobId, attempt });
@@ -347,7 +312,7 @@ class StreamWorker implements Worker {
     // What a new server calls stale must not start: that is known only after its welcome.
     if (!this.#isWelcomed) return;
     this.#attempts.pump();
-    if (!this.#appends.needsNewerServer) return;
+    if (!this.#outgoing.appends.needsNewerServer) return;
     // Now, while the lease is fresh.
     this.#settings.logger.error("chunks wait: the server is too old for streams; upgrade it");
     this.#session?.leaveForAnother();
@@ -360,9 +325,9 @@ class StreamWorker implements Worker {
   }
 
   #onAck(ack: OutcomesAck): void {
-    const outcomes = this.#outbox.acknowledge(ack.sequence, ack.earlierCount);
+    const outcomes = this.#outgoing.outcomes.acknowledge(ack.sequence, ack.earlierCount);
     this.#attempts.acknowledge(outcomes, ack.stale);
-    if (this.#outbox.hasWaiting) this.#planFlush();
+    if (this.#outgoing.outcomes.hasWaiting) this.#planFlush();
     this.#checkDone();
   }
 
@@ -449,35 +414,16 @@ class StreamWorker implements Worker {
       return this.#loseLease();
     }
     while (this.#session?.isWritable === true) {
-      const message = this.#nextMessage(now);
+      const message = this.#outgoing.take(now);
       if (message === undefined) break;
       this.#session.write(message, this.#attempts.slots.offer());
     }
     this.#planProgress(now);
   }
 
-  /** What an attempt said comes before how it ended. */
-  #nextMessage(now: number): NonNullable<WorkerMessage["message"]> | undefined {
-    const first = this.#outbox.isResending ? this.#outbox.take() : undefined;
-    if (first !== undefined) return { $case: "outcomes", value: first };
-    const logs = this.#logs.take();
-    if (logs !== undefined) return { $case: "logs", value: logs };
-    const checkpoints = this.#checkpoints.take();
-    if (checkpoints !== undefined) return { $case: "checkpoints", value: checkpoints };
-    if (this.#outbox.hasWaiting || this.#progress.dueAt <= now) {
-      const progress = this.#progress.take(now);
-      if (progress !== undefined) return { $case: "progress", value: progress };
-    }
-    const outcomes = this.#outbox.take();
-    if (outcomes !== undefined) return { $case: "outcomes", value: outcomes };
-    // Last: a result waits for its own chunks anyway, and must not wait for those of others.
-    const appends = this.#appends.take();
-    return appends && { $case: "streamAppends", value: appends };
-  }
-
   #planProgress(now: number): void {
-    if (!this.#progress.hasWaiting || this.#cancelProgressTimer !== undefined) return;
-    const delayMs = Math.max(0, this.#progress.dueAt - now);
+    if (!this.#outgoing.progress.hasWaiting || this.#cancelProgressTimer !== undefined) return;
+    const delayMs = Math.max(0, this.#outgoing.progress.dueAt - now);
     if (delayMs === 0) return;
     this.#cancelProgressTimer = this.#environment.clock.after(delayMs, () => {
       this.#cancelProgressTimer = undefined;
@@ -493,19 +439,19 @@ class StreamWorker implements Worker {
     if (this.#attempts.isBusy) return;
     if (this.#isWelcomed && this.#session?.isDrained === false) return;
     const isOutOfContact = !this.#isWelcomed && this.#lease.isOver(this.#environment.clock.now());
-    if (this.#outbox.count > 0 && !isOutOfContact) return;
+    if (this.#outgoing.outcomes.count > 0 && !isOutOfContact) return;
     this.#finish();
   }
 
   #finish(): void {
     if (this.#phase === "stopped") return;
     this.#phase = "stopped";
-    this.#checkpoints.restart(true);
-    this.#appends.restart();
+    this.#outgoing.checkpoints.restart(true);
+    this.#outgoing.appends.restart();
     this.#failureLog.flush();
-    if (this.#outbox.count > 0) {
+    if (this.#outgoing.outcomes.count > 0) {
       const message = "stopped with outcomes that no server has acknowledged";
-      this.#settings.logger.warn(message, { outcomeCount: this.#outbox.count });
+      this.#settings.logger.warn(message, { outcomeCount: this.#outgoing.outcomes.count });
     }
     const message = "the worker was stopped before it was connected";
     this.#started.reject(new BatonError("connection_failed", message));
@@ -533,20 +479,3 @@ class StreamWorker implements Worker {
 
 /** Failures in a row of which one is told as a warning. */
 const OUTAGE_TOLD_EVERY = 10;
-
-/** Answers that another try would get again. */
-function isRefusal(error: unknown): boolean {
-  return (
-    isServiceError(error) &&
-    (error.code === Rpc.INVALID_ARGUMENT ||
-      error.code === Rpc.FAILED_PRECONDITION ||
-      error.code === Rpc.UNIMPLEMENTED ||
-      error.code === Rpc.UNAUTHENTICATED ||
-      error.code === Rpc.PERMISSION_DENIED)
-  );
-}
-
-/** With its version, by which jobs can ask for it. */
-function labelsOf({ labels, version }: WorkerSettings): Record<string, string> {
-  return version === "" ? { ...labels } : { version, ...labels };
-}

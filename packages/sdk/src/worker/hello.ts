@@ -1,0 +1,52 @@
+/** How a worker introduces itself, and which answers refuse it for good. */
+import { hostname } from "node:os";
+
+import { status as Rpc } from "@grpc/grpc-js";
+
+import { SDK } from "../base/version.ts";
+import type { Hello } from "../gen/baton/v1/worker.ts";
+import { toWireTaskDefinition } from "../jobs/job-spec.ts";
+import { isServiceError } from "../transport/rpc-error.ts";
+import type { Attempts } from "./attempts.ts";
+import type { WorkerSettings } from "./options.ts";
+
+export function helloOf(
+  settings: WorkerSettings,
+  attempts: Attempts,
+  workerId: string,
+  connection: number,
+): Hello {
+  return {
+    workerId,
+    name: settings.name,
+    tasks: [...settings.tasks.values()].map(toWireTaskDefinition),
+    queues: [...settings.queues],
+    slots: settings.slots,
+    prefetch: settings.prefetch,
+    automaticPrefetch: settings.isPrefetchAutomatic ? { lost: attempts.lost() } : undefined,
+    labels: labelsOf(settings),
+    host: hostname().slice(0, 128),
+    pid: process.pid,
+    sdk: SDK,
+    leaseMs: settings.leaseMs,
+    held: attempts.held(),
+    connection,
+  };
+}
+
+/** Answers that another try would get again. */
+export function isRefusal(error: unknown): boolean {
+  return (
+    isServiceError(error) &&
+    (error.code === Rpc.INVALID_ARGUMENT ||
+      error.code === Rpc.FAILED_PRECONDITION ||
+      error.code === Rpc.UNIMPLEMENTED ||
+      error.code === Rpc.UNAUTHENTICATED ||
+      error.code === Rpc.PERMISSION_DENIED)
+  );
+}
+
+/** With its version, by which jobs can ask for it. */
+function labelsOf({ labels, version }: WorkerSettings): Record<string, string> {
+  return version === "" ? { ...labels } : { version, ...labels };
+}

@@ -1,0 +1,45 @@
+/** Everything that a worker has yet to send, and the order in which it goes. */
+import type { WorkerMessage } from "../gen/baton/v1/worker.ts";
+import type { AppendOutbox } from "../streams/append-outbox.ts";
+import { CheckpointOutbox } from "./checkpoints.ts";
+import { LogBuffer } from "./log-buffer.ts";
+import { Outbox } from "./outbox.ts";
+import { ProgressBuffer } from "./progress-buffer.ts";
+
+export class Outgoing {
+  readonly outcomes: Outbox = new Outbox();
+  readonly checkpoints: CheckpointOutbox = new CheckpointOutbox();
+  readonly logs: LogBuffer = new LogBuffer();
+  readonly progress: ProgressBuffer = new ProgressBuffer();
+  readonly appends: AppendOutbox;
+
+  constructor(appends: AppendOutbox) {
+    this.appends = appends;
+  }
+
+  /** For a new connection: what is unacknowledged goes again. */
+  restart(): void {
+    this.outcomes.restart();
+    this.checkpoints.restart();
+    this.appends.restart();
+  }
+
+  /** What an attempt said comes before how it ended. */
+  take(now: number): NonNullable<WorkerMessage["message"]> | undefined {
+    const first = this.outcomes.isResending ? this.outcomes.take() : undefined;
+    if (first !== undefined) return { $case: "outcomes", value: first };
+    const logs = this.logs.take();
+    if (logs !== undefined) return { $case: "logs", value: logs };
+    const checkpoints = this.checkpoints.take();
+    if (checkpoints !== undefined) return { $case: "checkpoints", value: checkpoints };
+    if (this.outcomes.hasWaiting || this.progress.dueAt <= now) {
+      const progress = this.progress.take(now);
+      if (progress !== undefined) return { $case: "progress", value: progress };
+    }
+    const outcomes = this.outcomes.take();
+    if (outcomes !== undefined) return { $case: "outcomes", value: outcomes };
+    // Last: a result waits for its own chunks anyway, and must not wait for those of others.
+    const appends = this.appends.take();
+    return appends && { $case: "streamAppends", value: appends };
+  }
+}
