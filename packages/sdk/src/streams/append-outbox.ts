@@ -20,7 +20,7 @@ interface Pending extends Deferred<void> {
 
 export class AppendOutbox {
   readonly #onWaiting: () => void;
-  readonly #seal: AttemptValues["sealChunks"] | undefined;
+  readonly #values: AttemptValues | undefined;
   /** By writer. */
   readonly #pending = new Map<number, Pending>();
   /** Not yet sent on this connection. */
@@ -29,8 +29,8 @@ export class AppendOutbox {
   /** The latest server has no streams. Appends wait for another: to fail their attempts would repeat effects. */
   isServerOld = false;
 
-  constructor(onWaiting: () => void, seal?: AttemptValues["sealChunks"]) {
-    this.#seal = seal;
+  constructor(onWaiting: () => void, values?: AttemptValues) {
+    this.#values = values;
     this.#onWaiting = onWaiting;
   }
 
@@ -49,7 +49,7 @@ export class AppendOutbox {
       // Progress alone is not worth a wait.
       if (this.isServerOld && batch.chunks.length === 0 && (sequence > 0 || !mustVoid)) return;
       attempt.hasStreams = true;
-      const sealed = this.#seal?.(attempt, batch.chunks);
+      const sealed = this.#values?.sealChunks(attempt, batch.chunks);
       const chunks = sealed === undefined ? batch.chunks : await sealed;
       if (attempt.phase !== "running") return void source.close();
       sequence += 1;
@@ -60,7 +60,11 @@ export class AppendOutbox {
       this.#onWaiting();
       return pending.promise;
     };
-    const source: ChunkSource = new ChunkSource(send, secrets?.secrets);
+    const source: ChunkSource = new ChunkSource(
+      send,
+      secrets?.secrets,
+      (sent) => this.#values?.transfer(attempt, () => sent) ?? sent,
+    );
     attempt.hasStreams ||= !this.isServerOld;
     return source;
   }

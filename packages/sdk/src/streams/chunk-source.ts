@@ -39,6 +39,7 @@ const ignore = (): void => undefined;
 
 export class ChunkSource {
   readonly #send: SendBatch;
+  readonly #awaitLast: (sent: Promise<void>) => Promise<void>;
   readonly #redactor: Redactor | undefined;
   /** These two are by stream. */
   readonly #masks = new Map<string, ChunkMask>();
@@ -56,7 +57,13 @@ export class ChunkSource {
   #isClosed = false;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(send: SendBatch, secrets: readonly RedactedValue[] = []) {
+  /** @param awaitLast wraps the wait for the last batches */
+  constructor(
+    send: SendBatch,
+    secrets: readonly RedactedValue[] = [],
+    awaitLast = (sent: Promise<void>): Promise<void> => sent,
+  ) {
+    this.#awaitLast = awaitLast;
     this.#send = send;
     this.#redactor = secrets.length > 0 ? new Redactor(secrets) : undefined;
   }
@@ -129,7 +136,7 @@ export class ChunkSource {
     clearTimeout(this.#progressTimer);
     for (const mask of this.#masks.values()) mask.flush();
     if (this.#progress !== undefined) this.announce();
-    await this.#sending;
+    if (this.#sending !== undefined) await this.#awaitLast(this.#sending);
   }
 
   #write(add: () => void): Promise<void> {

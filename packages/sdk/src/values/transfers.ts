@@ -1,11 +1,11 @@
-/** The time in which an attempt moves or encodes values counts for no timeout or grace period, so their size changes no outcome. */
+/** The time in which an attempt moves values or its last chunks counts for no timeout or grace period, so their size changes no outcome. */
 import { STOP_GRACE_MS, TRANSFER_MS_MAX } from "../base/limits.ts";
 import type { Clock } from "../worker/clock.ts";
 
 /** A shorter one, such as the encryption of a small value, is not worth a message. */
 const UNREPORTED_MS = 10;
 
-/** Of one attempt, one at a time. */
+/** Of one attempt. Those that overlap count as one. */
 export class Transfers {
   /** For its progress reports: whether one is under way. Absent: the server has nothing to learn. */
   reported: boolean | undefined;
@@ -13,6 +13,8 @@ export class Transfers {
   endsAt = -Infinity;
   readonly #clock: Clock;
   readonly #report: () => void;
+  #count = 0;
+  #cancelReport: (() => void) | undefined;
 
   constructor(clock: Clock, report: () => void) {
     this.#clock = clock;
@@ -21,13 +23,14 @@ export class Transfers {
 
   async run<Result>(work: () => Promise<Result>): Promise<Result> {
     this.endsAt = Infinity;
-    const cancel = this.#clock.after(UNREPORTED_MS, () => this.#tell(true));
+    this.#count += 1;
+    if (this.#count === 1)
+      this.#cancelReport = this.#clock.after(UNREPORTED_MS, () => this.#tell(true));
     try {
       return await work();
     } finally {
-      cancel();
-      this.endsAt = this.#clock.now();
-      if (this.reported === true) this.#tell(false);
+      this.#count -= 1;
+      if (this.#count === 0) this.#end();
     }
   }
 
@@ -35,6 +38,12 @@ export class Transfers {
   restart(): void {
     if (this.reported === true) this.#report();
     else this.reported = undefined;
+  }
+
+  #end(): void {
+    this.#cancelReport?.();
+    this.endsAt = this.#clock.now();
+    if (this.reported === true) this.#tell(false);
   }
 
   #tell(isUnderWay: boolean): void {

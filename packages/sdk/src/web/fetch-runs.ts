@@ -6,6 +6,7 @@ import { readEnqueueOptions, toWireDebounce } from "../jobs/enqueue-options.ts";
 import { RUN_OPTIONS } from "../jobs/option-table.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
 import { readOptions } from "../time/time-options.ts";
+import { escapeOpaque } from "../values/opaque.ts";
 import {
   readKeyAddress,
   type KeyAddress,
@@ -203,7 +204,9 @@ async function withWorkflow<Answer>(
     return await send();
   } catch (error) {
     if (!isWorkflow(target) || !lacksDefinition(error, "workflow")) throw error;
-    const call = { body: jsonText("definition", target), headers: { "if-none-match": "*" } };
+    const json = jsonText("definition", target);
+    const body = http.codec ? escapeOpaque(json) : json;
+    const call = { body, headers: { "if-none-match": "*" } };
     await http
       .call("PUT", `/workflows/${segment("workflow", target.name)}`, call)
       .catch((refusal: unknown) => {

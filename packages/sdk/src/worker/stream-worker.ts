@@ -65,12 +65,7 @@ class StreamWorker implements Worker {
   readonly #settings: WorkerSettings;
   readonly #environment: WorkerEnvironment;
   readonly #id = randomUUID();
-  readonly #outgoing = new Outgoing(
-    new AppendOutbox(
-      () => this.#planFlush(),
-      (attempt, chunks) => this.#values.sealChunks(attempt, chunks),
-    ),
-  );
+  readonly #outgoing: Outgoing;
   readonly #lease = new Lease();
   readonly #failureLog: FailureLog;
   readonly #figures: WorkerFigures;
@@ -109,6 +104,7 @@ class StreamWorker implements Worker {
       client: () => (this.#services ??= openServices(settings.connection)).values,
       logger: settings.logger,
     });
+    this.#outgoing = new Outgoing(new AppendOutbox(() => this.#planFlush(), this.#values));
     this.#attempts = new Attempts({
       values: this.#values,
       figures: this.#figures,
@@ -176,7 +172,7 @@ class StreamWorker implements Worker {
       this.#wantNoMore();
       this.#attempts.stopAll();
       const { clock } = this.#environment;
-      this.#cancelStopTimer = clock.after(STOP_GRACE_MS, () => {
+      this.#cancelStopTimer = this.#attempts.afterGrace(STOP_GRACE_MS, () => {
         this.#attempts.giveUpAll();
         this.#planFlush();
         this.#cancelStopTimer = clock.after(STOP_GRACE_MS, () => this.#finish());

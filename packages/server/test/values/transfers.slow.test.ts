@@ -1,9 +1,9 @@
-/** What happens to an attempt while its input or result is on its way. A lock on the table of parts holds transfers back. */
+/** What happens to an attempt while its input, result or chunks are on their way. A lock on their tables holds transfers back. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { before, describe, it } from "node:test";
 
-import { task } from "@baton/sdk";
+import { task, workflow, type StepContext } from "@baton/sdk";
 
 import { STOP_SLACK_MS } from "../../src/base/limits.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -12,6 +12,8 @@ import { until } from "../until.ts";
 import { aSite } from "./a-site.ts";
 
 const LARGE = "x".repeat(10_000);
+const streamed = (count: () => number) => (ctx: Pick<StepContext, "stream">) =>
+  ctx.stream("out").write(1).then(count);
 const STRICT = { maxAttempts: 1, cancelGraceMs: 0 };
 
 describe("a slow transfer", () => {
@@ -28,7 +30,7 @@ describe("a slow transfer", () => {
   const whileHeld = <Result>(work: () => Promise<Result>) =>
     site.db.transaction(async (tx) => {
       await tx.query(sql`set local idle_in_transaction_session_timeout = 0`);
-      await tx.query(sql`lock table baton.value_part`);
+      await tx.query(sql`lock table baton.value_part, baton.stream_entry`);
       return work();
     });
 
@@ -39,23 +41,27 @@ describe("a slow transfer", () => {
     await server.work({ tasks: [stuck] });
   });
 
-  it("loses no returned result to a timeout or a cancel", async () => {
+  it("loses no returned result to a timeout or a cancel, also across a reconnect", async () => {
     const { client } = server;
     let calls = 0;
     const pay = task({ name: "pay", ...STRICT, run: () => (calls += 1) && LARGE });
-    await server.work({ tasks: [pay] });
+    const tell = streamed(() => (calls += 1));
+    const say = task({ name: "say", ...STRICT, run: (_input, ctx) => tell(ctx).then(() => LARGE) });
+    const worker = await server.work({ tasks: [pay, say] });
 
     const jobs = await whileHeld(async () => {
       const options = [{}, { attemptTimeoutMs: 500 }, { heartbeatTimeoutMs: 1_000 }];
       const made = await Promise.all(options.map((one) => client.enqueue(pay, null, one)));
-      await until(() => calls === 3);
+      made.push(await client.enqueue(say, null, { attemptTimeoutMs: 500 }));
+      await until(() => calls === 4);
       await made[0]?.cancel();
+      worker.setSlots(5);
       await outlast(STOP_SLACK_MS + 200);
       return made;
     });
 
     for (const job of jobs) assert.equal(await job.result(), LARGE);
-    assert.equal(calls, 3);
+    assert.equal(calls, 4);
   });
 
   it("leaves a handler its whole timeout and no more, and does not delay its cancel", async () => {
@@ -80,5 +86,41 @@ describe("a slow transfer", () => {
     });
 
     for (const job of jobs.slice(1)) assert.equal(await job.result(), LARGE.length);
+  });
+
+  it("loses no result of a handler, step or function to the stop of its worker", async () => {
+    const { client } = server;
+    let calls = 0;
+    const run = () => (calls += 1) && LARGE;
+    const tell = streamed(() => (calls += 1));
+    const work = {
+      tasks: [task({ name: "last", run })],
+      workflows: [
+        workflow({ name: "step", run: (_input, ctx) => ctx.step("pay", run) }),
+        workflow({ name: "own", run: async () => run() }),
+        workflow({
+          name: "chunks",
+          run: (_input, ctx) =>
+            Promise.all([ctx.step("a", tell), ctx.step("b", tell)]).then(() => LARGE),
+        }),
+      ],
+    };
+    const worker = await server.work(work);
+
+    const started = await whileHeld(async () => {
+      const made = [
+        await client.enqueue("last"),
+        ...(await Promise.all(work.workflows.map(({ name }) => client.runs.start(name, null)))),
+      ];
+      await until(() => calls === 5);
+      void worker.stop();
+      await outlast(1_200);
+      return made;
+    });
+    await worker.closed;
+    await server.work(work);
+
+    for (const one of started) assert.equal(await one.result(), LARGE);
+    assert.equal(calls, 5);
   });
 });

@@ -129,6 +129,17 @@ describe("opaque values", () => {
     }
   });
 
+  it("are not made from a definition that the fetch client sends", async () => {
+    const definition = workflow({
+      name: "fetched",
+      steps: (flow) => flow.task("step", echo, reference).output,
+    });
+    for (const options of [{}, { namespace: "secure", codec: KEY }]) {
+      const run = await createFetchClient({ url: server.url, ...options }).runs.start(definition);
+      assert.deepEqual(await run.result(), reference);
+    }
+  });
+
   it("pass through the fetch client", async () => {
     for (const options of [{}, { namespace: "secure", codec: KEY }]) {
       const own = createFetchClient({ url: server.url, ...options });
