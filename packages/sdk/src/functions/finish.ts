@@ -8,18 +8,16 @@ import { endsWithout } from "./look-ahead.ts";
 import type { Replay } from "./replay.ts";
 import { StepFailed } from "./step-failed.ts";
 import { instantly, type Step } from "./step.ts";
-import { unreadWaits } from "./unread-signals.ts";
+import { unreadWaits, type UnreadWaits } from "./unread-signals.ts";
 import { isStopError, STRICT_ADVICE } from "./unwinding.ts";
 
 /** The result of the job that has run a function, see docs/protocol.md; or the error of that job. */
 export type FunctionEnd =
-  | {
+  | (Partial<UnreadWaits> & {
       readonly kind: "returned" | "continued";
       readonly value: unknown;
       readonly isUnsettled?: true | undefined;
-      readonly unread?: readonly string[];
-      readonly warning?: string | undefined;
-    }
+    })
   | { readonly kind: "mismatch"; readonly value: string }
   | { readonly kind: "stopped"; readonly warning?: string | undefined }
   | { readonly kind: "failed"; readonly error: Fatal };
@@ -34,8 +32,7 @@ export async function succeed(
   const { history, undoable } = replay;
   const open = new Set(replay.open.values());
   replay.close();
-  const signals =
-    kind === "continued" ? await unreadWaits(replay, open) : await unreadAtEnd(replay, open);
+  const signals = replay.listeners.size > 0 ? await unreadWaits(replay, open) : undefined;
   const losers: Step[] = [];
   for (const step of undoable)
     if (step.loss && (await isAbandoned(replay, step))) losers.push(step);
@@ -45,18 +42,10 @@ export async function succeed(
   const warning =
     kept && history.steps.get(kept.name)?.state === "succeeded" && (await endsWithout(replay, kept))
       ? `Step ${kept.name} has lost a Promise.race, and its effect stays. Use ctx.race, which undoes its losers.`
-      : signals?.warning;
+      : kind === "continued"
+        ? signals?.warning
+        : undefined;
   return { kind, isUnsettled: isUnsettled || undefined, ...signals, warning, value };
-}
-
-/** Their messages go to the next run of the key, or are reported. */
-async function unreadAtEnd(
-  replay: Replay,
-  open: ReadonlySet<Step>,
-): Promise<{ readonly unread: readonly string[]; readonly warning?: undefined } | undefined> {
-  if (replay.listeners.size === 0) return undefined;
-  const { unread } = await unreadWaits(replay, open);
-  return unread.length === 0 ? undefined : { unread };
 }
 
 async function isAbandoned(replay: Replay, step: Step): Promise<boolean> {
@@ -85,8 +74,15 @@ export async function fail(undoing: Undoing, failure: Failure): Promise<Function
   const error = isStopped && !leftover ? undefined : fatalOf(leftover ?? thrown?.error);
   const causes = stepsBehind(thrown?.error);
   const target = causes[0] ?? (last && steps.get(last.name)?.state === "failed" ? last.name : "");
-  const summary = { causes, error: error ? { code: error.code, message: error.message } : null };
+  const open = new Set(replay.open.values());
   replay.close();
+  const isAsked = replay.listeners.size > 0 && !steps.has(FAILURE);
+  const unread = isAsked ? (await unreadWaits(replay, open)).unread : [];
+  const summary = {
+    causes,
+    error: error ? { code: error.code, message: error.message } : null,
+    ...(unread.length > 0 && { unread }),
+  };
   await replay
     .begin({ name: FAILURE, kind: "failure", target, work: instantly(() => summary) })
     // Under a small limit for results, the record comes back as failed.

@@ -46,6 +46,8 @@ export class Replay {
   readonly undoable: Step[] = [];
   /** The latest wait for each signal. */
   readonly listeners = new Map<string, Step>();
+  /** Earlier ones, which nothing had awaited when the next began. */
+  readonly superseded: Step[] = [];
   /** The function has created a step, or has ended. */
   onChange: () => void = () => undefined;
 
@@ -183,7 +185,9 @@ export class Replay {
     if (step.cancellation === "stop") step.cancellation = undefined;
     for (const { steps } of branches) steps.push(step);
     if (spec.kind === "signal") {
-      if (!this.history.steps.has(step.name)) step.previous = this.listeners.get(spec.name);
+      const previous = this.listeners.get(spec.name);
+      if (!this.history.steps.has(step.name)) step.previous = previous;
+      if (previous?.promise.observerCount === 0) this.superseded.push(previous);
       this.listeners.set(spec.name, step);
     }
     return this.#open(step);

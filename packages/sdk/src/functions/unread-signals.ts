@@ -23,11 +23,16 @@ export async function passOnSignal(replay: Replay, step: Step, previous: Step): 
     step.attached = { returned, warning };
 }
 
-/** For `continueAsNew`: the waits whose signals, also those that are still to come, belong to the next generation. */
-export async function unreadWaits(
-  replay: Replay,
-  open: ReadonlySet<Step>,
-): Promise<{ readonly unread: readonly string[]; readonly warning: string | undefined }> {
+export interface UnreadWaits {
+  /** The waits whose signals, also those that are still to come, go back to the buffer. */
+  readonly unread: readonly string[];
+  /** The signals of other waits may be unread too, and the server reports the messages among them. */
+  readonly isUnsure?: true | undefined;
+  readonly warning?: string | undefined;
+}
+
+/** For a function that has ended. */
+export async function unreadWaits(replay: Replay, open: ReadonlySet<Step>): Promise<UnreadWaits> {
   const { steps } = replay.history;
   const unread: string[] = [];
   let warning: string | undefined;
@@ -48,5 +53,20 @@ export async function unreadWaits(
         warning = `The function received ${step.spec.name} in the background, and continued as new without a visible reaction. The signal counts as read. ${ADVICE}`;
     }
   }
-  return { unread, warning };
+  return { unread, warning, isUnsure: warning !== undefined || mayMiss(replay) || undefined };
+}
+
+function mayMiss({ history, listeners, superseded, trail, after: last }: Replay): boolean {
+  if (superseded.some(({ promise }) => promise.observerCount === 0)) return true;
+  if ([...listeners.values()].some(({ attached }) => attached?.returned)) return true;
+  // A deployment has removed the wait.
+  if (trail.unused.some(({ kind }) => kind === "signal")) return true;
+  // The wait was part of a `Promise.all` that has not succeeded.
+  const steps = [...history.steps.values()];
+  const reactedTo = new Set([last, ...steps.map(({ after }) => after)]);
+  const cutOff = new Set(steps.flatMap(({ state, after }) => (state === "succeeded" ? [] : after)));
+  return steps.some(
+    ({ kind, output, number, after }) =>
+      kind === "signal" && output !== undefined && !reactedTo.has(number) && cutOff.has(after),
+  );
 }

@@ -1,5 +1,5 @@
 /** Statements about the messages and the published state of runs. Only a transaction that holds the run's lock changes them. */
-import { textArray } from "../../db/array-parameter.ts";
+import { bigintArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import { valuesOwn } from "../../engine/store/value-owner.ts";
 import type { Mailbox } from "../domain/messages/mailbox.ts";
@@ -101,7 +101,7 @@ export async function messageMark(
 ): Promise<ReadonlySet<number>> {
   const rows = await tx.query<{ arrival: number }>(sql`
     update baton.run_message set read_in = ${readIn}
-     where run_id = ${runId} and arrival = any(${textArray(arrivals.map(String))}::text[]::bigint[])
+     where run_id = ${runId} and arrival = any(${bigintArray(arrivals)}::bigint[])
     returning arrival`);
   return new Set(rows.map(({ arrival }) => arrival));
 }
@@ -116,6 +116,19 @@ export async function messagesUnread(db: Db, runId: string): Promise<Unread> {
       from baton.run_message
      where run_id = ${runId} and read_in is null`);
   return row ?? { count: 0, bytes: 0, names: [] };
+}
+
+/** The ids of those among these messages that count as read, and have no reply. */
+export async function messagesUnanswered(
+  db: Db,
+  runId: string,
+  arrivals: readonly number[],
+): Promise<readonly string[]> {
+  const rows = await db.query<{ id: string }>(sql`
+    select id from baton.run_message
+     where run_id = ${runId} and arrival = any(${bigintArray(arrivals)}::bigint[]) and read_in is not null and reply is null
+     order by arrival`);
+  return rows.map(({ id }) => id);
 }
 
 /** The first reply to a message stays. The statement gives a row only for that one. */

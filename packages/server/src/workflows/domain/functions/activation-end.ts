@@ -85,6 +85,13 @@ function returned(run: FunctionDraft, given: unknown): void {
   const result = isJsonObject(given) ? given : {};
   const { kind, revision, value = null, warning, unread } = result;
   const isUnsettled = result["isUnsettled"] === true;
+  const closing = {
+    isKept: true,
+    unread: Array.isArray(unread) ? unread.map(String) : [],
+    // Workers of earlier releases list nothing.
+    isUnsure: state.mailbox !== undefined && (unread === undefined || result["isUnsure"] === true),
+  };
+  const hasReadAll = closing.unread.length === 0 && !closing.isUnsure;
   if (typeof warning === "string") warn(state, warning);
   if (kind === "held") return;
   if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
@@ -114,12 +121,10 @@ function returned(run: FunctionDraft, given: unknown): void {
   } else if (kind === "returned") {
     const output = JSON.stringify(value);
     close(run, { state: "succeeded", output, error: undefined }, isUnsettled);
-    if (state.mailbox !== undefined && Array.isArray(unread))
-      run.closing = { isKept: true, unread: unread.map(String) };
+    if (state.mailbox !== undefined && !hasReadAll) run.closing = closing;
     return;
   } else if (kind === "continued") {
-    const closing = { isKept: true, unread: Array.isArray(unread) ? unread.map(String) : [] };
-    const isClean = !isUnsettled && own.isRepaired !== true && closing.unread.length === 0;
+    const isClean = !isUnsettled && own.isRepaired !== true && hasReadAll;
     return beginAgain(run, JSON.stringify(value), isClean ? undefined : closing);
   }
   failAfterCleanUp(run, {

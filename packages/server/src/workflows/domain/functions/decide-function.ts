@@ -16,7 +16,7 @@ import { repair, resolve, retryForParent } from "./repairs.ts";
 import { callEnded, checkpointed, signalled, timerDue } from "./waits.ts";
 
 /** Of the JSON around the output in the result of an activation. */
-const ENVELOPE_BYTES = 64;
+const ENVELOPE_BYTES = 128;
 
 const REPAIRS: ReadonlySet<Happening["kind"]> = new Set([
   "retried",

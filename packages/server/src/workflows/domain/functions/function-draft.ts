@@ -32,8 +32,10 @@ export interface Closing {
   readonly isKept: boolean;
   /** The last records of a history that is discarded. */
   readonly discarded?: readonly NewRecord[];
-  /** Waits whose signals belong to the next generation. */
+  /** Waits whose signals the function has not read. */
   readonly unread?: readonly string[];
+  /** There may be more of them. */
+  readonly isUnsure?: boolean;
 }
 
 /** Further calls keep their idempotency keys too, but not the ids of their jobs. */
@@ -59,6 +61,9 @@ export class FunctionDraft {
   hasReturnedSignals = false;
   /** The arrivals of the signals that stay with their waits in a repair. */
   held: readonly number[] = [];
+  /** The arrivals of the signals that waits hold at an end: those that the function has not read, and those that it may not have. */
+  unread: readonly number[] = [];
+  doubted: readonly number[] = [];
   end: RunEnd | undefined;
   /** The run had ended so before, and was only reopened for an unresolved step. */
   isEndedAgain = false;

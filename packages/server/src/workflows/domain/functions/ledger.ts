@@ -20,6 +20,7 @@ import {
   type StepRecord,
 } from "./history.ts";
 import { returnSignals } from "./signals.ts";
+import { accountForMessages } from "./unread-messages.ts";
 
 /** Completes a decision that has set `closing`. @param stored the history before it */
 export function account(run: FunctionDraft, stored: readonly StepRecord[]): void {
@@ -32,11 +33,9 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const records = [...stored, ...added];
   const steps = stepsOf(records);
   const unresolved = unresolvedIn(run, records, steps, closing.isKept);
-  returnSignals(
-    run,
-    (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []),
-  );
-  if (state.mailbox !== undefined && !closing.isKept) returnSignals(run, unseenSteps(steps));
+  const unread = (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []);
+  if (end === undefined) returnSignals(run, unread);
+  if (state.mailbox !== undefined) accountForMessages(run, steps, closing);
   if (end === undefined) {
     const earlier = unresolved.map((one) => {
       return { ...one, step: `${one.step} (generation ${run.generation})`, canUndo: false };
@@ -64,12 +63,6 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const isKnown = end.error?.code === COMPENSATION_FAILED;
   const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
   run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message } };
-}
-
-/** Those that have ended after the last one to which the function has reacted, as when it has no worker. */
-function unseenSteps(steps: ReadonlyMap<string, RecordedStep>): readonly RecordedStep[] {
-  const seen = steps.values().reduce((most, { after = 0 }) => Math.max(most, after), 0);
-  return [...steps.values()].filter(({ number }) => number > seen);
 }
 
 /** How the run would have ended without failed compensations. */

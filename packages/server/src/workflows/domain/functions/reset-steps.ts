@@ -18,6 +18,7 @@ import {
   type RecordedStep,
 } from "./history.ts";
 import { holdsForwarded, restoreSignals } from "./signals.ts";
+import { doubtWarning } from "./unread-messages.ts";
 import { keepDecision } from "./waits.ts";
 
 /** @param steps by the numbers of their last records @param rerun it and its followers repeat their effects @throws RefusedChange */
@@ -83,6 +84,9 @@ export function resetSteps(
     throw new RefusedChange(
       "The run has received more signals than it can buffer again. Restart it, and send them again.",
     );
+  // The function gets those messages again, except that of a wait which is rerun.
+  if (rerun?.kind !== "signal")
+    run.state.warnings &&= run.state.warnings.filter((text) => !text.startsWith(doubtWarning(run)));
 }
 
 /** @param isOutdated whether a step's result no longer holds */

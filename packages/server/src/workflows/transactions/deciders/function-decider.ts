@@ -43,7 +43,7 @@ import {
 import { claimTakeDue } from "../../store/step-claim.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../../store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
-import { offerMessages } from "../messages/read-messages.ts";
+import { offerMessages, restoreMessages } from "../messages/read-messages.ts";
 import { settleMessages } from "../messages/settle-messages.ts";
 import type { Children, RunParts } from "../run-parts.ts";
 import { leaveLines } from "../step-limits.ts";
@@ -119,6 +119,7 @@ export const FUNCTION_DECIDER: Decider = {
     Object.assign(run.own, { job: undefined, waits: {}, undoing: undefined });
     close(run, { state: "failed", output: undefined, error });
     account(run, await recordListForDecider(tx, locked.row.id));
+    await restoreMessages(tx, locked.row, run);
     return { state: breakOff(run.state, error), end: run.end };
   },
 };

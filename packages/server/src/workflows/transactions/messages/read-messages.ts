@@ -5,9 +5,16 @@ import type { Happening } from "../../domain/decision.ts";
 import type { CheckedRecord, ReceivedSignal } from "../../domain/functions/checked-record.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { arrivalsOf, dropSignals, giveBack } from "../../domain/functions/signals.ts";
+import { doubtWarning } from "../../domain/functions/unread-messages.ts";
 import type { Program } from "../../domain/program.ts";
+import { warn } from "../../domain/repairs/unresolved.ts";
 import { StepStates, type RunState } from "../../domain/run-state.ts";
-import { messageMark, messagesUnread, messageTake } from "../../store/run-message.ts";
+import {
+  messageMark,
+  messagesUnanswered,
+  messagesUnread,
+  messageTake,
+} from "../../store/run-message.ts";
 import type { RunRow } from "../../store/run.ts";
 
 /** @param state is changed */
@@ -61,14 +68,23 @@ export async function offerMessages(
 
 /** After a decision: the messages that are left among the function's signals are unread again. */
 export async function restoreMessages(tx: Db, row: RunRow, run: FunctionDraft): Promise<void> {
-  const { state, held } = run;
-  const arrivals = Object.keys(state.signals).flatMap((name) => arrivalsOf(run, name));
-  if (state.mailbox === undefined || arrivals.length + held.length === 0) return;
-  const [, restored, { count, bytes }] = await Promise.all([
+  const { state, held, unread, doubted } = run;
+  const arrivals = [
+    ...unread,
+    ...Object.keys(state.signals).flatMap((name) => arrivalsOf(run, name)),
+  ];
+  if (state.mailbox === undefined || arrivals.length + held.length + doubted.length === 0) return;
+  const [, restored, { count, bytes }, ids] = await Promise.all([
     held.length > 0 && messageMark(tx, row.id, held, row.generation),
     messageMark(tx, row.id, arrivals, null),
     messagesUnread(tx, row.id),
+    doubted.length > 0 ? messagesUnanswered(tx, row.id, doubted) : [],
   ]);
+  if (ids.length > 0)
+    warn(
+      state,
+      `${doubtWarning(run)} ${ids.length}, with the ids ${ids.map((id) => JSON.stringify(id)).join(", ")}.`,
+    );
   dropSignals(run, restored);
   state.mailbox = { ...state.mailbox, count, bytes };
 }
