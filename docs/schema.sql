@@ -821,6 +821,7 @@ create table baton.receipt (
   namespace_id integer not null,
   ids uuid[] not null,
   is_duplicates boolean[],
+  fingerprint bigint,
   constraint receipt_pkey PRIMARY KEY (namespace_id, request_id)
 );
 alter table baton.receipt alter column ids set storage external;

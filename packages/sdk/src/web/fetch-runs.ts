@@ -127,9 +127,10 @@ export function makeFetchRuns(http: Http): FetchRuns {
     },
     send: async (to: Address, message: RunMessage, misplaced?: unknown) => {
       refuseTransaction("the fetch client", misplaced);
-      const body = messageBody(await addressed(to, message));
+      const encoded = await addressed(to, message);
+      const call = { body: messageBody(encoded), isCompared: encoded.isCompared };
       return withWorkflow(http, startedBy(to), () =>
-        http.call<SentMessage>("POST", "/messages", { body }),
+        http.call<SentMessage>("POST", "/messages", call),
       );
     },
     ask: async <Reply>(to: Address, given: RunMessage, options?: WaitOptions) => {

@@ -19,12 +19,11 @@ export function httpCodec(http: Http, codec: Codec): HttpCodec {
   let limits: (ValueLimits & { readonly isSupported: boolean }) | undefined;
   return {
     open: (text) => open(text, { store, codec }),
-    seal: async (path, body) => {
+    seal: async (path, body, isCompared = body.includes('"idempotencyKey":')) => {
       // The server reads decisions.
       if (path.includes("/signals/approval%3A")) return body;
       if (limits?.isSupported !== true) limits = await http.call("GET", "/values/limits");
       if (limits?.isSupported !== true) throw needsUpgrade();
-      const isCompared = body.includes('"idempotencyKey":');
       return sealMembers(bytesOf(body), {
         ...limits,
         store,

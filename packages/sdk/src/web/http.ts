@@ -23,7 +23,7 @@ interface Credentials {
 
 /** Encrypts the payloads of requests, and decrypts those of responses. */
 export interface HttpCodec {
-  seal(path: string, body: string): Promise<string>;
+  seal(path: string, body: string, isCompared?: boolean): Promise<string>;
   open(text: string): Promise<string>;
 }
 
@@ -37,6 +37,8 @@ interface Call {
   readonly waitMs?: number;
   /** An earlier call has delivered the same request. */
   readonly isSent?: boolean;
+  /** The server compares its payloads with those of other calls. @default it has an idempotency key */
+  readonly isCompared?: boolean;
 }
 
 export interface Watch {
@@ -96,7 +98,9 @@ export class Http {
   async call<Answer>(method: Method, path: string, given: Call = {}): Promise<Answer> {
     const { codec } = this;
     const isSealed = codec !== undefined && method === "POST" && typeof given.body === "string";
-    const call = isSealed ? { ...given, body: await codec.seal(path, given.body) } : given;
+    const call = isSealed
+      ? { ...given, body: await codec.seal(path, given.body, given.isCompared) }
+      : given;
     const [text, answer] = await this.exchange(method, path, call, async (response) => {
       const read = response.status === 204 ? "null" : await response.text();
       return [read, this.#parse(read)] as const;

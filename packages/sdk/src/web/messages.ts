@@ -14,6 +14,8 @@ interface EncodedMessage {
   readonly name: string;
   /** Makes repeats safe. */
   readonly id: string;
+  /** The caller has chosen the id. */
+  readonly isCompared: boolean;
   /** JSON text, as is `to`. */
   readonly payload: string;
   readonly to?: string;
@@ -23,11 +25,11 @@ interface EncodedMessage {
 export function encodeMessage(message: RunMessage): EncodedMessage {
   checkRunMessage(message);
   const { name, payload = null, id = newId() } = message;
-  return { name, id, payload: jsonText("payload", payload) };
+  return { name, id, isCompared: id === message.id, payload: jsonText("payload", payload) };
 }
 
-export function messageBody({ name, id, ...texts }: EncodedMessage, waitMs?: number): string {
-  return bodyOf({ name, id, waitMs }, texts);
+export function messageBody({ name, id, payload, to }: EncodedMessage, waitMs?: number): string {
+  return bodyOf({ name, id, waitMs }, { payload, to });
 }
 
 export function awaitReply<Reply>(
@@ -38,7 +40,8 @@ export function awaitReply<Reply>(
 ): Promise<Reply> {
   const missing = `the run has not replied to ${JSON.stringify(message.name)} with the id ${message.id}`;
   return waitWithin(options, { missing, messageId: message.id }, async (signal) => {
-    const call = { body: messageBody(message, POLL_MS), waitMs: POLL_MS, signal };
+    const { isCompared } = message;
+    const call = { isCompared, body: messageBody(message, POLL_MS), waitMs: POLL_MS, signal };
     for (let isSent = false; ; isSent = true) {
       const answer = await http.call<Asked<Reply>>("POST", path, { ...call, isSent });
       if (answer.isReplied) return answer.reply;

@@ -86,6 +86,8 @@ export function makeRunMessages(
       to: addressOf(to),
       name,
       id,
+      // Not sent. A codec adds a fingerprint for it, by which the server compares a repeat.
+      idempotencyKey: message.id,
       payload: Buffer.from(jsonText("payload", payload)),
     };
     if (typeof to !== "string" && to.start !== undefined) {

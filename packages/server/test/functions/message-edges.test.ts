@@ -104,7 +104,7 @@ describe("messages", { timeout: 120_000 }, () => {
 
     const runId = await cli("send publisher publish - --key cli --start null --id one", "2");
 
-    assert.equal(await cli(`ask ${runId} publish 3 --id one --wait-timeout-ms 20s`), "2");
+    assert.equal(await cli(`ask ${runId} publish 2 --id one --wait-timeout-ms 20s`), "2");
     assert.equal(await cli("state publisher value1 --key cli"), "2");
   });
 });

@@ -12,6 +12,7 @@ import {
   type Client,
   type KeyAddress,
   type RunAddress,
+  type RunMessage,
 } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
@@ -126,6 +127,7 @@ describe("messages", { timeout: 120_000 }, () => {
 
   it("are read once and in order, and have one reply, while runs end, race and continue", async () => {
     const replies = new Map<string, unknown>();
+    const messages = new Map<string, RunMessage>();
     const send = async (sender: number) => {
       const random = randomOf(SEED, sender);
       const runs = () => (random() < 0.5 ? other : baton.client).runs;
@@ -135,6 +137,7 @@ describe("messages", { timeout: 120_000 }, () => {
           ...add(id, ["end", "continue", "race", "abandon"][Math.floor(random() * 10)]),
           id,
         };
+        messages.set(id, message);
         await Promise.all([runs().send(at("law"), message), runs().send(at("law"), message)]);
         if (random() < 0.3) replies.set(id, await runs().ask(at("law"), message));
       }
@@ -153,9 +156,9 @@ describe("messages", { timeout: 120_000 }, () => {
         outputs.flat().filter((text) => texts.includes(text)),
         texts,
       );
-    for (const id of sent.flat()) {
+    for (const [id, message] of messages) {
       const output = outputs.find((texts) => texts.includes(id)) ?? [];
-      const reply = await other.runs.ask(at("law"), { ...add(id), id });
+      const reply = await other.runs.ask(at("law"), message);
       assert.deepEqual(reply, output.slice(0, output.indexOf(id) + 1));
       assert.deepEqual(replies.get(id) ?? reply, reply);
     }
@@ -201,7 +204,7 @@ describe("messages", { timeout: 120_000 }, () => {
     await runs.rerun(run.id, "signal:add");
 
     assert.deepEqual(await run.result(), ["b"]);
-    assert.deepEqual(await run.ask({ name: "add", id: "b" }), ["a", "b"]);
+    assert.deepEqual(await run.ask({ ...add("b", "end"), id: "b" }), ["a", "b"]);
     await runs.restart(run.id);
     assert.equal(await run.state("texts"), undefined);
     await run.send({ name: "other" });

@@ -71,10 +71,6 @@ function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest 
   };
 }
 
-function workflowOf(run: RunRequest): unknown {
-  return "workflow" in run ? run.workflow : memberOf(run.definition, "name");
-}
-
 export function runRoutes(app: HttpApp, options: RouteOptions): void {
   const route = routesOf(app, "runs");
   route("POST /runs", {
@@ -86,10 +82,9 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     handler: async (request, reply) => {
       const body = exactJson(request.body, request.bodyText);
       const run = { ...runRequestOf(request.body, body), ...traceOf(request) };
-      const [started] = await writeOnce(request.body.requestId, {
-        targets: () => [workflowOf(run)],
+      const [started] = await writeOnce(request, {
         write: async (id) => [await request.operations.runStart(run, id)],
-        recover: (id) => request.operations.runStartRecover(id, true),
+        recover: (id) => request.operations.runStartRecover(id),
       });
       if (started === undefined) throw new Error("a start answered nothing for one run");
       return reply
@@ -134,10 +129,9 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
           ...runRequestOf(run, exact),
           ...trace,
         }));
-        const started = await writeOnce(request.body.requestId, {
-          targets: () => [specs.map(workflowOf), unread.length],
+        const started = await writeOnce(request, {
           write: (id) => request.operations.runStartMany(specs, unread, id),
-          recover: (id) => request.operations.runStartRecover(id, true),
+          recover: (id) => request.operations.runStartRecover(id),
         });
         return reply.code(201).send({ runs: [...started] });
       },
@@ -335,7 +329,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         id: request.body.id ?? undefined,
         execution: request.body.execution ?? undefined,
       };
-      await changeOnce(request.body.requestId, request.params, (id) =>
+      await changeOnce(request, (id) =>
         request.operations.runSignal(request.params.id, signal, id),
       );
     },

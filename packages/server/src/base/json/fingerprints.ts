@@ -38,6 +38,11 @@ export function comparable(payload: string): string {
   );
 }
 
+/** The same for payloads that differ only in their notation, the order of their members, or their upload. */
+export function contentOf(payload: string): string {
+  return sortedJson(readJson(comparable(payload)));
+}
+
 function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_name, member: unknown) => {
     if (isExactNumber(member)) return canonicalNumber(member);

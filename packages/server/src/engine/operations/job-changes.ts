@@ -1,11 +1,12 @@
 /** Operations that submit, cancel and redrive jobs. */
 import { AppError, type BadJob } from "../../base/errors.ts";
-import { itself, namesText, operation } from "../../base/operation.ts";
+import { namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
 import { checkFilter, checkReason } from "../domain/check-spec.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
+import { uuidOf, type RequestId } from "../domain/request-id.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import { jobOwner } from "../store/jobs/job-change.ts";
 import { jobPresent } from "../store/jobs/job-enqueue.ts";
@@ -38,7 +39,7 @@ export const JOB_CHANGES = {
       context: EngineContext,
       specs: readonly JobSpec[],
       unread?: readonly BadJob[],
-      requestId?: string,
+      requestId?: RequestId,
     ): Promise<readonly SubmitResult[]> => {
       const { aroundSubmit, namespace } = context;
       // A call with unread jobs is refused as a whole.
@@ -54,14 +55,13 @@ export const JOB_CHANGES = {
     namespace: "existing",
     // Only the caller that made a request knows its id.
     tasks: "unrestricted",
-    object: itself,
+    object: uuidOf,
     payloads: "none",
     run: async (
       { db, namespaceId }: EngineContext,
-      requestId: string,
-      staysOpen?: boolean,
+      requestId: RequestId,
     ): Promise<readonly SubmitResult[]> => {
-      const items = await settleRequest(db, namespaceId, requestId, staysOpen);
+      const items = await settleRequest(db, namespaceId, requestId);
       const ids = items.map(({ id }) => id);
       const jobs = await withRetry(db, () => jobPresent(db, ids));
       const states = new Map(jobs.map(({ id, state }) => [id, state]));
@@ -180,7 +180,7 @@ async function submitJobs(
   context: EngineContext,
   specs: readonly JobSpec[],
   unread: readonly BadJob[] | undefined,
-  requestId: string | undefined,
+  requestId: RequestId | undefined,
 ): Promise<readonly SubmitResult[]> {
   const { db, namespaceId, submissions, quotas, spans, holds } = context;
   const submit = (traced = specs): Promise<readonly SubmitResult[]> =>

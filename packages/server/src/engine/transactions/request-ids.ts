@@ -4,9 +4,10 @@ import { isUuid } from "../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
+import { uuidOf, type RequestId } from "../domain/request-id.ts";
 import {
   isReceiptConflict,
-  receiptExists,
+  receiptFind,
   receiptRelease,
   receiptSettle,
   type ReceiptItem,
@@ -15,18 +16,16 @@ import {
 /**
  * What a request has created. An empty answer means that it was not committed and never will be.
  *
- * @param staysOpen leaves no tombstone, so an empty answer only means that it is not committed yet
- * @throws AppError invalid_argument, outcome_unknown, unavailable
+ * @param given with a fingerprint it leaves no tombstone, so an empty answer only means that it is not committed yet
+ * @throws AppError invalid_argument, idempotency_conflict, outcome_unknown, unavailable
  */
 export async function settleRequest(
   db: Database,
   namespaceId: number,
-  requestId: string,
-  staysOpen = false,
+  given: RequestId,
 ): Promise<readonly Required<ReceiptItem>[]> {
-  checkRequestId(requestId);
-  if (staysOpen && !(await withRetry(db, () => receiptExists(db, namespaceId, requestId))))
-    return [];
+  const requestId = checkedUuid(given);
+  if (typeof given !== "string" && !(await hasReceipt(db, namespaceId, given))) return [];
   const items = await withRetry(db, () => receiptSettle(db, namespaceId, requestId));
   if (items !== undefined) return items;
   throw new AppError(
@@ -62,25 +61,25 @@ const CONFLICTS: ReadonlySet<string> = new Set([
   "bulk_rejected",
 ] satisfies AppError["code"][]);
 
-/** Runs a write that inserts the receipt of a request. @throws AppError invalid_argument, request_id_used */
+/** Runs a write that inserts the receipt of a request. @throws AppError invalid_argument, request_id_used, idempotency_conflict */
 export async function withRequestId<Result>(
   db: Database,
   {
     namespaceId,
-    requestId,
-  }: { readonly namespaceId: number; readonly requestId: string | undefined },
+    requestId: given,
+  }: { readonly namespaceId: number; readonly requestId: RequestId | undefined },
   write: () => Promise<Result>,
 ): Promise<Result> {
-  if (requestId === undefined) return write();
-  checkRequestId(requestId);
+  if (given === undefined) return write();
+  const requestId = checkedUuid(given);
   try {
     return await write();
   } catch (error) {
-    const isUsed =
-      error instanceof AppError && (CONFLICTS.has(error.code) || "quota" in error.details)
-        ? await withRetry(db, () => receiptExists(db, namespaceId, requestId))
-        : isReceiptConflict(error);
-    if (!isUsed) throw error;
+    const isSuspect =
+      error instanceof AppError && (CONFLICTS.has(error.code) || "quota" in error.details);
+    if (!isSuspect && !isReceiptConflict(error)) throw error;
+    const mustRead = isSuspect || typeof given !== "string";
+    if (mustRead && !(await hasReceipt(db, namespaceId, given))) throw error;
     throw new AppError(
       "request_id_used",
       `Request id ${requestId} has already been used. Recover its answer, or send a new id.`,
@@ -90,8 +89,21 @@ export async function withRequestId<Result>(
   }
 }
 
-function checkRequestId(requestId: string): void {
-  if (isUuid(requestId)) return;
+/** @throws AppError idempotency_conflict if it is that of another request */
+async function hasReceipt(db: Database, namespaceId: number, given: RequestId): Promise<boolean> {
+  const found = await withRetry(db, () => receiptFind(db, namespaceId, uuidOf(given)));
+  if (found === undefined) return false;
+  if (typeof given === "string" || found.fingerprint === given.fingerprint) return true;
+  throw new AppError(
+    "idempotency_conflict",
+    "The requestId was used for a different request, so this one has had no effect. Send it with a new UUID.",
+    { field: "requestId" },
+  );
+}
+
+function checkedUuid(given: RequestId): string {
+  const requestId = uuidOf(given);
+  if (isUuid(requestId)) return requestId;
   throw new AppError(
     "invalid_argument",
     `requestId must be a UUID, got ${JSON.stringify(requestId.slice(0, 100))}`,

@@ -141,7 +141,7 @@ export async function callTarget(
       await operations.runSignal(to, { name: signal, payload: input }, requestId);
       return { outcome: "accepted", runId: to };
     }
-    const message = { to, name: signal, payload: input, id: requestId };
+    const message = { to, name: signal, payload: input, id: requestId, isIdDerived: true };
     const { runId } = await (replyTimeoutMs === undefined
       ? operations.messageSend(message, requestId)
       : operations.messageAsk(message, { waitMs: 0, requestId }));

@@ -7,6 +7,7 @@ import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
 import type { JobError } from "../../engine/domain/job.ts";
+import type { RequestId } from "../../engine/domain/request-id.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import { approvedStep } from "../domain/approvals/approval-link.ts";
@@ -93,7 +94,7 @@ export const RUN_CHANGES = {
       context: WorkflowContext,
       runId: string,
       { name, payload, id, error, execution }: Signal,
-      requestId?: string,
+      requestId?: RequestId,
     ) => {
       const { db, namespaceId, caller: by } = context;
       const signal = { signal: name, payload: readJson(payload), id, error, execution, by };

@@ -6,13 +6,14 @@ import { newJobId } from "../../base/job-id.ts";
 import { fingerprintsOf } from "../../base/json/fingerprints.ts";
 import { BULK_RUNS_MAX, RUN_DEPTH_MAX } from "../../base/limits.ts";
 import { checkWorkName, type SpecProblem } from "../../base/names.ts";
-import { DEFINES, itself, itsName, namesText, operation } from "../../base/operation.ts";
+import { DEFINES, itsName, namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
 import { withRetry } from "../../db/retry.ts";
 import { untidyRunOptions } from "../../engine/domain/check-options.ts";
 import { checkRunOptions } from "../../engine/domain/check-spec.ts";
 import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
+import { uuidOf, type RequestId } from "../../engine/domain/request-id.ts";
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
@@ -59,7 +60,7 @@ export const RUN_STARTS = {
     run: async (
       context: WorkflowContext,
       request: RunRequest,
-      requestId?: string,
+      requestId?: RequestId,
     ): Promise<StartedRun> => {
       const { db, namespaceId, spans } = context;
       const traceParent = validTraceParent(request.traceParent);
@@ -85,7 +86,7 @@ export const RUN_STARTS = {
       context: WorkflowContext,
       requests: readonly RunRequest[],
       unread: readonly BadJob[] = [],
-      requestId?: string,
+      requestId?: RequestId,
     ) => {
       const traced = requests.map((request) => ({
         ...request,
@@ -98,13 +99,12 @@ export const RUN_STARTS = {
   runStartRecover: operation({
     ...STARTS,
     isChange: false,
-    object: itself,
+    object: uuidOf,
     run: async (
       { db, namespaceId }: WorkflowContext,
-      requestId: string,
-      staysOpen?: boolean,
+      requestId: RequestId,
     ): Promise<readonly StartedRun[]> =>
-      (await settleRequest(db, namespaceId, requestId, staysOpen)).map(({ id, isDuplicate }) => ({
+      (await settleRequest(db, namespaceId, requestId)).map(({ id, isDuplicate }) => ({
         runId: id,
         isDuplicate,
       })),
@@ -250,7 +250,7 @@ function keyedRun(
 async function startKeyed(
   context: WorkflowContext,
   keyed: readonly KeyedRun[],
-  requestId: string | undefined,
+  requestId: RequestId | undefined,
 ): Promise<readonly StartedRun[]> {
   const { db, announce } = context;
   const { effects, started } = await withRetry(db, (isRepeat) =>
@@ -263,7 +263,7 @@ async function startKeyed(
 async function startRun(
   context: WorkflowContext,
   request: RunRequest,
-  requestId: string | undefined,
+  requestId: RequestId | undefined,
 ): Promise<StartedRun> {
   const quick = await startPresumed(context, request, requestId);
   if (quick !== undefined) return quick;
@@ -284,7 +284,7 @@ async function startRun(
 async function startPresumed(
   context: WorkflowContext,
   request: RunRequest,
-  requestId: string | undefined,
+  requestId: RequestId | undefined,
 ): Promise<StartedRun | undefined> {
   if (
     !("workflow" in request) ||
@@ -304,7 +304,7 @@ async function startRuns(
   context: WorkflowContext,
   requests: readonly RunRequest[],
   unread: readonly BadJob[],
-  requestId: string | undefined,
+  requestId: RequestId | undefined,
 ): Promise<readonly StartedRun[]> {
   const { db, namespaceId } = context;
   const count = requests.length + unread.length;

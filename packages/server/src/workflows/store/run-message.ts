@@ -45,6 +45,14 @@ export async function messageFind(
   return row;
 }
 
+export async function messagePayload(db: Db, row: MessageRow): Promise<string | undefined> {
+  const [found] = await db.query<{ payload: string }>(
+    sql`select payload from baton.run_message where run_id = ${row.run_id} and arrival = ${row.arrival}`,
+    "message_payload",
+  );
+  return found?.payload;
+}
+
 export async function messageInsert(
   tx: Db,
   namespaceId: number,

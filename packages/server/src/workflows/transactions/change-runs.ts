@@ -1,4 +1,5 @@
 /** What people do to runs. */
+import type { RequestId } from "../../engine/domain/request-id.ts";
 import { stepOf } from "../domain/decider/refusals.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
 import {
@@ -66,7 +67,7 @@ export interface ChangedRun {
 export function changeRun(
   run: ChangedRun,
   happening: Happening,
-  requestId?: string,
+  requestId?: RequestId,
 ): Promise<Effects> {
   const { db, parts, namespaceId, runId } = run;
   return db

@@ -7,6 +7,7 @@ import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { Debounce } from "../../engine/domain/job-spec.ts";
+import type { RequestId } from "../../engine/domain/request-id.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 import {
   idempotencyClaim,
@@ -55,7 +56,7 @@ export function isLimitedBulk(runs: readonly KeyedRun[]): boolean {
 
 /** A run that a call starts alone. */
 export interface SingleStart extends KeyedRun {
-  readonly requestId: string | undefined;
+  readonly requestId: RequestId | undefined;
   /** Its version is only remembered as the latest. The first try that confirms it clears this, since that try may commit. */
   isPresumed: boolean;
 }
@@ -80,7 +81,10 @@ export function startKeyedRuns(
   database: Database,
   parts: RunParts,
   runs: readonly KeyedRun[],
-  { isRepeat, requestId }: { readonly isRepeat: boolean; readonly requestId: string | undefined },
+  {
+    isRepeat,
+    requestId,
+  }: { readonly isRepeat: boolean; readonly requestId: RequestId | undefined },
 ): Promise<{ readonly started: readonly StartedRun[]; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
     const claimed = (await claimKeys(tx, runs)).map((answer) => {

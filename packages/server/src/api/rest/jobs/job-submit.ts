@@ -14,7 +14,7 @@ import { refusals } from "../refusals.ts";
 import { closed, routesOf } from "../route.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
 import { JobBody, jobSpecOf } from "./job-body.ts";
-import { requestId, writeOnce } from "./receipts.ts";
+import { requestId, writeOnce, type Repeatable } from "./receipts.ts";
 
 export const Submitted = Type.Object(
   {
@@ -63,7 +63,7 @@ export function submitRoutes(app: HttpApp): void {
       const exact = exactJson(request.body, request.bodyText);
       const body = withIdempotencyKey(request, request.body);
       const spec = { ...jobSpecOf(body, memberOf(exact, "input")), ...traceOf(request) };
-      const [result] = await submit(request, request.body.requestId, [spec]);
+      const [result] = await submit(request, [spec]);
       if (result === undefined) throw new Error("submit answered one job with no result");
       return reply
         .code(result.isDuplicate ? 200 : 201)
@@ -112,7 +112,6 @@ export function submitRoutes(app: HttpApp): void {
         const trace = traceOf(request);
         const results = await submit(
           request,
-          request.body.requestId,
           trace === undefined ? specs : specs.map((spec) => ({ ...spec, ...trace })),
           unread,
         );
@@ -123,15 +122,14 @@ export function submitRoutes(app: HttpApp): void {
 }
 
 function submit(
-  { operations }: Pick<FastifyRequest, "operations">,
-  id: string | null | undefined,
+  request: Repeatable & Pick<FastifyRequest, "operations">,
   specs: readonly JobSpec[],
   unread?: readonly BadJob[],
 ): Promise<readonly SubmitResult[]> {
-  return writeOnce(id, {
-    targets: () => ({ tasks: specs.map(({ task }) => task), unread: unread?.length }),
+  const { operations } = request;
+  return writeOnce(request, {
     write: (receiptId) => operations.submit(specs, unread, receiptId),
-    recover: (receiptId) => operations.submitRecover(receiptId, true),
+    recover: (receiptId) => operations.submitRecover(receiptId),
   });
 }
 

@@ -3,36 +3,41 @@
  *
  * The id is a property of the body. A server of an older release refuses that; it would ignore a header, and do the work twice.
  */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { Type } from "@fastify/type-provider-typebox";
+import type { FastifyRequest } from "fastify";
 
 import { AppError } from "../../../base/errors.ts";
 import { optional } from "../../../base/schema.ts";
 import { isUuid } from "../../../base/job-id.ts";
+import { contentOf } from "../../../base/json/fingerprints.ts";
 import { show } from "../../../base/names.ts";
+import type { RequestId } from "../../../engine/domain/request-id.ts";
 
 export const requestId = optional(
   Type.String({
     description:
-      "A new UUID for each request. For 15 minutes, a repeat creates nothing and returns what the first has created.",
+      "A new UUID for each request. For 15 minutes, a repeat creates nothing and returns what the first has created. Another request with the same id is refused.",
   }),
 );
 
+export type Repeatable = Pick<FastifyRequest, "url" | "headers" | "bodyText"> & {
+  readonly body: { readonly requestId?: string | null | undefined };
+};
+
 interface Submission<Item> {
-  /** What it creates, without payloads: those can be stored or encrypted anew in each repeat. */
-  readonly targets: () => unknown;
-  readonly write: (receiptId?: string) => Promise<readonly Item[]>;
+  readonly write: (receiptId?: RequestId) => Promise<readonly Item[]>;
   /** Empty without a receipt. */
-  readonly recover: (receiptId: string) => Promise<readonly Item[]>;
+  readonly recover: (receiptId: RequestId) => Promise<readonly Item[]>;
 }
 
-/** @throws AppError invalid_argument; what `write` throws, unless the request has been committed before */
+/** @throws AppError invalid_argument, idempotency_conflict; what `write` throws, unless the request has been committed before */
 export async function writeOnce<Item>(
-  id: string | null | undefined,
-  { targets, write, recover }: Submission<Item>,
+  request: Repeatable,
+  { write, recover }: Submission<Item>,
 ): Promise<readonly Item[]> {
-  if (id === undefined || id === null) return write();
-  const receiptId = receiptIdOf(id, targets());
+  const receiptId = receiptIdOf(request);
+  if (receiptId === undefined) return write();
   try {
     return await write(receiptId);
   } catch (error) {
@@ -47,24 +52,28 @@ export async function writeOnce<Item>(
 
 /** The same for a change without an answer. */
 export async function changeOnce(
-  id: string | null | undefined,
-  targets: unknown,
-  change: (receiptId?: string) => Promise<unknown>,
+  request: Repeatable,
+  change: (receiptId?: RequestId) => Promise<unknown>,
 ): Promise<void> {
   try {
-    await change(typeof id === "string" ? receiptIdOf(id, targets) : undefined);
+    await change(receiptIdOf(request));
   } catch (error) {
     if (!(error instanceof AppError) || error.code !== "request_id_used") throw error;
   }
 }
 
 /** The fixed digits give it the ordinary lifetime, whichever UUID the caller chose. */
-function receiptIdOf(id: string, targets: unknown): string {
+function receiptIdOf({ url, headers, body, bodyText }: Repeatable): RequestId | undefined {
+  const id = body.requestId;
+  if (typeof id !== "string") return undefined;
   if (!isUuid(id.toLowerCase())) {
     const message = `requestId must be a UUID, got ${show(id)}`;
     throw new AppError("invalid_argument", message, { field: "requestId" });
   }
-  const parts = [id.toLowerCase(), targets];
-  const hex = createHash("sha256").update(JSON.stringify(parts)).digest("hex");
-  return hex.replace(/^(.{7})(.{4})(.{3})(.{3})(.{12}).*/, "e$1-$2-4$3-8$4-$5");
+  const hex = hash("sha256", id.toLowerCase());
+  const asked = [url.split("?")[0], headers["idempotency-key"], contentOf(bodyText)];
+  return {
+    id: hex.replace(/^(.{7})(.{4})(.{3})(.{3})(.{12}).*/, "e$1-$2-4$3-8$4-$5"),
+    fingerprint: hash("sha256", asked.join("\n"), "buffer").readUIntBE(0, 6),
+  };
 }

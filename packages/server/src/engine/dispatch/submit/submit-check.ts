@@ -14,6 +14,7 @@ import {
   queueOf,
   repeatedKey,
 } from "../../domain/new-job.ts";
+import type { RequestId } from "../../domain/request-id.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { wantsText } from "../../domain/wants.ts";
 import type { NewJob } from "../../store/jobs/job-enqueue.ts";
@@ -48,7 +49,7 @@ export interface SubmitCall {
   readonly caller?: Caller;
   /** The tasks that the caller is restricted to. Absent: all. */
   readonly callerTasks?: ReadonlySet<string> | undefined;
-  readonly requestId?: string | undefined;
+  readonly requestId?: RequestId | undefined;
   readonly resolve: (results: readonly SubmitResult[]) => void;
   readonly reject: (error: unknown) => void;
 }

@@ -15,6 +15,7 @@ import { isolateCalls } from "../../../db/isolate.ts";
 import { withinMs, withRetry } from "../../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { hasKey } from "../../domain/new-job.ts";
+import type { RequestId } from "../../domain/request-id.ts";
 import { valuesOwn, refersToValues } from "../../store/value-owner.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { enqueueAgain } from "../../transactions/enqueue-keyed.ts";
@@ -86,7 +87,7 @@ export class Submissions {
     { namespaceId, caller: { tasks: callerTasks } }: Scope,
     specs: readonly JobSpec[],
     unread: readonly BadJob[] = [],
-    requestId?: string,
+    requestId?: RequestId,
   ): Promise<readonly SubmitResult[]> {
     const caller = { hasLeft: false };
     // The time to make new lanes and to wait for other batches counts too: each may take as long by itself.

@@ -13,6 +13,7 @@ import { bigintArray, integerArray, uuidArray } from "../../../db/array-paramete
 import type { Db } from "../../../db/db.ts";
 import { isDuplicateError } from "../../../db/errors.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import { uuidOf, type RequestId } from "../../domain/request-id.ts";
 
 /** A job or run in the answer to a call. */
 export interface ReceiptItem {
@@ -22,7 +23,7 @@ export interface ReceiptItem {
 
 export interface Receipt {
   readonly namespaceId: number;
-  readonly requestId: string;
+  readonly requestId: RequestId;
   readonly items: readonly ReceiptItem[];
 }
 
@@ -37,30 +38,37 @@ export function insertReceipts(receipts: readonly Receipt[]): Statement {
   let count = 0;
   const lasts = receipts.map((receipt) => (count += receipt.items.length));
   return sql`
-    insert into baton.receipt (namespace_id, request_id, ids, is_duplicates, expires_at)
-    select namespace_id, request_id, ids, is_duplicates,
+    insert into baton.receipt (namespace_id, request_id, fingerprint, ids, is_duplicates, expires_at)
+    select namespace_id, request_id, fingerprint, ids, is_duplicates,
            baton.clock() + interval '1 ms' * kept_ms
-      from (select namespace_id, request_id, kept_ms,
+      from (select namespace_id, request_id, fingerprint, kept_ms,
                    (${uuidArray(items.map(({ id }) => id))}::uuid[])[last - count + 1:last] as ids,
                    (${isDuplicates.includes(true) ? isDuplicates : null}::boolean[])[last - count + 1:last] as is_duplicates
               from unnest(
                      ${integerArray(receipts.map(({ namespaceId }) => namespaceId))}::integer[],
-                     ${uuidArray(receipts.map(({ requestId }) => requestId))}::uuid[],
+                     ${uuidArray(receipts.map(({ requestId }) => uuidOf(requestId)))}::uuid[],
+                     ${bigintArray(receipts.map(fingerprintOf))}::bigint[],
                      ${integerArray(receipts.map((receipt) => receipt.items.length))}::integer[],
                      ${integerArray(lasts)}::integer[],
                      ${bigintArray(receipts.map(keptMs))}::bigint[]
-                   ) as call(namespace_id, request_id, count, last, kept_ms)) as answer`;
+                   ) as call(namespace_id, request_id, fingerprint, count, last, kept_ms)) as answer`;
 }
 
 /** The same for the receipt of one new job. @param job a relation with its `id` */
 export function insertReceiptOf(job: Statement, receipt: Receipt): Statement {
   return sql`
-    insert into baton.receipt (namespace_id, request_id, ids, expires_at)
-    select ${receipt.namespaceId}, ${receipt.requestId}, array[id], baton.clock() + interval '1 ms' * ${keptMs(receipt)}
+    insert into baton.receipt (namespace_id, request_id, fingerprint, ids, expires_at)
+    select ${receipt.namespaceId}, ${uuidOf(receipt.requestId)}, ${fingerprintOf(receipt) ?? null}::bigint, array[id],
+           baton.clock() + interval '1 ms' * ${keptMs(receipt)}
       from ${job}`;
 }
 
-function keptMs({ requestId }: Receipt): number {
+function fingerprintOf({ requestId }: Receipt): number | undefined {
+  return typeof requestId === "string" ? undefined : requestId.fingerprint;
+}
+
+function keptMs(receipt: Receipt): number {
+  const requestId = uuidOf(receipt.requestId);
   if (/^f{8}/i.test(requestId)) return HELD_MS_MAX;
   const version = requestId[14];
   return version === "8" ? NAMED_RECEIPT_KEPT_MS : RECEIPT_KEPT_MS;
@@ -89,15 +97,15 @@ export function isReceiptConflict(error: unknown): boolean {
   return isDuplicateError(error) && Reflect.get(Object(error), "constraint") === "receipt_pkey";
 }
 
-/** Whether a request id has a receipt or a tombstone. */
-export async function receiptExists(
+/** The receipt or tombstone of a request id. */
+export async function receiptFind(
   db: Db,
   namespaceId: number,
   requestId: string,
-): Promise<boolean> {
-  const rows = await db.query(sql`
-    select from baton.receipt where namespace_id = ${namespaceId} and request_id = ${requestId}`);
-  return rows.length > 0;
+): Promise<{ readonly fingerprint: number | null } | undefined> {
+  const [row] = await db.query<{ fingerprint: number | null }>(sql`
+    select fingerprint from baton.receipt where namespace_id = ${namespaceId} and request_id = ${requestId}`);
+  return row;
 }
 
 /**

@@ -1,10 +1,11 @@
 /** Messages and their addresses. docs/messages.md is the specification. */
 import { hash } from "node:crypto";
 
-import type { OptionValues, RUN_OPTIONS } from "@baton/sdk/internal";
+import { opaqueValuesIn, type OptionValues, type RUN_OPTIONS } from "@baton/sdk/internal";
 
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
+import { contentOf } from "../../../base/json/fingerprints.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, checkWorkName, show, type SpecProblem } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
@@ -35,6 +36,17 @@ export interface Message {
   readonly payload: string;
   /** An address takes one message of each id. @default a new one */
   readonly id?: string | undefined;
+  /** Its id stands for a step or a delivery, whose repeat can compute another payload. */
+  readonly isIdDerived?: boolean | undefined;
+}
+
+/** Whether two payloads are known to differ. That of a generated id is encrypted without a fingerprint. */
+export function isOtherPayload(first: string, repeat: string): boolean {
+  if (first === repeat) return false;
+  const isHidden = [first, repeat]
+    .flatMap(opaqueValuesIn)
+    .some(({ keyId, fingerprint, stored }) => keyId !== "" && fingerprint === (stored?.hash ?? ""));
+  return !isHidden && contentOf(first) !== contentOf(repeat);
 }
 
 export interface Sent {

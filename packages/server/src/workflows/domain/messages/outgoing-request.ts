@@ -60,7 +60,10 @@ export function readOutgoing(
       "permission_denied",
       `The worker's identity ${JSON.stringify(caller.name)} needs ${needed.join(" and ")} without a restriction to tasks.`,
     );
-  const outgoing = kind === "join" ? { kind, to } : { kind, to, name, payload, id };
+  const outgoing =
+    kind === "join"
+      ? { kind, to }
+      : { kind, to, name, payload, id, isIdDerived: data.id === undefined };
   if (outgoing.kind !== "join") checkMessage(outgoing, payloadBytesMax);
   else if (startOf(to) === undefined) checkAddress(to);
   else throw new AppError("invalid_argument", "join takes no start. Use ctx.call or ctx.send.");

@@ -18,12 +18,13 @@ import {
   MAILBOX_BYTES_MAX,
   MAILBOX_COUNT_MAX,
 } from "../../domain/messages/mailbox.ts";
-import { addressNotFound, type Message } from "../../domain/messages/message.ts";
+import { addressNotFound, isOtherPayload, type Message } from "../../domain/messages/message.ts";
 import { requireNewServers, runIdAt, runIdFind } from "../../store/run-key.ts";
 import {
   mailboxSet,
   messageFind,
   messageInsert,
+  messagePayload,
   type MessageRow,
 } from "../../store/run-message.ts";
 import { runLock, runLockOne, runOutcome, type RunRow } from "../../store/run.ts";
@@ -73,15 +74,18 @@ export async function sendMessage(
   parts: RunParts,
   delivery: Delivery,
 ): Promise<Delivered> {
-  const { namespaceId, to, id, name } = delivery;
+  const { namespaceId, to, id, name, payload, isIdDerived } = delivery;
   const [row, first] = await Promise.all([
     runLockOne(tx, namespaceId, runIdAt(namespaceId, to)),
     messageFind(tx, namespaceId, to, id),
   ]);
   if (row?.state.mailbox === undefined) await requireNewServers(tx);
   if (first !== undefined) {
-    if (first.name !== name) {
-      const message = `The message id ${show(id)} was used with another name. Use another id.`;
+    const sent = isIdDerived === true ? payload : await messagePayload(tx, first);
+    // It has just gone to the next run.
+    if (sent === undefined) throw new AddressChanged();
+    if (first.name !== name || isOtherPayload(sent, payload)) {
+      const message = `The message id ${show(id)} was used with another name or payload. Use another id.`;
       throw new AppError("idempotency_conflict", message, { runId: first.run_id });
     }
     await requireReplicated(tx);
