@@ -1,6 +1,4 @@
-/** Timeouts of any length. Node's own timers fire at once when they are set beyond 24.8 days. */
-import { setTimeout as sleep } from "node:timers/promises";
-
+/** Timeouts of any length: plain timers fire at once beyond 24.8 days. Browsers load this file too. */
 import { BatonError } from "./errors.ts";
 import { TIMER_MS_MAX } from "./limits.ts";
 import { shown } from "./shown.ts";
@@ -26,7 +24,16 @@ export function startTimer(delayMs: number, callback: () => void, keepsProcess =
 
 /** Sleeps; ends early and quietly when the signal aborts. */
 export async function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+  if (signal?.aborted === true) return;
+  await new Promise<void>((resolve) => {
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const cancel = startTimer(delayMs, end);
+    signal?.addEventListener("abort", end);
+  });
 }
 
 /** Validates a caller's `timeoutMs`. Accepts numeric strings, such as environment variables. @throws BatonError invalid_argument */

@@ -14,6 +14,7 @@ import { pickOptions } from "../jobs/option.ts";
 import { isTask, stepsOf, type Task } from "../jobs/task.ts";
 import type { Job, JobState } from "../jobs/views.ts";
 import { checkText } from "../transport/check-message.ts";
+import { bytesOf, toBase64 } from "../values/bytes.ts";
 import type { Http } from "./http.ts";
 import type { Named } from "./named.ts";
 import { streamsAt } from "./read-stream.ts";
@@ -40,8 +41,8 @@ export async function enqueue<Output>(
   const isJson = /^(?:application\/json)?$/i.test(options.inputContentType ?? "");
   if (isJson && input instanceof Uint8Array)
     refuse("input must be JSON; to send bytes, set the option inputContentType");
-  const bytes = isJson ? undefined : bytesOf(input);
-  const json = bytes ? base64Json(bytes) : jsonText("input", input ?? null);
+  const bytes = isJson ? undefined : inputBytes(input);
+  const json = bytes ? `"${toBase64(bytes)}"` : jsonText("input", input ?? null);
   const validation = own && (await stepsOf(own).validate(bytes ?? JSON.parse(json)));
   if (validation?.kind === "invalid") throw invalidInput(name, validation);
   const fields = {
@@ -116,14 +117,10 @@ function definitionOf(task: Task): string {
   return bodyOf({ ...options, description, notify, inputSchema, limits });
 }
 
-function bytesOf(input: unknown): Uint8Array {
+function inputBytes(input: unknown): Uint8Array {
   if (input instanceof Uint8Array) return input;
   if (typeof input !== "string")
     refuse(`input with a content type must be a Uint8Array or a string, got ${shown(input)}`);
   checkText("input", input);
-  return new TextEncoder().encode(input);
-}
-
-function base64Json(bytes: Uint8Array): string {
-  return `"${btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))}"`;
+  return bytesOf(input);
 }

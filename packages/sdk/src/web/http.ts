@@ -2,9 +2,10 @@
 import { BatonError, refuse } from "../base/errors.ts";
 import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
+import { checkedTimeoutMs, pause } from "../base/timeout.ts";
 import type { Durations } from "../time/duration.ts";
 import { eventParser } from "./event-parser.ts";
-import { checkTimeout, pause, Watchdog } from "./watchdog.ts";
+import { Watchdog } from "./watchdog.ts";
 
 export interface HttpOptions extends Durations<"timeout"> {
   /** Of the server's HTTP port, without `/api/v1`. */
@@ -75,11 +76,10 @@ export class Http {
     const { url, fetch: given, timeoutMs = CALL_TIMEOUT_MS_DEFAULT } = options;
     if (typeof url !== "string" || !/^(?:https?:\/\/[^/?#@\s]+)?(?:\/[^?#]*)?$/i.test(url))
       refuse("url must be an address such as https://baton.example.com, without user or query");
-    checkTimeout(timeoutMs);
     this.#base = `${url.replace(/\/$/, "")}/api/v1`;
     // Browsers refuse `fetch` as a method of another object.
     this.#fetch = (address, init) => (given ?? fetch)(address, init);
-    this.#timeoutMs = timeoutMs;
+    this.#timeoutMs = checkedTimeoutMs(timeoutMs);
     this.#credentials = credentials;
   }
 

@@ -1,5 +1,6 @@
 /** Turns the JSON of jobs and runs into what the gRPC client shows: instants are dates, and absent is `undefined`. */
 import type { Job } from "../jobs/views.ts";
+import { fromBase64 } from "../values/bytes.ts";
 import type { Run } from "../workflows/workflow-views.ts";
 
 /** Users' data, in which `null` is a value. */
@@ -12,7 +13,7 @@ export function toJob<Output>(job: Job<Output>): Job<Output> {
   if (job.state === "succeeded") Reflect.set(job, "result", job.result ?? null);
   const input =
     job.inputContentType !== undefined && typeof job.input === "string"
-      ? Uint8Array.from(atob(job.input), (character) => character.charCodeAt(0))
+      ? fromBase64(job.input)
       : job.input;
   return { ...job, input, attempts: job.attempts ?? [] };
 }

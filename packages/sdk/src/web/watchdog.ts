@@ -1,7 +1,6 @@
 /** Time limits from `setTimeout` and `AbortController` alone, which every runtime has. */
 import { BatonError } from "../base/errors.ts";
-import { TIMER_MS_MAX } from "../base/limits.ts";
-import { shown } from "../base/shown.ts";
+import { checkedTimeoutMs, startTimer } from "../base/timeout.ts";
 import type { ResultOptions } from "../jobs/job-handle.ts";
 import { readOptions } from "../time/time-options.ts";
 
@@ -30,8 +29,7 @@ export class Watchdog {
   ): Promise<Result> {
     const { signal } = this;
     signal.throwIfAborted();
-    const timer =
-      msMax > TIMER_MS_MAX ? undefined : setTimeout(() => this.#controller.abort(late()), msMax);
+    const cancel = startTimer(msMax, () => this.#controller.abort(late()));
     let stop = (): void => undefined;
     try {
       return await new Promise<Result>((resolve, reject) => {
@@ -41,16 +39,10 @@ export class Watchdog {
         work().then(resolve, reject);
       });
     } finally {
-      clearTimeout(timer);
+      cancel();
       signal.removeEventListener("abort", stop);
     }
   }
-}
-
-/** Sleeps; ends early and quietly when the signal aborts. */
-export async function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  const watchdog = new Watchdog(signal);
-  await watchdog.within(delayMs, () => new Promise(() => undefined)).catch(watchdog.close);
 }
 
 /**
@@ -64,17 +56,10 @@ export async function waitWithin<Result>(
   { missing, ...details }: { readonly missing: string; readonly [name: string]: unknown },
   wait: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const { signal, timeoutMs = Infinity } = readOptions(options, ["signal", "timeoutMs"]);
-  checkTimeout(timeoutMs);
+  const { signal, timeoutMs: given = Infinity } = readOptions(options, ["signal", "timeoutMs"]);
+  const timeoutMs = checkedTimeoutMs(given);
   const watchdog = new Watchdog(signal);
   const message = `${missing} within ${timeoutMs} ms; it continues`;
   const late = () => new BatonError("deadline_exceeded", message, { ...details, timeoutMs });
   return watchdog.within(timeoutMs, () => wait(watchdog.signal), late).finally(watchdog.close);
-}
-
-/** @throws BatonError invalid_argument */
-export function checkTimeout(timeoutMs: unknown): void {
-  if (typeof timeoutMs === "number" && timeoutMs >= 0) return;
-  const message = `timeoutMs must be a number of at least 0, got ${shown(timeoutMs)}`;
-  throw new BatonError("invalid_argument", message, { option: "timeoutMs" });
 }
