@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { task } from "@baton/sdk";
+import { createWorker, task, workflow } from "@baton/sdk";
 import type { Locator, Page } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -370,5 +370,23 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
       runs.map(({ state }) => state),
       ["succeeded", "failed"],
     );
+  });
+
+  it("lists a limit that steps wait for", async (test) => {
+    const limit = { name: "bank", key: "eu", rate: { count: 1, perMs: 3_600_000 } };
+    const pay = workflow({
+      name: "limited",
+      run: (_input: null, ctx) =>
+        Promise.all(["a", "b", "c"].map((name) => ctx.step(name, () => null, { limit }))),
+    });
+    const worker = createWorker({ address: site.address, apiKey: site.apiKey, workflows: [pay] });
+    test.after(() => worker.stop());
+    await worker.start();
+    const run = await site.client.runs.start(pay, null);
+
+    const page = await site.visit(test, "limits");
+
+    await untilRow(page, /^bank for eu.*2 waiting/);
+    await run.cancel({ force: true });
   });
 });

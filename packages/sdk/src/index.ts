@@ -92,7 +92,7 @@ export type {
   Schedules,
   ScheduleSource,
 } from "./schedules/schedules.ts";
-export type { JobLimit, JobLimits, JobLimitView } from "./jobs/job-limits.ts";
+export type { JobLimit, JobLimits, JobLimitView, StepLimitUse } from "./jobs/job-limits.ts";
 export type { JobRate, TaskLimit, WhenFull } from "./jobs/task-limit.ts";
 export type {
   ExplainedKind,

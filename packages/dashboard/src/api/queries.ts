@@ -19,6 +19,7 @@ import type {
   Server,
   Settings,
   Submitted,
+  StepLimitUse,
   Task,
   Tick,
   Worker,
@@ -328,6 +329,7 @@ export const drainServer = (name: string, isDraining: boolean) =>
   post(`servers/${encodeURIComponent(name)}/${isDraining ? "drain" : "undrain"}`);
 
 export const limits = list<Limit>("limits");
+export const stepLimits = list<StepLimitUse>("step-limits");
 
 /** What a limit is made of. */
 export type LimitWish = NonNullable<Task["limits"]>[number];

@@ -1382,6 +1382,26 @@ export type StepExecutionPage = {
   readonly nextCursor: string | null;
 };
 
+/** One key of a limit of steps. Its count and rate are those of its latest step. */
+export type StepLimitUse = {
+  readonly name: string;
+  readonly key: string | null;
+  /** Permits per key. Absent: no concurrency limit. */
+  readonly count: number | null;
+  readonly rate: {
+    readonly count: number;
+    readonly perMs: number;
+    /** Burst size. Default 1. */
+    readonly burst: number | null;
+    /** Uses fixed windows of `perMs`, aligned to UTC, instead of evenly spaced starts. */
+    readonly isWindowed: boolean | null;
+  } | null;
+  /** Permits of running steps. */
+  readonly inUse: number;
+  /** Steps that wait for it. */
+  readonly waitingCount: number;
+};
+
 export type StreamInfo = {
   readonly name: string;
   /** Of its latest event. */

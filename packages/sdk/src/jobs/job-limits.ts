@@ -19,9 +19,14 @@ export interface JobLimitView extends JobLimit, Omit<View<wire.JobLimit>, keyof 
   readonly permits: string;
 }
 
+/** One key of a limit of steps, and how much of it is used. */
+export interface StepLimitUse extends View<wire.StepLimitUse> {}
+
 /** Limits of how many jobs run at the same time. */
 export interface JobLimits {
   list(): Promise<readonly JobLimitView[]>;
+  /** The limits that steps of functions hold or wait for now: the 100 keys with the most waiting steps. */
+  listSteps(): Promise<readonly StepLimitUse[]>;
   /** Creates or replaces a limit. */
   set(limit: JobLimit): Promise<JobLimitView>;
   /** Jobs that wait for it go on. @throws BatonError limit_not_found */
@@ -31,6 +36,7 @@ export interface JobLimits {
 export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
   return {
     list: async () => (await ask(limits.list, {})).limits.map(toLimit),
+    listSteps: async () => (await ask(limits.listSteps, {})).limits.map((one) => toView(one)),
     set: async (limit) => {
       checkLimit(limit);
       return toLimit(await ask(limits.put, toWireLimit(limit)));

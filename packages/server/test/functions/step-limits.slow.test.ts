@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { RateLimited, workflow, type StepContext, type StepLimit } from "@baton/sdk";
+import { createClient, RateLimited, workflow, type StepContext, type StepLimit } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
 import { randomOf } from "../../src/torture/random.ts";
@@ -213,9 +213,15 @@ describe("limited steps", { timeout: 110_000 }, () => {
     assert.deepEqual(await ends([id]), ["succeeded"]);
   });
 
-  it("are explained beside steps that ask and join", async (t) => {
+  it("are listed, shown as waiting, and explained beside steps that ask and join", async (t) => {
     const seen: number[] = [];
-    const limit = { name: "explained", count: 1 };
+    const limit = {
+      name: "explained",
+      key: "k",
+      count: 3,
+      permits: 2,
+      rate: { count: 9, perMs: 1_000, burst: 9 },
+    };
     const holder = limited(limit, holding(seen));
     const made = workflow({
       name: "curious",
@@ -233,9 +239,23 @@ describe("limited steps", { timeout: 110_000 }, () => {
     const { id } = await baton.client.runs.start("curious", held);
     await baton.suspendedAt(id, "join");
 
-    const { stdout } = await runCli(t, ["explain", id, "--address", baton.server.address]);
+    const cli = async (...words: string[]) =>
+      (await runCli(t, [...words, "--address", baton.server.address])).stdout;
+    const [stdout, listed, shown, step] = await Promise.all([
+      cli("explain", id),
+      cli("limits"),
+      cli("runs", "status", id),
+      cli("runs", "step", id, "work"),
+    ]);
+    const stranger = createClient({ address: baton.server.address, namespace: "other" });
+    t.after(() => stranger.close());
+    await stranger.tasks.put({ name: "t" });
+    assert.deepEqual(await stranger.limits.listSteps(), []);
     await baton.client.runs.cancel(held);
 
+    assert.match(step, /waiting\s+waits for +the limit "explained"/);
+    assert.match(listed, /explained +3 at the same time, 9 in 1.*s +k +2 +1$/m);
+    assert.match(shown, /work: for the limit "explained" for "k".*work +waiting/s);
     assert.match(stdout, /"work" waits for the limit "explained"/);
     assert.match(stdout, /"ask" waits for the reply to "status" from the run/);
     assert.match(stdout, new RegExp(`"join" waits for the end of the run\\s+${held}`));

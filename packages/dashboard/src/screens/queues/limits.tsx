@@ -2,9 +2,16 @@ import { useQuery } from "@tanstack/react-query";
 import { Pencil, Plus, Trash2 } from "lucide-react";
 import { useState } from "react";
 
-import { OFTEN, deleteLimit, type LimitWish, limits, putLimit } from "../../api/queries.ts";
+import {
+  OFTEN,
+  deleteLimit,
+  type LimitWish,
+  limits,
+  putLimit,
+  stepLimits,
+} from "../../api/queries.ts";
 import { useChange } from "../../api/use-change.ts";
-import type { Limit } from "../../gen/api.ts";
+import type { Limit, StepLimitUse } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
@@ -13,7 +20,7 @@ import { Field } from "../../parts/dialog.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
-import { Page, Unread } from "../../parts/page.tsx";
+import { Page, Section, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Select } from "../../parts/select.tsx";
 import { durationText } from "../../parts/time-text.ts";
@@ -36,6 +43,7 @@ const CHOICES = {
 /** How many jobs may run at the same time, and how many do. */
 export function Limits() {
   const { data, error } = useQuery({ ...limits, ...OFTEN });
+  const steps = useQuery({ ...stepLimits, ...OFTEN });
   const [edited, setEdited] = useState<Edited>();
   if (data === undefined) return <Unread title="Limits" error={error} />;
   return (
@@ -54,7 +62,7 @@ export function Limits() {
       }
     >
       {data.length === 0 ? (
-        <Empty title="No limits yet">
+        <Empty title={steps.data?.length ? "No limits of jobs yet" : "No limits yet"}>
           <p>
             A limit says how many jobs run at the same time, on all workers together: for an API
             that allows 10 connections, or for a customer who must not take all workers.
@@ -74,8 +82,52 @@ export function Limits() {
           ))}
         </Table>
       )}
+      {steps.error !== null && (
+        <Fault error={steps.error} title="Cannot read the limits of steps" />
+      )}
+      <StepLimits uses={steps.data ?? []} />
       {edited !== undefined && <LimitDialog {...edited} onClose={() => setEdited(undefined)} />}
     </Page>
+  );
+}
+
+/** They are set in code, and known while steps hold them or wait for them. */
+function StepLimits({ uses }: { readonly uses: readonly StepLimitUse[] }) {
+  if (uses.length === 0) return null;
+  return (
+    <Section title="Step limits">
+      <Table heads={["Limit", "In use", { name: "At most", className: table.number }]}>
+        {uses.map(({ name, key, count, rate, inUse, waitingCount }) => (
+          <tr key={JSON.stringify([name, key])} className={table.row}>
+            <td className={table.wide}>
+              <strong>{visibleText(name)}</strong> {key !== null && `for ${visibleText(key)}`}
+            </td>
+            <td data-label="in use">
+              <div className={styles.use}>
+                {waitingCount > 0 ? `${inUse},` : inUse}
+                {waitingCount > 0 && (
+                  <span className={styles.full}>{countText(waitingCount)} waiting</span>
+                )}
+              </div>
+            </td>
+            <td className={table.number} data-label="at most">
+              {count !== null && <div className={styles.most}>{count} at a time</div>}
+              <RateText rate={rate} />
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </Section>
+  );
+}
+
+function RateText({ rate }: Pick<Limit, "rate">) {
+  if (rate === null) return null;
+  return (
+    <div className={styles.most}>
+      {rate.count} in {rate.isWindowed === true && "each "}
+      {durationText(rate.perMs)}
+    </div>
   );
 }
 
@@ -131,12 +183,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
       <td className={table.number} data-label="at most">
         {count !== null && <div className={styles.most}>{count} at a time</div>}
         {whenFull && whenFull !== "wait" && <div className={table.soft}>{CHOICES[whenFull]}</div>}
-        {rate !== null && (
-          <div className={styles.most}>
-            {rate.count} in {rate.isWindowed === true && "each "}
-            {durationText(rate.perMs)}
-          </div>
-        )}
+        <RateText rate={rate} />
       </td>
       <td className={table.buttons}>
         <Button

@@ -8,6 +8,7 @@ import { serve } from "./serve.ts";
 export function limitMethods(context: MethodContext): readonly Method[] {
   return serve(context, LimitServiceDefinition, {
     list: async (_request, operations) => ({ limits: await operations.limitList() }),
+    listSteps: async (_request, operations) => ({ limits: await operations.stepLimitList() }),
     put: (limit, operations) => operations.limitPut(fromMessage(LimitDefinition, limit)),
     delete: ({ name }, operations) => operations.limitDelete(name),
   });

@@ -25,7 +25,7 @@ import { BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
 import { PauseSchema } from "../../engine/domain/pause.ts";
 import { ErrorGroup } from "../../engine/domain/views/job-statistics.ts";
 import { JobWithAttempts, LogLine } from "../../engine/domain/views/job-view.ts";
-import { Limit } from "../../engine/domain/views/limit-view.ts";
+import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import { Namespace, Quota } from "../../engine/domain/views/namespace-view.ts";
 import { Queue } from "../../engine/domain/views/queue-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
@@ -53,6 +53,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Identity,
   Job: JobWithAttempts,
   JobLimit: Limit,
+  StepLimitUse,
   Key,
   LogLine,
   Diagnosis,

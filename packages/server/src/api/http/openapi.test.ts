@@ -321,6 +321,7 @@ function fullOperations(): Operations {
       ],
       arePayloadsSearched: true,
     }),
+    stepLimitList: async () => [{ name: "t", count: 1, inUse: 1, waitingCount: 2 }],
     limitList: async () => [
       { name: "l", count: 1, updatedAt: AT, keys: [{ key: "k", inUse: 1, waitingCount: 0 }] },
     ],

@@ -1,7 +1,7 @@
-/** Limits of jobs. */
+/** Limits of jobs and steps. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Limit, limitOptions } from "../../engine/domain/views/limit-view.ts";
+import { Limit, limitOptions, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { conditionally, preconditionOf } from "./precondition.ts";
@@ -15,6 +15,14 @@ export function limitRoutes(app: HttpApp): void {
     summary: "Limits of jobs",
     response: { 200: listOf(Limit), ...refusals(404) },
     handler: async (request) => ({ items: await request.operations.limitList() }),
+  });
+
+  route("GET /step-limits", {
+    operationId: "listStepLimits",
+    summary: "Limits that steps of functions hold or wait for",
+    description: "The 100 keys with the most waiting steps.",
+    response: { 200: listOf(StepLimitUse), ...refusals(404) },
+    handler: async (request) => ({ items: await request.operations.stepLimitList() }),
   });
 
   route("PUT /limits/:name", {

@@ -22,7 +22,7 @@ import {
   LogLine,
   LogPage,
 } from "../../engine/domain/views/job-view.ts";
-import { Limit } from "../../engine/domain/views/limit-view.ts";
+import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import { Namespace } from "../../engine/domain/views/namespace-view.ts";
 import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
@@ -105,6 +105,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   BulkChange,
   BulkChangeWithJobs,
   Limit,
+  StepLimitUse,
   HoldSchema,
   ExplanationSchema,
   PauseSchema,

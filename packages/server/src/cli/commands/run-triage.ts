@@ -18,8 +18,13 @@ export function stepCommand(): Command {
     .argument("<run>", "id of the run")
     .argument("<step>", "name of the step")
     .action(async (id: string, name: string, flags: ClientFlags) => {
-      const step = await useClient(flags, (client) => client.runs.step(id, name));
-      return flags.json ? writeView(step) : writeLine(stepText(step));
+      await useClient(flags, async (client) => {
+        const step = await client.runs.step(id, name);
+        if (flags.json) return writeView(step);
+        const steps = step.state === "running" ? (await client.runs.get(id)).steps : [];
+        const open = steps.find((one) => one.name === name);
+        return writeLine(stepText(step, open));
+      });
     });
 }
 

@@ -108,18 +108,21 @@ export function runText(run: Run, now = new Date()): string {
     ...run.warnings.map((text): SheetRow => ["warning", printable(text), "yellow"]),
     ...run.steps.map((step) => decisionRow(step, now)),
     ...run.steps.map(approversRow),
+    ...waitRows(run.steps),
   ]);
   const unresolved = run.unresolvedCount === 0 ? [] : [unresolvedStepsText(run)];
   return [sheet, ...stackText(run), ...unresolved, runGraphText(run, now)].join("\n\n");
 }
 
-export function stepText(step: StepDetails): string {
+/** @param open the same step in its run, if it has not ended */
+export function stepText(step: StepDetails, open?: RunStep): string {
   const { name, state, error, attempts, output } = step;
   const columns = ATTEMPT_COLUMNS.filter(({ cell }) => attempts.some((one) => cell(one) !== ""));
   return [
     sheetText([
       ["step", name],
-      ["state", state, MARKS[state][1]],
+      ["state", open ? stateText(open) : state, MARKS[state][1]],
+      ["waits for", open?.waitsFor && printable(open.waitsFor)],
       ["error", error && `${error.code}: ${error.message}`, "red"],
     ]),
     ...stackText(step),
@@ -207,10 +210,10 @@ function statesText(steps: readonly RunStep[]): string {
   const [first] = steps;
   if (first === undefined) return "";
   if (steps.length > 1) {
-    const counts = Map.groupBy(steps, ({ state }) => state);
+    const counts = Map.groupBy(steps, stateText);
     return [...counts].map(([state, those]) => `${those.length} ${state}`).join(", ");
   }
-  const { state, branches, iteration, kind } = first;
+  const { state, branches, iteration } = first;
   if (branches !== undefined && branches.count > 0) {
     const done = branches.started - branches.running;
     const failed =
@@ -219,8 +222,20 @@ function statesText(steps: readonly RunStep[]): string {
     return `${state === "running" ? "" : `${state}, `}${of}${failed}`;
   }
   if (state === "running" && iteration !== undefined) return `running, iteration ${iteration}`;
-  if (state === "running" && (kind === "wait" || kind === "approval")) return "waiting";
-  return state;
+  return stateText(first);
+}
+
+function stateText({ state, kind, waitsFor }: RunStep): string {
+  const isWait = kind === "wait" || kind === "approval" || waitsFor !== undefined;
+  return state === "running" && isWait ? "waiting" : state;
+}
+
+/** One for each limit or run that steps wait for. */
+function waitRows(steps: readonly RunStep[]): readonly SheetRow[] {
+  return [...Map.groupBy(steps, ({ waitsFor }) => waitsFor)].map(([what, those]) => {
+    const who = those.length === 1 ? those[0]?.name : countText(those.length, "step");
+    return ["waiting", what && printable(`${who}: for ${what}`)];
+  });
 }
 
 function decisionRow({ name, decision }: RunStep, now: Date): SheetRow {

@@ -1,6 +1,7 @@
 /** Operations on the histories of durable functions. */
 import { isUuid } from "../../base/job-id.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { OF_WORKER } from "../../engine/operations/job-policy.ts";
 import type { WakeUp } from "../domain/functions/checked-record.ts";
@@ -12,9 +13,13 @@ import {
   type SentRecord,
 } from "../domain/functions/checkpoint.ts";
 import { recordPages } from "../store/function-record.ts";
+import { claimUse } from "../store/step-claim.ts";
 import { wakeFunction } from "../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
+
+/** A limit can have a key for each customer. */
+const LISTED_KEYS_MAX = 100;
 
 export const FUNCTIONS = {
   /** @returns for each checkpoint a promise that resolves when it is durable or refused */
@@ -39,6 +44,16 @@ export const FUNCTIONS = {
         return checkpoints.write({ namespaceId, ...checkpoint, records });
       });
     },
+  }),
+
+  /** Limits of steps are in code, so the server knows only those that steps hold or wait for. */
+  stepLimitList: operation({
+    ...IN_NAMESPACE,
+    permission: "queues:read",
+    object: "none",
+    payloads: "none",
+    run: ({ reads, namespaceId }: WorkflowContext) =>
+      read(reads, () => claimUse(reads, namespaceId, LISTED_KEYS_MAX)),
   }),
 
   /** A page of a function's history; empty for other runs. @param from the revision of the previous page @throws AppError run_not_found */

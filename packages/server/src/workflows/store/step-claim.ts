@@ -3,6 +3,7 @@ import { integerArray, textArray } from "../../db/array-parameter.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
+import type { StepLimitUseView } from "../../engine/domain/views/limit-view.ts";
 import type { StepLimit } from "../domain/functions/checked-record.ts";
 
 /** The class of the advisory locks: "step" in ASCII. */
@@ -215,6 +216,31 @@ export function claimLines(db: Db, after: Line, limit: number): Promise<readonly
      limit ${limit}`,
     "step_claim_lines",
   );
+}
+
+/** The keys that steps hold or wait for, the longest lines first. */
+export async function claimUse(
+  db: Db,
+  namespaceId: number,
+  limit: number,
+): Promise<readonly StepLimitUseView[]> {
+  const rows = await db.query<{ latest: StepLimit; in_use: number; waiting: number }>(sql`
+    select claim.limits -> (array_position(claim.keys, key) - 1) as latest, in_use, waiting
+      from (select key, max(id) as id, sum(in_use)::integer as in_use, sum(waiting)::integer as waiting
+              from (select line as key, id, 0 as in_use, 1 as waiting from baton.step_claim
+                     where namespace_id = ${namespaceId} and line is not null
+                    union all
+                    select key, id, coalesce((limits -> (n::integer - 1) ->> 'permits')::numeric, 1), 0
+                      from baton.step_claim as claim, unnest(keys) with ordinality as own(key, n)
+                     where namespace_id = ${namespaceId} and job_id is not null and ${isRunning}) as step
+             group by key) as used
+      join baton.step_claim as claim using (id)
+     where key = any(claim.keys)
+     order by waiting desc, in_use desc, key
+     limit ${limit}`);
+  return rows.map(({ latest: { name = "", key, count, rate }, in_use: inUse, waiting }) => {
+    return { name, key, count, rate, inUse, waitingCount: waiting };
+  });
 }
 
 /** Deletes what ended runs have left. @returns how many */

@@ -72,6 +72,10 @@ export const QUEUE_CASES = {
   limitList: {
     shows: [rest("GET /api/v1/limits"), rpc(LimitServiceService.list, nothing)],
   },
+  // Neither namespace has any. step-limits.slow.test.ts tests the isolation.
+  stepLimitList: {
+    same: [rest("GET /api/v1/step-limits"), rpc(LimitServiceService.listSteps, nothing)],
+  },
   limitPut: {
     changes: [
       rest("PUT /api/v1/limits/{name}", { param: () => "their-limit", body: { count: 2 } }),

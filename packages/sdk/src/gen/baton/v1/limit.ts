@@ -27,6 +27,27 @@ export interface ListLimitsResponse {
   limits: JobLimit[];
 }
 
+export interface ListStepLimitsRequest {
+}
+
+export interface ListStepLimitsResponse {
+  limits: StepLimitUse[];
+}
+
+/** One key of a limit of steps. Its count and rate are those of its latest step. */
+export interface StepLimitUse {
+  name: string;
+  key?: string | undefined;
+  count?: number | undefined;
+  rate:
+    | JobRate
+    | undefined;
+  /** Permits of running steps. */
+  inUse: number;
+  /** Steps that wait for it. */
+  waitingCount: number;
+}
+
 export interface JobLimit {
   name: string;
   /** Only for jobs of this queue. "": of all. */
@@ -184,6 +205,219 @@ export const ListLimitsResponse: MessageFns<ListLimitsResponse> = {
   fromPartial<I extends Exact<DeepPartial<ListLimitsResponse>, I>>(object: I): ListLimitsResponse {
     const message = createBaseListLimitsResponse();
     message.limits = object.limits?.map((e) => JobLimit.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseListStepLimitsRequest(): ListStepLimitsRequest {
+  return {};
+}
+
+export const ListStepLimitsRequest: MessageFns<ListStepLimitsRequest> = {
+  encode(_: ListStepLimitsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListStepLimitsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListStepLimitsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListStepLimitsRequest>, I>>(base?: I): ListStepLimitsRequest {
+    return ListStepLimitsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListStepLimitsRequest>, I>>(_: I): ListStepLimitsRequest {
+    const message = createBaseListStepLimitsRequest();
+    return message;
+  },
+};
+
+function createBaseListStepLimitsResponse(): ListStepLimitsResponse {
+  return { limits: [] };
+}
+
+export const ListStepLimitsResponse: MessageFns<ListStepLimitsResponse> = {
+  encode(message: ListStepLimitsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.limits) {
+      StepLimitUse.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListStepLimitsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListStepLimitsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.limits.push(StepLimitUse.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListStepLimitsResponse>, I>>(base?: I): ListStepLimitsResponse {
+    return ListStepLimitsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListStepLimitsResponse>, I>>(object: I): ListStepLimitsResponse {
+    const message = createBaseListStepLimitsResponse();
+    message.limits = object.limits?.map((e) => StepLimitUse.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStepLimitUse(): StepLimitUse {
+  return { name: "", key: undefined, count: undefined, rate: undefined, inUse: 0, waitingCount: 0 };
+}
+
+export const StepLimitUse: MessageFns<StepLimitUse> = {
+  encode(message: StepLimitUse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.key !== undefined) {
+      writer.uint32(18).string(message.key);
+    }
+    if (message.count !== undefined) {
+      writer.uint32(24).int32(message.count);
+    }
+    if (message.rate !== undefined) {
+      JobRate.encode(message.rate, writer.uint32(34).fork()).join();
+    }
+    if (message.inUse !== 0) {
+      writer.uint32(40).int32(message.inUse);
+    }
+    if (message.waitingCount !== 0) {
+      writer.uint32(48).int32(message.waitingCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StepLimitUse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStepLimitUse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.rate = JobRate.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.inUse = reader.int32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.waitingCount = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StepLimitUse>, I>>(base?: I): StepLimitUse {
+    return StepLimitUse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StepLimitUse>, I>>(object: I): StepLimitUse {
+    const message = createBaseStepLimitUse();
+    message.name = object.name ?? "";
+    message.key = object.key ?? undefined;
+    message.count = object.count ?? undefined;
+    message.rate = (object.rate !== undefined && object.rate !== null) ? JobRate.fromPartial(object.rate) : undefined;
+    message.inUse = object.inUse ?? 0;
+    message.waitingCount = object.waitingCount ?? 0;
     return message;
   },
 };
@@ -657,6 +891,15 @@ export const LimitServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** The limits that steps of functions hold or wait for now: the 100 keys with the most waiting steps. */
+    listSteps: {
+      name: "ListSteps",
+      requestType: ListStepLimitsRequest as typeof ListStepLimitsRequest,
+      requestStream: false,
+      responseType: ListStepLimitsResponse as typeof ListStepLimitsResponse,
+      responseStream: false,
+      options: {},
+    },
     /** Creates or replaces a limit. It holds for new jobs, and within seconds for those that wait. */
     put: {
       name: "Put",
@@ -690,6 +933,18 @@ export const LimitServiceService = {
     responseSerialize: (value: ListLimitsResponse): Buffer => Buffer.from(ListLimitsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListLimitsResponse => ListLimitsResponse.decode(value),
   },
+  /** The limits that steps of functions hold or wait for now: the 100 keys with the most waiting steps. */
+  listSteps: {
+    path: "/baton.v1.LimitService/ListSteps" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListStepLimitsRequest): Buffer =>
+      Buffer.from(ListStepLimitsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListStepLimitsRequest => ListStepLimitsRequest.decode(value),
+    responseSerialize: (value: ListStepLimitsResponse): Buffer =>
+      Buffer.from(ListStepLimitsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListStepLimitsResponse => ListStepLimitsResponse.decode(value),
+  },
   /** Creates or replaces a limit. It holds for new jobs, and within seconds for those that wait. */
   put: {
     path: "/baton.v1.LimitService/Put" as const,
@@ -715,6 +970,8 @@ export const LimitServiceService = {
 export interface LimitServiceServer extends UntypedServiceImplementation {
   /** By name, each with the keys that are used most. */
   list: handleUnaryCall<ListLimitsRequest, ListLimitsResponse>;
+  /** The limits that steps of functions hold or wait for now: the 100 keys with the most waiting steps. */
+  listSteps: handleUnaryCall<ListStepLimitsRequest, ListStepLimitsResponse>;
   /** Creates or replaces a limit. It holds for new jobs, and within seconds for those that wait. */
   put: handleUnaryCall<JobLimit, JobLimit>;
   /** Deletes a limit. Jobs that wait for it go on. */
@@ -737,6 +994,22 @@ export interface LimitServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListLimitsResponse) => void,
+  ): ClientUnaryCall;
+  /** The limits that steps of functions hold or wait for now: the 100 keys with the most waiting steps. */
+  listSteps(
+    request: ListStepLimitsRequest,
+    callback: (error: ServiceError | null, response: ListStepLimitsResponse) => void,
+  ): ClientUnaryCall;
+  listSteps(
+    request: ListStepLimitsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListStepLimitsResponse) => void,
+  ): ClientUnaryCall;
+  listSteps(
+    request: ListStepLimitsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListStepLimitsResponse) => void,
   ): ClientUnaryCall;
   /** Creates or replaces a limit. It holds for new jobs, and within seconds for those that wait. */
   put(request: JobLimit, callback: (error: ServiceError | null, response: JobLimit) => void): ClientUnaryCall;

@@ -1,13 +1,13 @@
-import type { JobLimitView, WhenFull } from "@baton/sdk";
+import { BatonError, type JobLimitView, type StepLimitUse, type WhenFull } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseInteger, parseRate } from "../../input/option-values.ts";
-import { note, writeView } from "../../output/output.ts";
-import type { Column } from "../../output/table.ts";
+import { note, writeLine, writeView } from "../../output/output.ts";
+import { tableText, type Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { durationText } from "../../output/time-text.ts";
-import { deleteCommand, tableCommand } from "../../resource-commands.ts";
+import { deleteCommand } from "../../resource-commands.ts";
 
 const WHEN_FULL: readonly WhenFull[] = ["wait", "refuse", "drop", "replace"];
 
@@ -21,12 +21,26 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return tableCommand("list", "Lists limits, each with the keys that are used most.", {
-    read: (client) => client.limits.list(),
-    columns: COLUMNS,
-    none: "No limits. Create one: baton limits set <name> <count>",
-    json: limitJson,
+  return clientCommand(
+    "list",
+    "Lists limits, each with the keys that are used most, and the limits that steps hold or wait for.",
+  ).action(async (flags: ClientFlags) => {
+    const [items, steps] = await useClient(flags, (client) =>
+      Promise.all([client.limits.list(), client.limits.listSteps().catch(noneOnOlderServer)]),
+    );
+    if (flags.json) return writeView({ items: items.map(limitJson), steps });
+    const tables = [
+      ...(items.length > 0 ? [tableText(COLUMNS, items)] : []),
+      ...(steps.length > 0 ? [tableText(STEP_COLUMNS, steps)] : []),
+    ];
+    if (tables.length === 0) return note("No limits. Create one: baton limits set <name> <count>");
+    await writeLine(tables.join("\n\n"));
   });
+}
+
+function noneOnOlderServer(error: unknown): readonly StepLimitUse[] {
+  if (error instanceof BatonError && error.code === "route_not_found") return [];
+  throw error;
 }
 
 interface SetFlags extends ClientFlags {
@@ -77,7 +91,7 @@ function setCommand(): Command {
     });
 }
 
-function countText({ count, rate, weight, whenFull }: JobLimitView): string {
+function countText({ count, rate, weight, whenFull }: Partial<JobLimitView>): string {
   const parts = [
     count === undefined ? "" : `${count} at the same time`,
     whenFull === undefined ? "" : `then ${whenFull}`,
@@ -98,6 +112,14 @@ const COLUMNS: readonly Column<JobLimitView>[] = [
     cell: ({ keys }) => keys.map(({ key, inUse }) => `${key || "all"}: ${inUse}`).join(", "),
     isElastic: true,
   },
+];
+
+const STEP_COLUMNS: readonly Column<StepLimitUse>[] = [
+  { head: "STEP LIMIT", cell: ({ name }) => name },
+  { head: "LETS RUN", cell: countText },
+  { head: "KEY", cell: ({ key }) => key ?? "", isElastic: true },
+  { head: "IN USE", cell: ({ inUse }) => String(inUse), align: "right" },
+  { head: "WAITING", cell: ({ waitingCount }) => String(waitingCount), align: "right" },
 ];
 
 function limitJson(limit: JobLimitView): object {

@@ -85,3 +85,19 @@ export const Limit = resource(
   { $id: "Limit", description: "A concurrency limit, rate limit or fair share." },
 );
 export type JobLimitView = View<typeof Limit>;
+
+export const StepLimitUse = resource(
+  {
+    name: Type.String(),
+    key: optional(Type.String()),
+    count: limitOptions.count,
+    rate: Limit.properties.rate,
+    inUse: Type.Integer({ description: "Permits of running steps." }),
+    waitingCount: Type.Integer({ description: "Steps that wait for it." }),
+  },
+  {
+    $id: "StepLimitUse",
+    description: "One key of a limit of steps. Its count and rate are those of its latest step.",
+  },
+);
+export type StepLimitUseView = View<typeof StepLimitUse>;
