@@ -1,12 +1,12 @@
 /** Operations that submit, cancel and redrive jobs. */
 import { AppError, type BadJob } from "../../base/errors.ts";
+import { uuidOf, type RequestId } from "../../base/job-id.ts";
 import { namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
 import { checkFilter, checkReason } from "../domain/check-spec.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
-import { uuidOf, type RequestId } from "../domain/request-id.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import { jobOwner } from "../store/jobs/job-change.ts";
 import { jobPresent } from "../store/jobs/job-enqueue.ts";

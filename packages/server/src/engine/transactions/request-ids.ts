@@ -1,10 +1,9 @@
 /** Recovers the lost answer of a call that had a request id. The protocol is in receipt.ts. */
 import { AppError } from "../../base/errors.ts";
-import { isUuid } from "../../base/job-id.ts";
+import { isUuid, uuidOf, type RequestId } from "../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
-import { uuidOf, type RequestId } from "../domain/request-id.ts";
 import {
   isReceiptConflict,
   receiptFind,

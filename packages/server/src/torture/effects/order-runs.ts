@@ -121,7 +121,7 @@ class Order {
     const run = this.#options.client.runs.handle(this.id);
     return {
       reply: (name, payload) =>
-        this.#insist(() => run.ask({ name, id: `${name} ${String(payload)}` })),
+        this.#insist(() => run.ask({ name, payload, id: `${name} ${String(payload)}` })),
       published: (name) => this.#insist(async () => (await run.state(name)) ?? 0),
     };
   }

@@ -1,13 +1,12 @@
 /** Operations that steer and repair runs. All throw AppError run_not_found. */
 import { AppError } from "../../base/errors.ts";
-import { isUuid } from "../../base/job-id.ts";
+import { isUuid, type RequestId } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
 import type { JobError } from "../../engine/domain/job.ts";
-import type { RequestId } from "../../engine/domain/request-id.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import { approvedStep } from "../domain/approvals/approval-link.ts";

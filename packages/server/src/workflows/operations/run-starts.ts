@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 
 import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../base/errors.ts";
-import { newJobId } from "../../base/job-id.ts";
+import { newJobId, uuidOf, type RequestId } from "../../base/job-id.ts";
 import { fingerprintsOf } from "../../base/json/fingerprints.ts";
 import { BULK_RUNS_MAX, RUN_DEPTH_MAX } from "../../base/limits.ts";
 import { checkWorkName, type SpecProblem } from "../../base/names.ts";
@@ -13,7 +13,6 @@ import { withRetry } from "../../db/retry.ts";
 import { untidyRunOptions } from "../../engine/domain/check-options.ts";
 import { checkRunOptions } from "../../engine/domain/check-spec.ts";
 import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
-import { uuidOf, type RequestId } from "../../engine/domain/request-id.ts";
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";

@@ -1,5 +1,5 @@
 /** What people do to runs. */
-import type { RequestId } from "../../engine/domain/request-id.ts";
+import type { RequestId } from "../../base/job-id.ts";
 import { stepOf } from "../domain/decider/refusals.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
 import {

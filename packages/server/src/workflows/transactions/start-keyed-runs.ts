@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
+import type { RequestId } from "../../base/job-id.ts";
 import type { Fingerprints } from "../../base/json/fingerprints.ts";
 import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { Debounce } from "../../engine/domain/job-spec.ts";
-import type { RequestId } from "../../engine/domain/request-id.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 import {
   idempotencyClaim,

@@ -52,10 +52,20 @@ export const MESSAGE_CASES = {
   messageAsk: {
     shows: [
       rest("POST /api/v1/messages/ask", {
-        bodyOf: ({ runIds }) => ({ ...NOTE, to: runIds.paused, waitMs: 0 }),
+        bodyOf: ({ runIds }) => ({
+          ...NOTE,
+          to: runIds.paused,
+          payload: marker("request"),
+          waitMs: 0,
+        }),
       }),
       rpc(RunServiceService.ask, ({ runIds }) =>
-        SendMessageRequest.fromPartial({ ...NOTE, to: { runId: runIds.paused }, waitMs: 0 }),
+        SendMessageRequest.fromPartial({
+          ...NOTE,
+          to: { runId: runIds.paused },
+          payload: Buffer.from(markerJson("request")),
+          waitMs: 0,
+        }),
       ),
     ].map(repeating),
   },

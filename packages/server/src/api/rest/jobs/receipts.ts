@@ -9,10 +9,9 @@ import type { FastifyRequest } from "fastify";
 
 import { AppError } from "../../../base/errors.ts";
 import { optional } from "../../../base/schema.ts";
-import { isUuid } from "../../../base/job-id.ts";
+import { isUuid, type RequestId } from "../../../base/job-id.ts";
 import { contentOf } from "../../../base/json/fingerprints.ts";
 import { show } from "../../../base/names.ts";
-import type { RequestId } from "../../../engine/domain/request-id.ts";
 
 export const requestId = optional(
   Type.String({

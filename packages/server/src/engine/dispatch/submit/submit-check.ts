@@ -1,6 +1,6 @@
 /** Checks the jobs of a call, and finds their tasks and lanes. */
 import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
-import { newJobId } from "../../../base/job-id.ts";
+import { newJobId, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
 import { checkSpec, maxAttemptsOf } from "../../domain/check-spec.ts";
@@ -14,7 +14,6 @@ import {
   queueOf,
   repeatedKey,
 } from "../../domain/new-job.ts";
-import type { RequestId } from "../../domain/request-id.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { wantsText } from "../../domain/wants.ts";
 import type { NewJob } from "../../store/jobs/job-enqueue.ts";

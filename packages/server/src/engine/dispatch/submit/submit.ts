@@ -2,6 +2,7 @@
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
 import type { BadJob } from "../../../base/errors.ts";
+import type { RequestId } from "../../../base/job-id.ts";
 import {
   BATCH_BYTES_MAX,
   DATABASE_WAIT_MS_MAX,
@@ -15,7 +16,6 @@ import { isolateCalls } from "../../../db/isolate.ts";
 import { withinMs, withRetry } from "../../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { hasKey } from "../../domain/new-job.ts";
-import type { RequestId } from "../../domain/request-id.ts";
 import { valuesOwn, refersToValues } from "../../store/value-owner.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { enqueueAgain } from "../../transactions/enqueue-keyed.ts";

@@ -8,12 +8,12 @@
  * The receipt of an id that starts with `ffffffff` is held until its caller releases it. The outbox's relay may be down for any time before it
  * sends a request again.
  */
+import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
 import { bigintArray, integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { isDuplicateError } from "../../../db/errors.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { uuidOf, type RequestId } from "../../domain/request-id.ts";
 
 /** A job or run in the answer to a call. */
 export interface ReceiptItem {
