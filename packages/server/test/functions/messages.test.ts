@@ -399,7 +399,8 @@ describe("messages", { timeout: 120_000 }, () => {
   it("work in testFunction", async () => {
     const run = await testFunction(ledger, null);
 
-    assert.deepEqual(await run.ask(add("a", "race")), ["a"]);
+    assert.deepEqual(await run.ask({ ...add("a", "race"), id: "1" }), ["a"]);
+    await assert.rejects(run.send({ ...add("b"), id: "1" }), { code: "idempotency_conflict" });
     await assert.rejects(run.ask(add("b", "ignore")), { code: "no_reply" });
     assert.deepEqual(await run.ask(add("c", "end")), ["a", "c"]);
     assert.deepEqual(run.published("texts"), ["a", "c"]);

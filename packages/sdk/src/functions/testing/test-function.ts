@@ -1,6 +1,6 @@
 /** Runs a durable function in memory with the runtime of workers, and replays it from its start after every result. */
 import { randomUUID } from "node:crypto";
-import { inspect } from "node:util";
+import { inspect, isDeepStrictEqual } from "node:util";
 
 import { BatonError } from "../../base/errors.ts";
 import { jsonText } from "../../base/json-text.ts";
@@ -72,6 +72,7 @@ class MemoryRun implements TestRun<never> {
   /** What earlier replays of this code have asked for, by step. */
   readonly #seen = new Map<string, string>();
   /** By message id. */
+  readonly #sent = new Map<string, unknown>();
   readonly #replies = new Map<string, Promise<Buffer | undefined>>();
   #code: DurableFunction;
   #isOriginal = true;
@@ -124,9 +125,17 @@ class MemoryRun implements TestRun<never> {
   async send(message: RunMessage): Promise<void> {
     checkRunMessage(message);
     const { name, payload = null, id = randomUUID() } = message;
-    if (this.#replies.has(id)) return;
     const bytes = Buffer.from(jsonText("payload", payload));
-    await this.#command(() => void this.#replies.set(id, this.#server.message(name, bytes)));
+    const content = [name, parseTrusted(bytes, "payload")];
+    if (this.#sent.has(id)) {
+      if (isDeepStrictEqual(this.#sent.get(id), content)) return;
+      const conflict = `The message id ${id} was used with another name or payload.`;
+      throw new BatonError("idempotency_conflict", conflict);
+    }
+    await this.#command(() => {
+      this.#sent.set(id, content);
+      this.#replies.set(id, this.#server.message(name, bytes));
+    });
   }
 
   async ask<Reply>({ id = randomUUID(), ...message }: RunMessage): Promise<Reply> {
