@@ -2,9 +2,10 @@
 import { BatonError, refuse } from "../base/errors.ts";
 import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
+import { checkedTimeoutMs, pause } from "../base/timeout.ts";
 import type { Durations } from "../time/duration.ts";
 import { eventParser } from "./event-parser.ts";
-import { checkTimeout, pause, Watchdog } from "./watchdog.ts";
+import { Watchdog } from "./watchdog.ts";
 
 export interface HttpOptions extends Durations<"timeout"> {
   /** Of the server's HTTP port, without `/api/v1`. */
@@ -23,7 +24,7 @@ interface Credentials {
 
 /** Encrypts the payloads of requests, and decrypts those of responses. */
 export interface HttpCodec {
-  seal(path: string, body: string): Promise<string>;
+  seal(path: string, body: string, isCompared?: boolean): Promise<string>;
   open(text: string): Promise<string>;
 }
 
@@ -37,6 +38,8 @@ interface Call {
   readonly waitMs?: number;
   /** An earlier call has delivered the same request. */
   readonly isSent?: boolean;
+  /** The server compares its payloads with those of other calls. @default it has an idempotency key */
+  readonly isCompared?: boolean;
 }
 
 export interface Watch {
@@ -73,11 +76,10 @@ export class Http {
     const { url, fetch: given, timeoutMs = CALL_TIMEOUT_MS_DEFAULT } = options;
     if (typeof url !== "string" || !/^(?:https?:\/\/[^/?#@\s]+)?(?:\/[^?#]*)?$/i.test(url))
       refuse("url must be an address such as https://baton.example.com, without user or query");
-    checkTimeout(timeoutMs);
     this.#base = `${url.replace(/\/$/, "")}/api/v1`;
     // Browsers refuse `fetch` as a method of another object.
     this.#fetch = (address, init) => (given ?? fetch)(address, init);
-    this.#timeoutMs = timeoutMs;
+    this.#timeoutMs = checkedTimeoutMs(timeoutMs);
     this.#credentials = credentials;
   }
 
@@ -96,7 +98,9 @@ export class Http {
   async call<Answer>(method: Method, path: string, given: Call = {}): Promise<Answer> {
     const { codec } = this;
     const isSealed = codec !== undefined && method === "POST" && typeof given.body === "string";
-    const call = isSealed ? { ...given, body: await codec.seal(path, given.body) } : given;
+    const call = isSealed
+      ? { ...given, body: await codec.seal(path, given.body, given.isCompared) }
+      : given;
     const [text, answer] = await this.exchange(method, path, call, async (response) => {
       const read = response.status === 204 ? "null" : await response.text();
       return [read, this.#parse(read)] as const;

@@ -1,6 +1,6 @@
 /** Operations that steer and repair runs. All throw AppError run_not_found. */
 import { AppError } from "../../base/errors.ts";
-import { isUuid } from "../../base/job-id.ts";
+import { isUuid, type RequestId } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
@@ -93,7 +93,7 @@ export const RUN_CHANGES = {
       context: WorkflowContext,
       runId: string,
       { name, payload, id, error, execution }: Signal,
-      requestId?: string,
+      requestId?: RequestId,
     ) => {
       const { db, namespaceId, caller: by } = context;
       const signal = { signal: name, payload: readJson(payload), id, error, execution, by };

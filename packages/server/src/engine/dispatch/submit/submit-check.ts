@@ -1,6 +1,6 @@
 /** Checks the jobs of a call, and finds their tasks and lanes. */
 import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
-import { newJobId } from "../../../base/job-id.ts";
+import { newJobId, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
 import { checkSpec, maxAttemptsOf } from "../../domain/check-spec.ts";
@@ -48,7 +48,7 @@ export interface SubmitCall {
   readonly caller?: Caller;
   /** The tasks that the caller is restricted to. Absent: all. */
   readonly callerTasks?: ReadonlySet<string> | undefined;
-  readonly requestId?: string | undefined;
+  readonly requestId?: RequestId | undefined;
   readonly resolve: (results: readonly SubmitResult[]) => void;
   readonly reject: (error: unknown) => void;
 }

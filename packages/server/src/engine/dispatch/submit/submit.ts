@@ -2,6 +2,7 @@
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
 import type { BadJob } from "../../../base/errors.ts";
+import type { RequestId } from "../../../base/job-id.ts";
 import {
   BATCH_BYTES_MAX,
   DATABASE_WAIT_MS_MAX,
@@ -86,7 +87,7 @@ export class Submissions {
     { namespaceId, caller: { tasks: callerTasks } }: Scope,
     specs: readonly JobSpec[],
     unread: readonly BadJob[] = [],
-    requestId?: string,
+    requestId?: RequestId,
   ): Promise<readonly SubmitResult[]> {
     const caller = { hasLeft: false };
     // The time to make new lanes and to wait for other batches counts too: each may take as long by itself.
