@@ -16,6 +16,7 @@ import { messageOf, wireError } from "../worker/job-error.ts";
 import { isOfPayload, type ClientValues, type OpenOptions } from "./client-values.ts";
 import type { Codec } from "./codec.ts";
 import { mayContinueChild, withEarlierInput } from "./earlier-input.ts";
+import { membersOf } from "./json-scanner.ts";
 import { hasMarker } from "./message-payloads.ts";
 import { escapeOpaque, unreadableDelayMs } from "./opaque.ts";
 import { seal, sealMembers, type Sealing, type ValueLimits } from "./seal.ts";
@@ -232,7 +233,11 @@ export class AttemptValues {
           attempt,
           async (one) =>
             (await this.#repeatedCall(attempt, record, request)) ??
-            sealMembers(request, { ...one, namesSecrets }),
+            sealMembers(request, {
+              ...one,
+              namesSecrets,
+              isCompared: await hasMessageId(record, request),
+            }),
         ));
       return { ...given, record: { ...record, output }, request: own, returned };
     } catch (cause) {
@@ -270,4 +275,10 @@ function endingOf({ task, attempt, input }: LeasedJob, cause: unknown): Ending {
   }
   if (isOfPayload(cause)) return { kind: "failed", error };
   return { kind: "snoozed", delayMs: unreadableDelayMs(attempt), error };
+}
+
+/** The server compares the payloads of messages with one id. */
+async function hasMessageId({ kind }: StepRecord, request: Buffer): Promise<boolean> {
+  if (kind !== "send" && kind !== "ask") return false;
+  return (await membersOf(request, 0)).some(({ name }) => name === "id");
 }

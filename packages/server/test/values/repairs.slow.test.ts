@@ -93,7 +93,7 @@ describe("a run with opaque values", () => {
     const { runs } = server.connect({ namespace: options.namespace, codec: KEY });
     const first = await server.work({ ...options, codec: KEY });
     const { id } = await runs.start(order, null);
-    await until(async () => (await runs.get(id)).steps.length === 2);
+    await until(async () => (await runs.get(id)).steps.some(({ name }) => name === "signal:paid"));
     await first.drain();
     await runs.cancel(id);
     const warnings: string[] = [];
@@ -105,6 +105,22 @@ describe("a run with opaque values", () => {
     await server.work({ ...options, codec: KEY });
 
     assert.deepEqual([(await runs.wait(id)).state, effects], ["cancelled", ["charge", "refund"]]);
+  });
+
+  it("cannot send two encrypted payloads with one message id", async () => {
+    const inbox = workflow({ name: "inbox", run: (_input, ctx) => ctx.waitFor("never") });
+    const to = { workflow: "inbox", key: "one", start: {} };
+    const sender = workflow({
+      name: "sender",
+      run: (payload: number, ctx) => ctx.send("send", to, { name: "pay", id: "1", payload }),
+    });
+    const options = { namespace: "sending", codec: KEY };
+    await server.work({ ...options, workflows: [inbox, sender] });
+    const { runs } = server.connect(options);
+    const send = async (cents: number) => (await runs.start(sender, cents)).result();
+
+    assert.deepEqual(await send(100), await send(100));
+    await assert.rejects(send(200), /another name or payload/);
   });
 
   it("owns the input that a debounce gives it", async () => {
