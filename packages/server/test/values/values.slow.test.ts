@@ -135,7 +135,10 @@ describe("opaque values", () => {
       steps: (flow) => flow.task("step", echo, reference).output,
     });
     for (const options of [{}, { namespace: "secure", codec: KEY }]) {
-      const run = await createFetchClient({ url: server.url, ...options }).runs.start(definition);
+      const run = await createFetchClient({ url: server.url, ...options }).runs.start(
+        definition,
+        null,
+      );
       assert.deepEqual(await run.result(), reference);
     }
   });

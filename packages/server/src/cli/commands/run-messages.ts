@@ -68,7 +68,7 @@ function messageCommand(name: string, description: string): Command {
     .argument("<name>", "name of the message")
     .argument("[payload]", 'JSON; "-" reads it from standard input (default: null)')
     .option("--start <input>", "JSON: start a run with this input if the key has no unfinished one")
-    .option("--id <id>", "deduplication id: a second message with the same id is ignored");
+    .option("--id <id>", "deduplication id: a repeat is ignored, and another payload is refused");
 }
 
 function addressOf(run: string, { key, start }: MessageFlags): RunAddress {

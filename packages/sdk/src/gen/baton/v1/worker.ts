@@ -267,7 +267,7 @@ export interface ProgressReport {
     | Buffer
     | undefined;
   /**
-   * The attempt moves or encodes values. Its timeouts wait for up to 5 minutes, and start anew when this becomes false. After either
+   * The attempt moves values or its last chunks. Its timeouts wait for up to 5 minutes, and start anew when this becomes false. After either
    * value, the server leaves the end of a grace period to the worker for 5 minutes. Repeat true on a new connection.
    */
   isTransferring?: boolean | undefined;
