@@ -1,6 +1,6 @@
 /** `ctx.race`: records the winner, and sees to the losers. */
 import type { Replay } from "./replay.ts";
-import { currentScope, instantly, isWait, type Branch, type Step } from "./step.ts";
+import { currentScope, instantly, isWait, type Branch, type Step, type StepSpec } from "./step.ts";
 import { signalOf } from "./unread-signals.ts";
 import type { RaceBranch } from "./workflow-context.ts";
 
@@ -30,6 +30,8 @@ export async function race(
       .toSorted((a, b) => endOf(a) - endOf(b))
       .map(({ key, promise }) => settled(promise).then(() => key)),
   );
+  const decisive = runners.find(({ key }) => key === first)?.step ?? replay.delivered;
+  const { arrival } = history.steps.get(decisive?.name ?? "") ?? {};
   const recorded = history.steps.get(trail.nameOf(name));
   const expected = runners.find(({ key }) => JSON.stringify(key) === String(recorded?.output));
   const losers = runners
@@ -39,7 +41,7 @@ export async function race(
   // A signal can reach a loser before its cancellation does. The next wait must get it.
   await Promise.all(losers.map(({ promise }) => settled(promise)));
   if (recorded === undefined) throwIfStopped();
-  const winner = await record(replay, name, first, losers).catch((error: unknown) => {
+  const winner = await record(replay, { name, arrival }, first, losers).catch((error: unknown) => {
     // The race has itself been cancelled, so nothing reads its signals.
     for (const step of [...losers, ...runners.flatMap((one) => one.step ?? [])])
       if (step.spec.kind === "signal" && !replay.open.has(step.name))
@@ -54,7 +56,7 @@ export async function race(
 
 async function record(
   replay: Replay,
-  name: string,
+  { name, arrival }: Pick<StepSpec, "name" | "arrival">,
   first: string,
   losers: readonly Step[],
 ): Promise<string> {
@@ -66,6 +68,7 @@ async function record(
     kind: "race",
     work: instantly(() => first),
     winner: first,
+    arrival,
     returned,
   });
   // A later request may be about something else, so the decision cannot pass to it.

@@ -63,6 +63,7 @@ export class Replay {
   #after = 0;
   #delivered: Step | undefined;
   #newest: Step | undefined;
+  #openedCount = 0;
   #version = 0;
   #workCount = 0;
   #refusalCount = 0;
@@ -189,6 +190,8 @@ export class Replay {
       if (!this.history.steps.has(step.name)) step.previous = previous;
       if (previous?.promise.observerCount === 0) this.superseded.push(previous);
       this.listeners.set(spec.name, step);
+      // A race that is already won lets the function go on without a record.
+      queueMicrotask(() => (step.openedCount = this.#openedCount));
     }
     return this.#open(step);
   }
@@ -285,6 +288,7 @@ export class Replay {
 
   #open(step: Step): Step {
     this.#newest = step;
+    this.#openedCount += 1;
     this.#steps.set(step.promise, step);
     this.open.set(step.name, step);
     if (step.isWork) this.#workCount += 1;
@@ -312,7 +316,10 @@ export class Replay {
     const { cancellation } = step;
     this.#forget(step);
     if (!isAdded) [this.#after, this.#delivered] = [number, step];
-    step.isBypassed = this.#newest?.after !== step.after || this.#ending !== undefined;
+    step.isBypassed =
+      this.#newest?.after !== step.after ||
+      this.#openedCount > step.openedCount ||
+      this.#ending !== undefined;
     // A stopped run passes over added steps.
     const isDone =
       state === "succeeded" || state === "skipped" || (isAdded && state === "cancelled");

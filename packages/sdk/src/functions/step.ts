@@ -18,7 +18,7 @@ export interface StepSpec {
   /** It repeats the step that it compensates, under that step's key. */
   readonly isRecovery?: boolean | undefined;
   readonly returned?: ReturnedSignal[] | undefined;
-  /** Of a reply: that of its message. */
+  /** Of a reply: that of its message. Of a race: that of the signal which has won it. */
   readonly arrival?: number | undefined;
   /** Of a race. */
   readonly winner?: string | undefined;
@@ -141,6 +141,8 @@ export class Step {
   isInPlainRace = false;
   /** The function went on while it was open, and created no step when it ended. */
   isBypassed = false;
+  /** Of a wait for a signal: how many steps had been opened when the code that made it first awaited something. */
+  openedCount = Infinity;
   /** Of a signal: the wait before it, until it is known whether the function has read that one. */
   previous: Step | undefined;
   /** Of a wait that has lost a race: the one that continues it in a later race. */

@@ -65,8 +65,13 @@ function mayMiss({ history, listeners, superseded, trail, after: last }: Replay)
   const steps = [...history.steps.values()];
   const reactedTo = new Set([last, ...steps.map(({ after }) => after)]);
   const cutOff = new Set(steps.flatMap(({ state, after }) => (state === "succeeded" ? [] : after)));
+  const winners = new Set(steps.flatMap(({ kind, arrival }) => (kind === "race" ? arrival : [])));
   return steps.some(
-    ({ kind, output, number, after }) =>
-      kind === "signal" && output !== undefined && !reactedTo.has(number) && cutOff.has(after),
+    ({ kind, output, number, after, arrival }) =>
+      kind === "signal" &&
+      output !== undefined &&
+      !reactedTo.has(number) &&
+      !winners.has(arrival) &&
+      cutOff.has(after),
   );
 }

@@ -62,6 +62,8 @@ export class Attempt {
   hasStreams: boolean;
   /** Made for its first opaque value. */
   transfers: Transfers | undefined;
+  /** Its handler has returned, and the result is being stored. */
+  isSealing = false;
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 

@@ -87,6 +87,14 @@ export class Attempts {
     return this.#runningCount;
   }
 
+  /** Those that end with the lease. A result that is only being sent is kept like an outcome, unless the worker is shutting down. */
+  needingLease(): readonly Attempt[] {
+    return [...this.#byJob.values()].filter(
+      ({ phase, isSealing, chunks }) =>
+        phase === "running" && !(this.#isTaking && (isSealing || chunks?.isClosed === true)),
+    );
+  }
+
   /** Whether nothing is held: nothing waits or runs, and every outcome is acknowledged. */
   get isIdle(): boolean {
     return this.#byJob.size === 0;
@@ -207,7 +215,7 @@ export class Attempts {
    */
   fence(): number {
     this.#noteBlock();
-    const running = [...this.#byJob.values()].filter(({ phase }) => phase === "running");
+    const running = this.needingLease();
     for (const attempt of this.slots.clear()) this.#byJob.delete(attempt.job.jobId);
     for (const attempt of running) {
       attempt.stop("lease_lost", LEASE_LOST_MESSAGE);
@@ -325,6 +333,7 @@ export class Attempts {
       secrets === undefined ? told : withoutSecrets(told, new Redactor(secrets.secrets));
     if (ending.kind !== "succeeded" || !values.needsSealing(ending.result))
       return this.#end(attempt, ending, thrown);
+    attempt.isSealing = true;
     void values.sealResult(attempt, ending.result).then((sealed) => {
       if (attempt.phase === "running")
         this.#end(attempt, sealed.kind === "succeeded" ? { ...ending, ...sealed } : sealed);

@@ -49,6 +49,34 @@ describe("a worker that loses its connection", () => {
     assert.equal(outcomes[0]?.result?.toString(), '"survived"');
   });
 
+  it("keeps a result whose upload or chunks outlast its lease, until it is stopped", async (t) => {
+    const manual = new ManualTask();
+    const { server, clock, worker, reconnect } = await aWorker(t, {
+      tasks: [manual.task],
+      slots: 3,
+    });
+    void worker.start();
+    const first = await server.connection();
+    await first.welcome({ features: "streams", payloadBytesMax: 100, valueBytesMax: 10_000 });
+    first.jobs(...[1, 2, 3].map((number) => aLeasedJob({ jobId: jobId(number), task: "manual" })));
+    (await manual.runs.take()).resolve("x".repeat(1_000));
+    const writing = await manual.runs.take();
+    writing.resolve(writing.ctx.stream("out").write(1));
+    const running = await manual.runs.take();
+    await first.next("streamAppends");
+
+    clock.advance(60_000);
+    await reconnect();
+
+    const { held } = await (await server.connection()).next("hello");
+    assert.deepEqual(
+      held.map((one) => one.jobId),
+      [jobId(1), jobId(2)],
+    );
+    assert.ok(running.ctx.signal.reason instanceof LeaseLost);
+    await worker.stop();
+  });
+
   it("tells a server when its slots have changed, and goes on with what it runs", async (t) => {
     const manual = new ManualTask();
     const { server, worker, reconnect } = await aWorker(t, { tasks: [manual.task], slots: 1 });

@@ -382,7 +382,7 @@ class StreamWorker implements Worker {
    * fear: what waits does not start before there is a lease again.
    */
   #loseLease(): void {
-    if (this.#attempts.runningCount > 0) {
+    if (this.#attempts.needingLease().length > 0) {
       this.#figures.leaseLosses += 1;
       const lostCount = this.#attempts.fence();
       const message = "the lease expired: all handlers were aborted and abandoned";
@@ -406,7 +406,11 @@ class StreamWorker implements Worker {
   #flush(): void {
     const now = this.#environment.clock.now();
     // After a stop of the whole process the timer may be late; nothing must be reported in between.
-    if (this.#wasEverWelcomed && this.#attempts.runningCount > 0 && this.#lease.isOver(now)) {
+    if (
+      this.#wasEverWelcomed &&
+      this.#lease.isOver(now) &&
+      this.#attempts.needingLease().length > 0
+    ) {
       return this.#loseLease();
     }
     while (this.#session?.isWritable === true) {

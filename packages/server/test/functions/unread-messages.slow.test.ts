@@ -14,9 +14,16 @@ const HABITS: Record<string, (ctx: WorkflowContext) => Promise<unknown>> = {
   ignored: (ctx) => (void letterOf(ctx), goOn(ctx)),
   raced: (ctx) => Promise.race([letterOf(ctx), ctx.now()]).then(() => goOn(ctx)),
   chained: (ctx) => Promise.race([letterOf(ctx).then(String), ctx.now()]).then(() => goOn(ctx)),
+  outrun: (ctx) => Promise.race([Promise.resolve(), letterOf(ctx)]).then(() => goOn(ctx)),
+  outrunChained: (ctx) =>
+    Promise.race([Promise.resolve(), letterOf(ctx).then(String)]).then(() => goOn(ctx)),
   halved: (ctx) => Promise.race([Promise.all([letterOf(ctx), ctx.waitFor("never")]), goOn(ctx)]),
   superseded: (ctx) => (void letterOf(ctx), goOn(ctx).then(() => void letterOf(ctx))),
   readTogether: (ctx) => Promise.all([letterOf(ctx), goOn(ctx)]).then(([letter]) => letter),
+  async readInRace(ctx) {
+    const race = ctx.race("race", { letter: letterOf(ctx), never: ctx.waitFor("never") });
+    return (await Promise.all([race, goOn(ctx)]))[0].value;
+  },
   async readLater(ctx) {
     const letter = letterOf(ctx);
     await goOn(ctx);
@@ -103,7 +110,9 @@ describe("a message that a wait has got", { timeout: 120_000, concurrency: 2 }, 
     assert.deepEqual(output, isRead || isNamed ? [] : ["text"], habit);
     const hasSucceeded = /return|continue|retry|rerun/.test(fate);
     const isReplayed = hasSucceeded || /throw|cancel|timeout/.test(fate);
-    const isCertain = isRead ? hasSucceeded : isReplayed && ["ignored", "raced"].includes(habit);
+    const isCertain = isRead
+      ? hasSucceeded || habit === "readInRace"
+      : isReplayed && ["ignored", "raced", "outrun"].includes(habit);
     assert.ok(!(isCertain && isNamed), `${habit}: ${warnings.join()}`);
   }
 

@@ -104,7 +104,7 @@ function StepLimits({ uses }: { readonly uses: readonly StepLimitUse[] }) {
             </td>
             <td data-label="in use">
               <div className={styles.use}>
-                {waitingCount > 0 ? `${inUse},` : inUse}
+                {`${inUse} in use${waitingCount > 0 ? "," : ""}`}
                 {waitingCount > 0 && (
                   <span className={styles.full}>{countText(waitingCount)} waiting</span>
                 )}

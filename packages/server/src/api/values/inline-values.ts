@@ -52,7 +52,7 @@ export async function* inlined(request: FastifyRequest, text: string): AsyncGene
   );
   if (pieces.some((one) => typeof one !== "string" && (one.keyId !== "" || !operations))) {
     const message = operations
-      ? "The response has an encrypted value. Set the client's option codec or BATON_CODEC_KEYS. To see the rest without keys, send the header Baton-Values: references."
+      ? "The request was carried out, but its response has an encrypted value. Set the client's option codec or BATON_CODEC_KEYS. To see the rest without keys, send the header Baton-Values: references."
       : "The request was carried out, but this route cannot return a value that is encrypted or stored by reference.";
     throw new AppError("opaque_value", message);
   }

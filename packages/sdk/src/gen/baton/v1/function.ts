@@ -53,7 +53,10 @@ export interface StepRecord {
   isCleanUp?:
     | boolean
     | undefined;
-  /** Of a received signal: its place among the signals of the run, set by the server. Of a reply: that of its message. */
+  /**
+   * Of a received signal: its place among the signals of the run, set by the server. Of a reply: that of its message.
+   * Of a race: that of the signal which has won it.
+   */
   arrival?:
     | number
     | undefined;

@@ -103,7 +103,7 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     isInDoubt: record.isInDoubt || undefined,
     isAdded: record.isAdded || undefined,
     isCleanUp: record.isCleanUp || undefined,
-    arrival: record.kind === "reply" ? record.arrival : undefined,
+    arrival: record.kind === "reply" || record.kind === "race" ? record.arrival : undefined,
     dueMs: record.dueMs && Math.min(Math.max(0, record.dueMs), DUE_MS_MAX),
   };
 }

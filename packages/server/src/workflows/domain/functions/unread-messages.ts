@@ -42,5 +42,8 @@ export function accountForMessages(
     wait === ended.at(-1) &&
     (isKept || byName.get(FAILURE)?.after === wait.number) &&
     (ended.at(-2)?.number ?? 0) <= (wait.after ?? 0);
-  run.doubted = heldBy((wait) => !reactedTo.has(wait.number) && !isLast(wait));
+  const winners = new Set(ended.flatMap(({ kind, arrival }) => (kind === "race" ? arrival : [])));
+  run.doubted = heldBy(
+    (wait) => !winners.has(wait.arrival) && !reactedTo.has(wait.number) && !isLast(wait),
+  );
 }
