@@ -139,6 +139,7 @@ const ONLY_GRPC: Exceptions = {
   "workers, which also apply the schedules of their program": ["workerConnect", "scheduleApply"],
   "the histories of durable functions, which only an SDK can replay": [
     "checkpointWrite",
+    "childInputGet",
     "streamWrite",
     "stepRecordList",
   ],
