@@ -1,6 +1,7 @@
 /** A worker on a fake server and a clock that stands still. */
 import type { TestContext } from "node:test";
 
+import { TRANSFER_MS_MAX } from "../src/base/limits.ts";
 import type { TaskContext } from "../src/jobs/context.ts";
 import { task } from "../src/jobs/task.ts";
 import type { WorkerOptions } from "../src/worker/options.ts";
@@ -38,7 +39,7 @@ export async function aWorker(
   t.after(async () => {
     const closed = worker.stop();
     // Handlers, then the last acknowledgements, then the server's end of the stream.
-    for (const stepMs of [500, 500, 2_000]) clock.advance(stepMs);
+    for (const stepMs of [500, 500, TRANSFER_MS_MAX, 2_000]) clock.advance(stepMs);
     await closed;
   });
   const reconnect = async () => {

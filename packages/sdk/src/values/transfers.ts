@@ -21,6 +21,11 @@ export class Transfers {
     this.#report = report;
   }
 
+  /** Also for a moment after the last one: a function may have further results. */
+  get isMoving(): boolean {
+    return this.#clock.now() < this.endsAt + STOP_GRACE_MS;
+  }
+
   async run<Result>(work: () => Promise<Result>): Promise<Result> {
     this.endsAt = Infinity;
     this.#count += 1;
@@ -52,23 +57,16 @@ export class Transfers {
   }
 }
 
-interface Attempt {
-  readonly phase: string;
-  readonly transfers: Transfers | undefined;
-}
-
-/** As `clock.after`, but also waits for the transfers of these attempts, and a moment more: a function may have further results. */
+/** As `clock.after`, but also waits while results are on their way, for at most `TRANSFER_MS_MAX`. */
 export function afterTransfers(
   clock: Clock,
-  attempts: readonly Attempt[],
+  isMoving: () => boolean,
   delayMs: number,
   callback: () => void,
 ): () => void {
   const lastAt = clock.now() + delayMs + TRANSFER_MS_MAX;
-  const isMoving = ({ phase, transfers }: Attempt): boolean =>
-    phase === "running" && clock.now() < (transfers?.endsAt ?? -Infinity) + STOP_GRACE_MS;
   const check = (): void => {
-    if (clock.now() < lastAt && attempts.some(isMoving)) cancel = clock.after(STOP_GRACE_MS, check);
+    if (clock.now() < lastAt && isMoving()) cancel = clock.after(STOP_GRACE_MS, check);
     else callback();
   };
   let cancel = clock.after(delayMs, check);

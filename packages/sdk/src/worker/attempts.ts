@@ -42,6 +42,8 @@ export interface AttemptsOptions {
   readonly figures: WorkerFigures;
   /** Whether the worker may believe that what it was given is its own. Nothing starts without. */
   readonly hasLease: () => boolean;
+  /** The acknowledgement that a connected server owes for the attempt's checkpoint. */
+  readonly pendingCommit: (attempt: Attempt) => Promise<unknown> | undefined;
   /** An outcome was put into the outbox, or an attempt is over without one. */
   readonly onChange: () => void;
 }
@@ -240,9 +242,22 @@ export class Attempts {
     }
   }
 
-  /** Calls back when this time is over, and returned results are uploaded. @returns what cancels it */
-  afterGrace(graceMs: number, callback: () => void): () => void {
-    return afterTransfers(this.#options.clock, [...this.#byJob.values()], graceMs, callback);
+  /** Calls back when this time is over, and returned results are stored. @returns what cancels it */
+  afterGrace(
+    graceMs: number,
+    callback: () => void,
+    attempts: readonly Attempt[] = [...this.#byJob.values()],
+  ): () => void {
+    const { clock, values, pendingCommit } = this.#options;
+    const isMoving = (attempt: Attempt): boolean => {
+      if (attempt.phase !== "running") return false;
+      if (attempt.transfers?.isMoving === true) return true;
+      // Only from here on a checkpoint is a transfer, so that the usual one costs no timer and no report.
+      const commit = pendingCommit(attempt);
+      if (commit !== undefined) void values.transfer(attempt, () => Promise.allSettled([commit]));
+      return commit !== undefined;
+    };
+    return afterTransfers(clock, () => attempts.some(isMoving), graceMs, callback);
   }
 
   /** Reports everything that still runs as lost. */
@@ -364,10 +379,11 @@ export class Attempts {
       this.slots.release(attempt);
       this.#report(attempt, endingOfStop(reason, message));
     } else if (attempt.phase === "running" && attempt.stopReason === undefined) {
-      attempt.cancelGrace = afterTransfers(this.#options.clock, [attempt], graceMs, () => {
+      const giveUp = (): void => {
         this.#giveUp(attempt, `${message} The handler did not end within ${graceMs} ms.`);
         this.pump();
-      });
+      };
+      attempt.cancelGrace = this.afterGrace(graceMs, giveUp, [attempt]);
       attempt.stop(reason, message);
     }
   }

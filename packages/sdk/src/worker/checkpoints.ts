@@ -87,6 +87,11 @@ export class CheckpointOutbox {
     return pending.promise;
   }
 
+  pendingOf(attempt: Attempt): Promise<CheckpointAck> | undefined {
+    const pending = this.#pending.get(attempt.job.jobId);
+    return pending?.attempt === attempt ? pending.promise : undefined;
+  }
+
   /** The next message; undefined when all are sent. */
   take(): Checkpoints | undefined {
     const checkpoints: Checkpoint[] = [];

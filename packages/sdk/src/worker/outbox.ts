@@ -49,6 +49,11 @@ export class Outbox {
     return this.#waiting.length > 0;
   }
 
+  /** Whether an outcome says more than the expiry of the lease would. */
+  get hasResults(): boolean {
+    return [this.#waiting, ...this.#sent.values()].flat().some(({ kind }) => kind !== "lost");
+  }
+
   /** Whether the next outcome should go before all other messages: streams have broken while it was sent. */
   get isResending(): boolean {
     return this.#cut !== undefined && this.#cut.outcome === this.#waiting[0];

@@ -391,6 +391,28 @@ describe("a worker that is stopped", () => {
 
     await stopped;
   });
+
+  for (const end of ["the acknowledgement", "the end of its lease", "five minutes"]) {
+    it(`keeps the result of a handler for a slow server until ${end}`, async (t) => {
+      const manual = new ManualTask();
+      const { server, worker, clock } = await aWorker(t, { tasks: [manual.task] });
+      void worker.start();
+      const connection = await server.connection();
+      await connection.welcome({ leaseMs: end === "five minutes" ? 600_000 : 7_000 });
+      if (end === "the acknowledgement") connection.answerHeartbeats();
+      connection.jobs(aLeasedJob({ task: "manual" }));
+      (await manual.runs.take()).resolve("paid");
+      const { sequence } = await connection.next("outcomes");
+
+      const stopped = worker.stop();
+      clock.advance(3_000);
+      assert.equal(worker.state, "draining");
+      if (end === "the acknowledgement") connection.ack(sequence);
+      else clock.advance(end === "five minutes" ? 300_000 : 4_500);
+
+      await stopped;
+    });
+  }
 });
 
 function aStop(reason: string, message = "stop") {

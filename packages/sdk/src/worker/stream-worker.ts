@@ -20,6 +20,7 @@ import { AppendOutbox } from "../streams/append-outbox.ts";
 import { toBatonError } from "../transport/rpc-error.ts";
 import { openServices, type Services } from "../transport/services.ts";
 import { AttemptValues } from "../values/attempt-values.ts";
+import { afterTransfers } from "../values/transfers.ts";
 import type { Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
 import type { Activation } from "./checkpoints.ts";
@@ -128,6 +129,8 @@ class StreamWorker implements Worker {
         activation: (attempt) => this.#activation(attempt),
       },
       hasLease: () => !this.#lease.isOver(environment.clock.now()),
+      pendingCommit: (attempt) =>
+        this.#isWelcomed ? this.#outgoing.checkpoints.pendingOf(attempt) : undefined,
       onChange: () => this.#planFlush(),
     });
     // The caller of start() gets its rejection, if there is one.
@@ -175,7 +178,13 @@ class StreamWorker implements Worker {
       this.#cancelStopTimer = this.#attempts.afterGrace(STOP_GRACE_MS, () => {
         this.#attempts.giveUpAll();
         this.#planFlush();
-        this.#cancelStopTimer = clock.after(STOP_GRACE_MS, () => this.#finish());
+        const isStoring = (): boolean =>
+          this.#isWelcomed &&
+          !this.#lease.isOver(clock.now()) &&
+          this.#outgoing.outcomes.hasResults;
+        this.#cancelStopTimer = afterTransfers(clock, isStoring, STOP_GRACE_MS, () =>
+          this.#finish(),
+        );
       });
     }
     return this.closed;

@@ -17,7 +17,7 @@ export interface Worker {
   start(): Promise<void>;
   /** Takes no more jobs, gives back those that wait, finishes those that run, and stops. */
   drain(): Promise<void>;
-  /** Aborts all handlers, reports those that do not end within half a second as lost, and stops. */
+  /** Aborts all handlers, reports those that do not end within half a second as lost, and stops once the server has the other results. */
   stop(): Promise<void>;
   /**
    * Changes how many handlers run at the same time, from 1 to 10,000. Those that run go on. The worker connects anew, because a

@@ -1,4 +1,4 @@
-/** What happens to an attempt while its input, result or chunks are on their way. A lock on their tables holds transfers back. */
+/** What happens to an attempt while its input, result, chunks or records are on their way. A lock on their tables holds them back. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { before, describe, it } from "node:test";
@@ -14,6 +14,8 @@ import { aSite } from "./a-site.ts";
 const LARGE = "x".repeat(10_000);
 const streamed = (count: () => number) => (ctx: Pick<StepContext, "stream">) =>
   ctx.stream("out").write(1).then(count);
+const TRANSFERS = sql`lock table baton.value_part, baton.stream_entry`;
+const GRACE_MS = 5_000;
 const STRICT = { maxAttempts: 1, cancelGraceMs: 0 };
 
 describe("a slow transfer", () => {
@@ -27,12 +29,19 @@ describe("a slow transfer", () => {
   /** Ends after the server has acted on all timeouts of this length that began before. */
   const outlast = async (attemptTimeoutMs: number) =>
     (await server.client.enqueue(stuck, null, { attemptTimeoutMs })).result();
-  const whileHeld = <Result>(work: () => Promise<Result>) =>
+  const whileHeld = <Result>(work: () => Promise<Result>, lock = TRANSFERS) =>
     site.db.transaction(async (tx) => {
       await tx.query(sql`set local idle_in_transaction_session_timeout = 0`);
-      await tx.query(sql`lock table baton.value_part, baton.stream_entry`);
+      await tx.query(lock);
       return work();
     });
+  /** How many statements of this database wait for the table. */
+  const blocked = async (table: string) => {
+    const locks = await site.db.query(sql`
+      select from pg_locks join pg_database on database = oid
+       where datname = current_database() and relation = ${table}::regclass and not granted`);
+    return locks.length;
+  };
 
   before(async () => {
     const limits = { BATON_PAYLOAD_BYTES_MAX: "4096", BATON_VALUE_BYTES_MAX: "100000" };
@@ -112,7 +121,8 @@ describe("a slow transfer", () => {
         await client.enqueue("last"),
         ...(await Promise.all(work.workflows.map(({ name }) => client.runs.start(name, null)))),
       ];
-      await until(() => calls === 5);
+      // Until its upload has begun, a function that is stopped may be replayed.
+      await until(async () => calls === 5 && (await blocked("baton.value_part")) >= 3);
       void worker.stop();
       await outlast(1_200);
       return made;
@@ -123,4 +133,47 @@ describe("a slow transfer", () => {
     for (const one of started) assert.equal(await one.result(), LARGE);
     assert.equal(calls, 5);
   });
+
+  for (const ending of ["the stop of its worker", "a cancel"]) {
+    it(`loses no finished step to ${ending} during a slow commit`, async () => {
+      const calls: string[] = [];
+      const ends = { a: Promise.withResolvers<void>(), b: Promise.withResolvers<void>() };
+      const both = workflow({
+        name: ending.replaceAll(" ", "-"),
+        cancelGraceMs: GRACE_MS,
+        run: (_input, ctx) =>
+          Promise.all(
+            Object.entries(ends).map(([name, end]) =>
+              ctx.step(name, async () => calls.push(name) && end.promise),
+            ),
+          ),
+      });
+      const worker = await server.work({ workflows: [both] });
+      const run = await server.client.runs.start(both, null);
+      await until(() => calls.length === 2);
+      const isCancel = ending === "a cancel";
+      if (isCancel) await run.cancel();
+
+      await whileHeld(
+        async () => {
+          ends.a.resolve();
+          await until(async () => (await blocked("baton.function_record")) > 0);
+          ends.b.resolve();
+          if (!isCancel) void worker.stop();
+          await outlast(isCancel ? GRACE_MS + STOP_SLACK_MS + 200 : 1_200);
+        },
+        sql`lock table baton.function_record in share mode`,
+      );
+      await server.work({ workflows: [both] });
+      await Promise.allSettled([run.result()]);
+
+      const { state, steps } = await run.get();
+      assert.equal(state, isCancel ? "cancelled" : "succeeded");
+      assert.deepEqual(calls, ["a", "b"]);
+      assert.deepEqual(
+        steps.filter(({ name }) => name in ends).map((step) => step.state),
+        ["succeeded", "succeeded"],
+      );
+    });
+  }
 });
