@@ -21,7 +21,7 @@ export class Transfers {
     this.#report = report;
   }
 
-  /** Also for a moment after the last one: a function may have further results. */
+  /** True during a transfer and for `STOP_GRACE_MS` after it, because a function may have further results. */
   get isMoving(): boolean {
     return this.#clock.now() < this.endsAt + STOP_GRACE_MS;
   }

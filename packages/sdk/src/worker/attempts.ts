@@ -252,7 +252,7 @@ export class Attempts {
     const isMoving = (attempt: Attempt): boolean => {
       if (attempt.phase !== "running") return false;
       if (attempt.transfers?.isMoving === true) return true;
-      // Only from here on a checkpoint is a transfer, so that the usual one costs no timer and no report.
+      // A checkpoint counts as a transfer only after the grace period, which keeps timers and reports off the hot path.
       const commit = pendingCommit(attempt);
       if (commit !== undefined) void values.transfer(attempt, () => Promise.allSettled([commit]));
       return commit !== undefined;

@@ -49,7 +49,7 @@ export class Outbox {
     return this.#waiting.length > 0;
   }
 
-  /** Whether an outcome says more than the expiry of the lease would. */
+  /** Whether any outcome other than `lost` is unacknowledged. The server detects losses by lease expiry. */
   get hasResults(): boolean {
     return [this.#waiting, ...this.#sent.values()].flat().some(({ kind }) => kind !== "lost");
   }
