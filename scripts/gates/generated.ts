@@ -7,11 +7,13 @@ import { basename, dirname, join } from "node:path";
 import { runTool } from "./run-tool.ts";
 
 const TEMPLATES = "proto/buf.gen*.yaml";
-const GENERATED = "packages/*/src/{gen,compat/gen}";
+const GENERATED = "{packages/*/src,packages/*/src/compat,python/src/batonq}/gen";
 /** Generated files, and the scripts that print them. */
 const PRINTED = {
   "packages/dashboard/src/gen/api.ts": "scripts/gates/api-types.ts",
   "packages/sdk/src/gen/options.ts": "scripts/gates/option-types.ts",
+  "python/src/batonq/gen/options.py": "scripts/gates/python-options.ts",
+  "python/src/batonq/gen/wire.py": "scripts/gates/python-wire.ts",
 };
 
 /** Writes the generated code of a clone anew; files that no contract gives any more go away. */
@@ -75,6 +77,6 @@ async function print(root: string, script: string, file: string): Promise<void> 
 }
 
 function generatedFiles(root: string): ReadonlyMap<string, string> {
-  const files = globSync(`${GENERATED}/**/*.ts`, { cwd: root });
+  const files = globSync(`${GENERATED}/**/*.{ts,py}`, { cwd: root });
   return new Map(files.map((file) => [file, readFileSync(join(root, file), "utf8")]));
 }

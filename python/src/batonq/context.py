@@ -1,0 +1,90 @@
+"""What a handler can learn about its job, and tell about itself."""
+
+import logging
+from collections.abc import Callable
+from contextvars import ContextVar
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TYPE_CHECKING, Protocol
+
+from .duration import Duration
+
+if TYPE_CHECKING:
+    from .worker.chunks import StreamWriter
+
+
+@dataclass(frozen=True)
+class JobInfo:
+    id: str
+    attempt: int
+    """From 1. It grows with each delivery, so it can fence your own writes."""
+    task: str
+    queue: str
+    namespace: str
+    tags: tuple[str, ...]
+    priority: int
+    created_at: datetime
+    max_attempts: int
+    failure_count: int
+    """Failed attempts before this one."""
+    run_id: str | None
+
+
+class JobContext(Protocol):
+    """One attempt of a job. Any thread may use it."""
+
+    @property
+    def info(self) -> JobInfo: ...
+
+    @property
+    def id(self) -> str: ...
+
+    @property
+    def attempt(self) -> int: ...
+
+    @property
+    def idempotency_key(self) -> str:
+        """The same in all attempts. Pass it to APIs that deduplicate requests."""
+        ...
+
+    @property
+    def log(self) -> logging.Logger:
+        """Writes to the job's log at any level, also from other threads. `extra` gives fields."""
+        ...
+
+    @property
+    def stop_reason(self) -> Exception | None:
+        """`Cancelled`, `TimedOut`, `LeaseLost` or `WorkerStopped`, once the attempt must stop."""
+        ...
+
+    def raise_if_stopped(self) -> None:
+        """Raises the `stop_reason`, if there is one."""
+
+    def sleep(self, duration: Duration) -> None:
+        """`time.sleep` for `def` handlers. A stop interrupts it with the `stop_reason`."""
+
+    def progress(self, value: object) -> None:
+        """Shows any JSON of up to 16 KiB. The latest value wins. It counts as a heartbeat."""
+
+    def heartbeat(self) -> None:
+        """Says that the handler is alive, for tasks with a `heartbeat_timeout`."""
+
+    def stream(self, name: str) -> "StreamWriter":
+        """Opens a stream of the job, or of its run. A new attempt voids these chunks."""
+        ...
+
+
+CURRENT_JOB: ContextVar[JobContext] = ContextVar("baton_job")
+
+LOG_TARGET: ContextVar[Callable[[logging.LogRecord], object] | None] = ContextVar(
+    "baton_log", default=None
+)
+"""Gets what any logger emits in this context, for the log of the job."""
+
+
+def current_job() -> JobContext:
+    """The job of the calling handler. Raises `LookupError` elsewhere."""
+    job = CURRENT_JOB.get(None)
+    if job is None:
+        raise LookupError("current_job() works only in a task that a worker runs")
+    return job

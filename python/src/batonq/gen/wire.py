@@ -1,0 +1,516 @@
+# Code generated from proto/ by npm run gen. DO NOT EDIT.
+from __future__ import annotations
+
+from base64 import b64decode
+from typing import TYPE_CHECKING
+
+from google.protobuf.descriptor_pb2 import FileDescriptorSet
+from google.protobuf.message_factory import GetMessages
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, MutableMapping, MutableSequence
+
+    from google.protobuf.message import Message
+
+    class Timestamp(Message):
+        seconds: int
+        nanos: int
+        def __init__(self, *, seconds: int | None = ..., nanos: int | None = ...) -> None: ...
+
+    class JobSpec(Message):
+        task: str
+        input: bytes
+        input_content_type: str
+        queue: str
+        priority: int
+        delay_ms: int
+        run_at: Timestamp
+        max_attempts: int
+        retry: RetryPolicy
+        attempt_timeout_ms: int
+        queue_timeout_ms: int
+        deadline_ms: int
+        heartbeat_timeout_ms: int
+        cancel_grace_ms: int
+        tags: MutableSequence[str]
+        idempotency_key: str
+        unique_key: str
+        on_conflict: str
+        trace_parent: str
+        wants: Wants
+        waited_ms: int
+        debounce: Debounce
+        def __init__(self, *, task: str | None = ..., input: bytes | None = ..., input_content_type: str | None = ..., queue: str | None = ..., priority: int | None = ..., delay_ms: int | None = ..., run_at: Timestamp | None = ..., max_attempts: int | None = ..., retry: RetryPolicy | None = ..., attempt_timeout_ms: int | None = ..., queue_timeout_ms: int | None = ..., deadline_ms: int | None = ..., heartbeat_timeout_ms: int | None = ..., cancel_grace_ms: int | None = ..., tags: Iterable[str] | None = ..., idempotency_key: str | None = ..., unique_key: str | None = ..., on_conflict: str | None = ..., trace_parent: str | None = ..., wants: Wants | None = ..., waited_ms: int | None = ..., debounce: Debounce | None = ...) -> None: ...
+
+    class Debounce(Message):
+        key: str
+        delay_ms: int
+        max_delay_ms: int
+        def __init__(self, *, key: str | None = ..., delay_ms: int | None = ..., max_delay_ms: int | None = ...) -> None: ...
+
+    class Wants(Message):
+        requires: MutableMapping[str, str]
+        prefers: MutableMapping[str, str]
+        slots: int
+        def __init__(self, *, requires: Mapping[str, str] | None = ..., prefers: Mapping[str, str] | None = ..., slots: int | None = ...) -> None: ...
+
+    class RetryPolicy(Message):
+        strategy: str
+        base_ms: int
+        max_ms: int
+        jitter: str
+        def __init__(self, *, strategy: str | None = ..., base_ms: int | None = ..., max_ms: int | None = ..., jitter: str | None = ...) -> None: ...
+
+    class JobError(Message):
+        code: str
+        message: str
+        stack: str
+        def __init__(self, *, code: str | None = ..., message: str | None = ..., stack: str | None = ...) -> None: ...
+
+    class StepRecord(Message):
+        number: int
+        at_ms: int
+        name: str
+        kind: str
+        state: str
+        after: int
+        target: str
+        attempts: int
+        duration_ms: int
+        output: bytes
+        error: JobError
+        is_undoable: bool
+        compensates: str
+        round: int
+        is_in_doubt: bool
+        is_added: bool
+        is_clean_up: bool
+        arrival: int
+        due_ms: int
+        waits_for: str
+        def __init__(self, *, number: int | None = ..., at_ms: int | None = ..., name: str | None = ..., kind: str | None = ..., state: str | None = ..., after: int | None = ..., target: str | None = ..., attempts: int | None = ..., duration_ms: int | None = ..., output: bytes | None = ..., error: JobError | None = ..., is_undoable: bool | None = ..., compensates: str | None = ..., round: int | None = ..., is_in_doubt: bool | None = ..., is_added: bool | None = ..., is_clean_up: bool | None = ..., arrival: int | None = ..., due_ms: int | None = ..., waits_for: str | None = ...) -> None: ...
+
+    class NewStepRecord(Message):
+        record: StepRecord
+        request: bytes
+        fills_secrets: bool
+        returned: MutableSequence[ReturnedSignal]
+        idempotency_key: str
+        warning: str
+        limits: str
+        release: PermitRelease
+        def __init__(self, *, record: StepRecord | None = ..., request: bytes | None = ..., fills_secrets: bool | None = ..., returned: Iterable[ReturnedSignal] | None = ..., idempotency_key: str | None = ..., warning: str | None = ..., limits: str | None = ..., release: PermitRelease | None = ...) -> None: ...
+
+    class PermitRelease(Message):
+        closes_ms: int
+        def __init__(self, *, closes_ms: int | None = ...) -> None: ...
+
+    class ReturnedSignal(Message):
+        name: str
+        payload: bytes
+        arrival: int
+        def __init__(self, *, name: str | None = ..., payload: bytes | None = ..., arrival: int | None = ...) -> None: ...
+
+    class Checkpoints(Message):
+        checkpoints: MutableSequence[Checkpoint]
+        wake_up: WakeUp
+        def __init__(self, *, checkpoints: Iterable[Checkpoint] | None = ..., wake_up: WakeUp | None = ...) -> None: ...
+
+    class WakeUp(Message):
+        run_id: str
+        job_id: str
+        awaited_ms: int
+        def __init__(self, *, run_id: str | None = ..., job_id: str | None = ..., awaited_ms: int | None = ...) -> None: ...
+
+    class Checkpoint(Message):
+        job_id: str
+        attempt: int
+        revision: int
+        records: MutableSequence[NewStepRecord]
+        awaits_call: bool
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., revision: int | None = ..., records: Iterable[NewStepRecord] | None = ..., awaits_call: bool | None = ...) -> None: ...
+
+    class CheckpointAcks(Message):
+        acks: MutableSequence[CheckpointAck]
+        def __init__(self, *, acks: Iterable[CheckpointAck] | None = ...) -> None: ...
+
+    class CheckpointAck(Message):
+        job_id: str
+        attempt: int
+        is_stale: bool
+        revision: int
+        records: MutableSequence[StepRecord]
+        has_more: bool
+        is_held: bool
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., is_stale: bool | None = ..., revision: int | None = ..., records: Iterable[StepRecord] | None = ..., has_more: bool | None = ..., is_held: bool | None = ...) -> None: ...
+
+    class JobLimit(Message):
+        name: str
+        queue: str
+        task: str
+        key: str
+        count: int
+        permits: str
+        updated_at: Timestamp
+        keys: MutableSequence[LimitKey]
+        rate: JobRate
+        weight: str
+        when_full: str
+        def __init__(self, *, name: str | None = ..., queue: str | None = ..., task: str | None = ..., key: str | None = ..., count: int | None = ..., permits: str | None = ..., updated_at: Timestamp | None = ..., keys: Iterable[LimitKey] | None = ..., rate: JobRate | None = ..., weight: str | None = ..., when_full: str | None = ...) -> None: ...
+
+    class JobRate(Message):
+        count: int
+        per_ms: int
+        burst: int
+        is_windowed: bool
+        def __init__(self, *, count: int | None = ..., per_ms: int | None = ..., burst: int | None = ..., is_windowed: bool | None = ...) -> None: ...
+
+    class LimitKey(Message):
+        key: str
+        in_use: int
+        waiting_count: int
+        def __init__(self, *, key: str | None = ..., in_use: int | None = ..., waiting_count: int | None = ...) -> None: ...
+
+    class StreamAppends(Message):
+        appends: MutableSequence[StreamAppend]
+        def __init__(self, *, appends: Iterable[StreamAppend] | None = ...) -> None: ...
+
+    class StreamAppend(Message):
+        job_id: str
+        attempt: int
+        writer: int
+        sequence: int
+        step: str
+        stream: str
+        chunks: MutableSequence[bytes]
+        progress: bytes
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., writer: int | None = ..., sequence: int | None = ..., step: str | None = ..., stream: str | None = ..., chunks: Iterable[bytes] | None = ..., progress: bytes | None = ...) -> None: ...
+
+    class StreamAcks(Message):
+        acks: MutableSequence[StreamAck]
+        def __init__(self, *, acks: Iterable[StreamAck] | None = ...) -> None: ...
+
+    class StreamAck(Message):
+        writer: int
+        is_stale: bool
+        refusal: JobError
+        def __init__(self, *, writer: int | None = ..., is_stale: bool | None = ..., refusal: JobError | None = ...) -> None: ...
+
+    class WorkerMessage(Message):
+        hello: Hello
+        outcomes: Outcomes
+        progress: ProgressReports
+        logs: LogBatch
+        heartbeat: Heartbeat
+        drain: Drain
+        checkpoints: Checkpoints
+        stream_appends: StreamAppends
+        lent_slots: int
+        def __init__(self, *, hello: Hello | None = ..., outcomes: Outcomes | None = ..., progress: ProgressReports | None = ..., logs: LogBatch | None = ..., heartbeat: Heartbeat | None = ..., drain: Drain | None = ..., checkpoints: Checkpoints | None = ..., stream_appends: StreamAppends | None = ..., lent_slots: int | None = ...) -> None: ...
+
+    class ServerMessage(Message):
+        welcome: Welcome
+        jobs: LeasedJobs
+        outcomes_ack: OutcomesAck
+        stop: StopAttempts
+        heartbeat_ack: HeartbeatAck
+        goodbye: Goodbye
+        drain: Drain
+        checkpoint_acks: CheckpointAcks
+        stream_acks: StreamAcks
+        def __init__(self, *, welcome: Welcome | None = ..., jobs: LeasedJobs | None = ..., outcomes_ack: OutcomesAck | None = ..., stop: StopAttempts | None = ..., heartbeat_ack: HeartbeatAck | None = ..., goodbye: Goodbye | None = ..., drain: Drain | None = ..., checkpoint_acks: CheckpointAcks | None = ..., stream_acks: StreamAcks | None = ...) -> None: ...
+
+    class AttemptRef(Message):
+        job_id: str
+        attempt: int
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ...) -> None: ...
+
+    class HeldAttempt(Message):
+        job_id: str
+        attempt: int
+        running_ms: int
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., running_ms: int | None = ...) -> None: ...
+
+    class Hello(Message):
+        worker_id: str
+        name: str
+        tasks: MutableSequence[TaskDefinition]
+        queues: MutableSequence[str]
+        slots: int
+        prefetch: int
+        labels: MutableMapping[str, str]
+        host: str
+        pid: int
+        sdk: str
+        lease_ms: int
+        held: MutableSequence[HeldAttempt]
+        connection: int
+        automatic_prefetch: AutomaticPrefetch
+        def __init__(self, *, worker_id: str | None = ..., name: str | None = ..., tasks: Iterable[TaskDefinition] | None = ..., queues: Iterable[str] | None = ..., slots: int | None = ..., prefetch: int | None = ..., labels: Mapping[str, str] | None = ..., host: str | None = ..., pid: int | None = ..., sdk: str | None = ..., lease_ms: int | None = ..., held: Iterable[HeldAttempt] | None = ..., connection: int | None = ..., automatic_prefetch: AutomaticPrefetch | None = ...) -> None: ...
+
+    class AutomaticPrefetch(Message):
+        lost: MutableSequence[AttemptRef]
+        def __init__(self, *, lost: Iterable[AttemptRef] | None = ...) -> None: ...
+
+    class TaskDefinition(Message):
+        name: str
+        description: str
+        max_attempts: int
+        retry: RetryPolicy
+        attempt_timeout_ms: int
+        queue_timeout_ms: int
+        deadline_ms: int
+        heartbeat_timeout_ms: int
+        cancel_grace_ms: int
+        input_schema: bytes
+        updated_at: Timestamp
+        queue: str
+        limits: MutableSequence[JobLimit]
+        notify: MutableSequence[str]
+        wants: Wants
+        def __init__(self, *, name: str | None = ..., description: str | None = ..., max_attempts: int | None = ..., retry: RetryPolicy | None = ..., attempt_timeout_ms: int | None = ..., queue_timeout_ms: int | None = ..., deadline_ms: int | None = ..., heartbeat_timeout_ms: int | None = ..., cancel_grace_ms: int | None = ..., input_schema: bytes | None = ..., updated_at: Timestamp | None = ..., queue: str | None = ..., limits: Iterable[JobLimit] | None = ..., notify: Iterable[str] | None = ..., wants: Wants | None = ...) -> None: ...
+
+    class Welcome(Message):
+        server: str
+        lease_ms: int
+        heartbeat_interval_ms: int
+        stale: MutableSequence[AttemptRef]
+        message_bytes_max: int
+        payload_bytes_max: int
+        idle_heartbeat_interval_ms: int
+        features: str
+        value_bytes_max: int
+        def __init__(self, *, server: str | None = ..., lease_ms: int | None = ..., heartbeat_interval_ms: int | None = ..., stale: Iterable[AttemptRef] | None = ..., message_bytes_max: int | None = ..., payload_bytes_max: int | None = ..., idle_heartbeat_interval_ms: int | None = ..., features: str | None = ..., value_bytes_max: int | None = ...) -> None: ...
+
+    class LeasedJobs(Message):
+        jobs: MutableSequence[LeasedJob]
+        def __init__(self, *, jobs: Iterable[LeasedJob] | None = ...) -> None: ...
+
+    class LeasedJob(Message):
+        job_id: str
+        attempt: int
+        task: str
+        queue: str
+        input: bytes
+        input_content_type: str
+        priority: int
+        max_attempts: int
+        failure_count: int
+        created_at: Timestamp
+        tags: MutableSequence[str]
+        trace_parent: str
+        secrets: JobSecrets
+        slots: int
+        result_bytes_max: int
+        run_id: str
+        idempotency_key: str
+        has_streams: bool
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., task: str | None = ..., queue: str | None = ..., input: bytes | None = ..., input_content_type: str | None = ..., priority: int | None = ..., max_attempts: int | None = ..., failure_count: int | None = ..., created_at: Timestamp | None = ..., tags: Iterable[str] | None = ..., trace_parent: str | None = ..., secrets: JobSecrets | None = ..., slots: int | None = ..., result_bytes_max: int | None = ..., run_id: str | None = ..., idempotency_key: str | None = ..., has_streams: bool | None = ...) -> None: ...
+
+    class JobSecrets(Message):
+        secrets: MutableSequence[JobSecret]
+        def __init__(self, *, secrets: Iterable[JobSecret] | None = ...) -> None: ...
+
+    class JobSecret(Message):
+        name: str
+        value: str
+        def __init__(self, *, name: str | None = ..., value: str | None = ...) -> None: ...
+
+    class Outcomes(Message):
+        sequence: int
+        outcomes: MutableSequence[Outcome]
+        def __init__(self, *, sequence: int | None = ..., outcomes: Iterable[Outcome] | None = ...) -> None: ...
+
+    class Outcome(Message):
+        job_id: str
+        attempt: int
+        kind: str
+        result: bytes
+        error: JobError
+        delay_ms: int
+        duration_ms: int
+        closes_limits: bool
+        is_unstarted: bool
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., kind: str | None = ..., result: bytes | None = ..., error: JobError | None = ..., delay_ms: int | None = ..., duration_ms: int | None = ..., closes_limits: bool | None = ..., is_unstarted: bool | None = ...) -> None: ...
+
+    class OutcomesAck(Message):
+        sequence: int
+        stale: MutableSequence[AttemptRef]
+        earlier_count: int
+        def __init__(self, *, sequence: int | None = ..., stale: Iterable[AttemptRef] | None = ..., earlier_count: int | None = ...) -> None: ...
+
+    class ProgressReports(Message):
+        reports: MutableSequence[ProgressReport]
+        def __init__(self, *, reports: Iterable[ProgressReport] | None = ...) -> None: ...
+
+    class ProgressReport(Message):
+        job_id: str
+        attempt: int
+        value: bytes
+        is_transferring: bool
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., value: bytes | None = ..., is_transferring: bool | None = ...) -> None: ...
+
+    class LogBatch(Message):
+        entries: MutableSequence[LogEntry]
+        def __init__(self, *, entries: Iterable[LogEntry] | None = ...) -> None: ...
+
+    class LogEntry(Message):
+        job_id: str
+        attempt: int
+        at: Timestamp
+        level: str
+        message: str
+        fields: bytes
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., at: Timestamp | None = ..., level: str | None = ..., message: str | None = ..., fields: bytes | None = ...) -> None: ...
+
+    class Heartbeat(Message):
+        sequence: int
+        def __init__(self, *, sequence: int | None = ...) -> None: ...
+
+    class HeartbeatAck(Message):
+        sequence: int
+        lease_ms: int
+        def __init__(self, *, sequence: int | None = ..., lease_ms: int | None = ...) -> None: ...
+
+    class Drain(Message):
+        def __init__(self) -> None: ...
+
+    class StopAttempts(Message):
+        attempts: MutableSequence[StopAttempt]
+        def __init__(self, *, attempts: Iterable[StopAttempt] | None = ...) -> None: ...
+
+    class StopAttempt(Message):
+        job_id: str
+        attempt: int
+        reason: str
+        grace_ms: int
+        message: str
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., reason: str | None = ..., grace_ms: int | None = ..., message: str | None = ...) -> None: ...
+
+    class Goodbye(Message):
+        reason: str
+        def __init__(self, *, reason: str | None = ...) -> None: ...
+
+    class ScheduleRule(Message):
+        cron: MutableSequence[str]
+        dialect: str
+        every: ScheduleInterval
+        at: MutableSequence[str]
+        time_zone: str
+        skipped_times: str
+        doubled_times: str
+        calendars: RuleCalendars
+        start_at: str
+        end_at: str
+        tick_count: int
+        spread_ms: int
+        custom: CustomRule
+        def __init__(self, *, cron: Iterable[str] | None = ..., dialect: str | None = ..., every: ScheduleInterval | None = ..., at: Iterable[str] | None = ..., time_zone: str | None = ..., skipped_times: str | None = ..., doubled_times: str | None = ..., calendars: RuleCalendars | None = ..., start_at: str | None = ..., end_at: str | None = ..., tick_count: int | None = ..., spread_ms: int | None = ..., custom: CustomRule | None = ...) -> None: ...
+
+    class CustomRule(Message):
+        kind: str
+        options: str
+        def __init__(self, *, kind: str | None = ..., options: str | None = ...) -> None: ...
+
+    class ScheduleInterval(Message):
+        interval_ms: int
+        anchor_at: str
+        def __init__(self, *, interval_ms: int | None = ..., anchor_at: str | None = ...) -> None: ...
+
+    class RuleCalendars(Message):
+        leave_out: MutableSequence[str]
+        keep: MutableSequence[str]
+        is_moved_to_next_day: bool
+        def __init__(self, *, leave_out: Iterable[str] | None = ..., keep: Iterable[str] | None = ..., is_moved_to_next_day: bool | None = ...) -> None: ...
+
+    class SchedulePolicy(Message):
+        overlap: str
+        catch_up: str
+        catch_up_window_ms: int
+        pause_after_failures: int
+        notify: MutableSequence[str]
+        def __init__(self, *, overlap: str | None = ..., catch_up: str | None = ..., catch_up_window_ms: int | None = ..., pause_after_failures: int | None = ..., notify: Iterable[str] | None = ...) -> None: ...
+
+    class ScheduleSpec(Message):
+        name: str
+        description: str
+        rule: ScheduleRule
+        policy: SchedulePolicy
+        job: JobSpec
+        def __init__(self, *, name: str | None = ..., description: str | None = ..., rule: ScheduleRule | None = ..., policy: SchedulePolicy | None = ..., job: JobSpec | None = ...) -> None: ...
+
+    class ApplySchedulesRequest(Message):
+        source: str
+        version: str
+        schedules: MutableSequence[ScheduleSpec]
+        is_pruning: bool
+        def __init__(self, *, source: str | None = ..., version: str | None = ..., schedules: Iterable[ScheduleSpec] | None = ..., is_pruning: bool | None = ...) -> None: ...
+
+    class ApplySchedulesResponse(Message):
+        schedules: MutableSequence[AppliedSchedule]
+        def __init__(self, *, schedules: Iterable[AppliedSchedule] | None = ...) -> None: ...
+
+    class AppliedSchedule(Message):
+        name: str
+        result: str
+        def __init__(self, *, name: str | None = ..., result: str | None = ...) -> None: ...
+
+    class GetValueLimitsRequest(Message):
+        def __init__(self) -> None: ...
+
+    class ValueLimits(Message):
+        payload_bytes_max: int
+        value_bytes_max: int
+        is_supported: bool
+        def __init__(self, *, payload_bytes_max: int | None = ..., value_bytes_max: int | None = ..., is_supported: bool | None = ...) -> None: ...
+
+    class PutValuePartRequest(Message):
+        id: str
+        index: int
+        data: bytes
+        job_id: str
+        def __init__(self, *, id: str | None = ..., index: int | None = ..., data: bytes | None = ..., job_id: str | None = ...) -> None: ...
+
+    class PutValuePartResponse(Message):
+        def __init__(self) -> None: ...
+
+    class GetValuePartRequest(Message):
+        id: str
+        index: int
+        def __init__(self, *, id: str | None = ..., index: int | None = ...) -> None: ...
+
+    class ValuePart(Message):
+        data: bytes
+        def __init__(self, *, data: bytes | None = ...) -> None: ...
+
+    class GetChildInputRequest(Message):
+        run_id: str
+        job_id: str
+        name: str
+        compensates: str
+        def __init__(self, *, run_id: str | None = ..., job_id: str | None = ..., name: str | None = ..., compensates: str | None = ...) -> None: ...
+
+    class ChildInput(Message):
+        input: str
+        def __init__(self, *, input: str | None = ...) -> None: ...
+
+    class Workflow(Message):
+        name: str
+        version: int
+        created_at: Timestamp
+        definition: str
+        def __init__(self, *, name: str | None = ..., version: int | None = ..., created_at: Timestamp | None = ..., definition: str | None = ...) -> None: ...
+
+    class PutWorkflowRequest(Message):
+        definition: str
+        is_new_only: bool
+        def __init__(self, *, definition: str | None = ..., is_new_only: bool | None = ...) -> None: ...
+
+    class PutWorkflowResponse(Message):
+        workflow: Workflow
+        is_new: bool
+        def __init__(self, *, workflow: Workflow | None = ..., is_new: bool | None = ...) -> None: ...
+
+else:
+    _FILES = FileDescriptorSet.FromString(b64decode("Cv8BCh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvEg9nb29nbGUucHJvdG9idWYiOwoJVGltZXN0YW1wEhgKB3NlY29uZHMYASABKANSB3NlY29uZHMSFAoFbmFub3MYAiABKAVSBW5hbm9zQoUBChNjb20uZ29vZ2xlLnByb3RvYnVmQg5UaW1lc3RhbXBQcm90b1ABWjJnb29nbGUuZ29sYW5nLm9yZy9wcm90b2J1Zi90eXBlcy9rbm93bi90aW1lc3RhbXBwYvgBAaICA0dQQqoCHkdvb2dsZS5Qcm90b2J1Zi5XZWxsS25vd25UeXBlc2IGcHJvdG8zCpMNChJiYXRvbi92MS9qb2IucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvIucHCgdKb2JTcGVjEhIKBHRhc2sYASABKAlSBHRhc2sSFAoFaW5wdXQYAiABKAxSBWlucHV0EiwKEmlucHV0X2NvbnRlbnRfdHlwZRgDIAEoCVIQaW5wdXRDb250ZW50VHlwZRIUCgVxdWV1ZRgEIAEoCVIFcXVldWUSHwoIcHJpb3JpdHkYBSABKAVIAFIIcHJpb3JpdHmIAQESHgoIZGVsYXlfbXMYBiABKANIAVIHZGVsYXlNc4gBARIxCgZydW5fYXQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgVydW5BdBImCgxtYXhfYXR0ZW1wdHMYCCABKAVIAlILbWF4QXR0ZW1wdHOIAQESKwoFcmV0cnkYCSABKAsyFS5iYXRvbi52MS5SZXRyeVBvbGljeVIFcmV0cnkSMQoSYXR0ZW1wdF90aW1lb3V0X21zGAogASgDSANSEGF0dGVtcHRUaW1lb3V0TXOIAQESLQoQcXVldWVfdGltZW91dF9tcxgLIAEoA0gEUg5xdWV1ZVRpbWVvdXRNc4gBARIkCgtkZWFkbGluZV9tcxgMIAEoA0gFUgpkZWFkbGluZU1ziAEBEjUKFGhlYXJ0YmVhdF90aW1lb3V0X21zGA0gASgDSAZSEmhlYXJ0YmVhdFRpbWVvdXRNc4gBARIrCg9jYW5jZWxfZ3JhY2VfbXMYDiABKANIB1INY2FuY2VsR3JhY2VNc4gBARISCgR0YWdzGA8gAygJUgR0YWdzEicKD2lkZW1wb3RlbmN5X2tleRgQIAEoCVIOaWRlbXBvdGVuY3lLZXkSHQoKdW5pcXVlX2tleRgRIAEoCVIJdW5pcXVlS2V5Eh8KC29uX2NvbmZsaWN0GBIgASgJUgpvbkNvbmZsaWN0EiEKDHRyYWNlX3BhcmVudBgTIAEoCVILdHJhY2VQYXJlbnQSJQoFd2FudHMYFCABKAsyDy5iYXRvbi52MS5XYW50c1IFd2FudHMSIAoJd2FpdGVkX21zGBUgASgDSAhSCHdhaXRlZE1ziAEBEi4KCGRlYm91bmNlGBYgASgLMhIuYmF0b24udjEuRGVib3VuY2VSCGRlYm91bmNlQgsKCV9wcmlvcml0eUILCglfZGVsYXlfbXNCDwoNX21heF9hdHRlbXB0c0IVChNfYXR0ZW1wdF90aW1lb3V0X21zQhMKEV9xdWV1ZV90aW1lb3V0X21zQg4KDF9kZWFkbGluZV9tc0IXChVfaGVhcnRiZWF0X3RpbWVvdXRfbXNCEgoQX2NhbmNlbF9ncmFjZV9tc0IMCgpfd2FpdGVkX21zIm8KCERlYm91bmNlEhAKA2tleRgBIAEoCVIDa2V5EhkKCGRlbGF5X21zGAIgASgDUgdkZWxheU1zEiUKDG1heF9kZWxheV9tcxgDIAEoA0gAUgptYXhEZWxheU1ziAEBQg8KDV9tYXhfZGVsYXlfbXMiiQIKBVdhbnRzEjkKCHJlcXVpcmVzGAEgAygLMh0uYmF0b24udjEuV2FudHMuUmVxdWlyZXNFbnRyeVIIcmVxdWlyZXMSNgoHcHJlZmVycxgCIAMoCzIcLmJhdG9uLnYxLldhbnRzLlByZWZlcnNFbnRyeVIHcHJlZmVycxIUCgVzbG90cxgDIAEoBVIFc2xvdHMaOwoNUmVxdWlyZXNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBGjoKDFByZWZlcnNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBIpIBCgtSZXRyeVBvbGljeRIaCghzdHJhdGVneRgBIAEoCVIIc3RyYXRlZ3kSHAoHYmFzZV9tcxgCIAEoA0gAUgZiYXNlTXOIAQESGgoGbWF4X21zGAMgASgDSAFSBW1heE1ziAEBEhYKBmppdHRlchgEIAEoCVIGaml0dGVyQgoKCF9iYXNlX21zQgkKB19tYXhfbXMiTgoISm9iRXJyb3ISEgoEY29kZRgBIAEoCVIEY29kZRIYCgdtZXNzYWdlGAIgASgJUgdtZXNzYWdlEhQKBXN0YWNrGAMgASgJUgVzdGFja2IGcHJvdG8zCt0PChdiYXRvbi92MS9mdW5jdGlvbi5wcm90bxIIYmF0b24udjEaEmJhdG9uL3YxL2pvYi5wcm90byKmBQoKU3RlcFJlY29yZBIWCgZudW1iZXIYASABKAVSBm51bWJlchITCgVhdF9tcxgCIAEoA1IEYXRNcxISCgRuYW1lGAMgASgJUgRuYW1lEhIKBGtpbmQYBCABKAlSBGtpbmQSFAoFc3RhdGUYBSABKAlSBXN0YXRlEhQKBWFmdGVyGAYgASgFUgVhZnRlchIWCgZ0YXJnZXQYByABKAlSBnRhcmdldBIaCghhdHRlbXB0cxgIIAEoBVIIYXR0ZW1wdHMSHwoLZHVyYXRpb25fbXMYCSABKANSCmR1cmF0aW9uTXMSGwoGb3V0cHV0GAogASgMSABSBm91dHB1dIgBARIoCgVlcnJvchgLIAEoCzISLmJhdG9uLnYxLkpvYkVycm9yUgVlcnJvchIfCgtpc191bmRvYWJsZRgMIAEoCFIKaXNVbmRvYWJsZRIgCgtjb21wZW5zYXRlcxgNIAEoCVILY29tcGVuc2F0ZXMSFAoFcm91bmQYDiABKAVSBXJvdW5kEiMKC2lzX2luX2RvdWJ0GA8gASgISAFSCWlzSW5Eb3VidIgBARIeCghpc19hZGRlZBgQIAEoCEgCUgdpc0FkZGVkiAEBEiMKC2lzX2NsZWFuX3VwGBEgASgISANSCWlzQ2xlYW5VcIgBARIdCgdhcnJpdmFsGBIgASgDSARSB2Fycml2YWyIAQESGgoGZHVlX21zGBMgASgDSAVSBWR1ZU1ziAEBEiAKCXdhaXRzX2ZvchgZIAEoCUgGUgh3YWl0c0ZvcogBAUIJCgdfb3V0cHV0Qg4KDF9pc19pbl9kb3VidEILCglfaXNfYWRkZWRCDgoMX2lzX2NsZWFuX3VwQgoKCF9hcnJpdmFsQgkKB19kdWVfbXNCDAoKX3dhaXRzX2ZvciKcAwoNTmV3U3RlcFJlY29yZBIsCgZyZWNvcmQYASABKAsyFC5iYXRvbi52MS5TdGVwUmVjb3JkUgZyZWNvcmQSHQoHcmVxdWVzdBgCIAEoDEgAUgdyZXF1ZXN0iAEBEiMKDWZpbGxzX3NlY3JldHMYAyABKAhSDGZpbGxzU2VjcmV0cxI0CghyZXR1cm5lZBgEIAMoCzIYLmJhdG9uLnYxLlJldHVybmVkU2lnbmFsUghyZXR1cm5lZBIsCg9pZGVtcG90ZW5jeV9rZXkYBSABKAlIAVIOaWRlbXBvdGVuY3lLZXmIAQESHQoHd2FybmluZxgGIAEoCUgCUgd3YXJuaW5niAEBEhsKBmxpbWl0cxgLIAEoCUgDUgZsaW1pdHOIAQESNgoHcmVsZWFzZRgMIAEoCzIXLmJhdG9uLnYxLlBlcm1pdFJlbGVhc2VIBFIHcmVsZWFzZYgBAUIKCghfcmVxdWVzdEISChBfaWRlbXBvdGVuY3lfa2V5QgoKCF93YXJuaW5nQgkKB19saW1pdHNCCgoIX3JlbGVhc2UiLAoNUGVybWl0UmVsZWFzZRIbCgljbG9zZXNfbXMYASABKANSCGNsb3Nlc01zImkKDlJldHVybmVkU2lnbmFsEhIKBG5hbWUYASABKAlSBG5hbWUSGAoHcGF5bG9hZBgCIAEoDFIHcGF5bG9hZBIdCgdhcnJpdmFsGAMgASgDSABSB2Fycml2YWyIAQFCCgoIX2Fycml2YWwigQEKC0NoZWNrcG9pbnRzEjYKC2NoZWNrcG9pbnRzGAEgAygLMhQuYmF0b24udjEuQ2hlY2twb2ludFILY2hlY2twb2ludHMSLgoHd2FrZV91cBgCIAEoCzIQLmJhdG9uLnYxLldha2VVcEgAUgZ3YWtlVXCIAQFCCgoIX3dha2VfdXAiVQoGV2FrZVVwEhUKBnJ1bl9pZBgBIAEoCVIFcnVuSWQSFQoGam9iX2lkGAIgASgJUgVqb2JJZBIdCgphd2FpdGVkX21zGAMgASgFUglhd2FpdGVkTXMiwgEKCkNoZWNrcG9pbnQSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhoKCHJldmlzaW9uGAMgASgFUghyZXZpc2lvbhIxCgdyZWNvcmRzGAQgAygLMhcuYmF0b24udjEuTmV3U3RlcFJlY29yZFIHcmVjb3JkcxIkCgthd2FpdHNfY2FsbBgFIAEoCEgAUgphd2FpdHNDYWxsiAEBQg4KDF9hd2FpdHNfY2FsbCI9Cg5DaGVja3BvaW50QWNrcxIrCgRhY2tzGAEgAygLMhcuYmF0b24udjEuQ2hlY2twb2ludEFja1IEYWNrcyLbAQoNQ2hlY2twb2ludEFjaxIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQSGQoIaXNfc3RhbGUYAyABKAhSB2lzU3RhbGUSGgoIcmV2aXNpb24YBCABKAVSCHJldmlzaW9uEi4KB3JlY29yZHMYBSADKAsyFC5iYXRvbi52MS5TdGVwUmVjb3JkUgdyZWNvcmRzEhkKCGhhc19tb3JlGAYgASgIUgdoYXNNb3JlEhcKB2lzX2hlbGQYByABKAhSBmlzSGVsZGIGcHJvdG8zCvwEChRiYXRvbi92MS9saW1pdC5wcm90bxIIYmF0b24udjEaH2dvb2dsZS9wcm90b2J1Zi90aW1lc3RhbXAucHJvdG8i2AIKCEpvYkxpbWl0EhIKBG5hbWUYASABKAlSBG5hbWUSFAoFcXVldWUYAiABKAlSBXF1ZXVlEhIKBHRhc2sYAyABKAlSBHRhc2sSEAoDa2V5GAQgASgJUgNrZXkSGQoFY291bnQYBSABKAVIAFIFY291bnSIAQESGAoHcGVybWl0cxgGIAEoCVIHcGVybWl0cxI5Cgp1cGRhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcFIJdXBkYXRlZEF0EiYKBGtleXMYCCADKAsyEi5iYXRvbi52MS5MaW1pdEtleVIEa2V5cxIlCgRyYXRlGAkgASgLMhEuYmF0b24udjEuSm9iUmF0ZVIEcmF0ZRIWCgZ3ZWlnaHQYCiABKAlSBndlaWdodBIbCgl3aGVuX2Z1bGwYCyABKAlSCHdoZW5GdWxsQggKBl9jb3VudCJ8CgdKb2JSYXRlEhQKBWNvdW50GAEgASgFUgVjb3VudBIVCgZwZXJfbXMYAiABKANSBXBlck1zEhkKBWJ1cnN0GAMgASgFSABSBWJ1cnN0iAEBEh8KC2lzX3dpbmRvd2VkGAQgASgIUgppc1dpbmRvd2VkQggKBl9idXJzdCJYCghMaW1pdEtleRIQCgNrZXkYASABKAlSA2tleRIVCgZpbl91c2UYAiABKAVSBWluVXNlEiMKDXdhaXRpbmdfY291bnQYAyABKAVSDHdhaXRpbmdDb3VudGIGcHJvdG8zCo0EChViYXRvbi92MS9zdHJlYW0ucHJvdG8SCGJhdG9uLnYxGhJiYXRvbi92MS9qb2IucHJvdG8iQQoNU3RyZWFtQXBwZW5kcxIwCgdhcHBlbmRzGAEgAygLMhYuYmF0b24udjEuU3RyZWFtQXBwZW5kUgdhcHBlbmRzIuUBCgxTdHJlYW1BcHBlbmQSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhYKBndyaXRlchgDIAEoA1IGd3JpdGVyEhoKCHNlcXVlbmNlGAQgASgFUghzZXF1ZW5jZRISCgRzdGVwGAUgASgJUgRzdGVwEhYKBnN0cmVhbRgGIAEoCVIGc3RyZWFtEhYKBmNodW5rcxgHIAMoDFIGY2h1bmtzEh8KCHByb2dyZXNzGAggASgMSABSCHByb2dyZXNziAEBQgsKCV9wcm9ncmVzcyI1CgpTdHJlYW1BY2tzEicKBGFja3MYASADKAsyEy5iYXRvbi52MS5TdHJlYW1BY2tSBGFja3MibAoJU3RyZWFtQWNrEhYKBndyaXRlchgBIAEoA1IGd3JpdGVyEhkKCGlzX3N0YWxlGAIgASgIUgdpc1N0YWxlEiwKB3JlZnVzYWwYAyABKAsyEi5iYXRvbi52MS5Kb2JFcnJvclIHcmVmdXNhbGIGcHJvdG8zCtQqChViYXRvbi92MS93b3JrZXIucHJvdG8SCGJhdG9uLnYxGhdiYXRvbi92MS9mdW5jdGlvbi5wcm90bxoSYmF0b24vdjEvam9iLnByb3RvGhRiYXRvbi92MS9saW1pdC5wcm90bxoVYmF0b24vdjEvc3RyZWFtLnByb3RvGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvIuYDCg1Xb3JrZXJNZXNzYWdlEicKBWhlbGxvGAEgASgLMg8uYmF0b24udjEuSGVsbG9IAFIFaGVsbG8SMAoIb3V0Y29tZXMYAiABKAsyEi5iYXRvbi52MS5PdXRjb21lc0gAUghvdXRjb21lcxI3Cghwcm9ncmVzcxgDIAEoCzIZLmJhdG9uLnYxLlByb2dyZXNzUmVwb3J0c0gAUghwcm9ncmVzcxIoCgRsb2dzGAQgASgLMhIuYmF0b24udjEuTG9nQmF0Y2hIAFIEbG9ncxIzCgloZWFydGJlYXQYBSABKAsyEy5iYXRvbi52MS5IZWFydGJlYXRIAFIJaGVhcnRiZWF0EicKBWRyYWluGAYgASgLMg8uYmF0b24udjEuRHJhaW5IAFIFZHJhaW4SOQoLY2hlY2twb2ludHMYByABKAsyFS5iYXRvbi52MS5DaGVja3BvaW50c0gAUgtjaGVja3BvaW50cxJACg5zdHJlYW1fYXBwZW5kcxgJIAEoCzIXLmJhdG9uLnYxLlN0cmVhbUFwcGVuZHNIAFINc3RyZWFtQXBwZW5kcxIiCgpsZW50X3Nsb3RzGAggASgFSAFSCWxlbnRTbG90c4gBAUIJCgdtZXNzYWdlQg0KC19sZW50X3Nsb3RzIvQDCg1TZXJ2ZXJNZXNzYWdlEi0KB3dlbGNvbWUYASABKAsyES5iYXRvbi52MS5XZWxjb21lSABSB3dlbGNvbWUSKgoEam9icxgCIAEoCzIULmJhdG9uLnYxLkxlYXNlZEpvYnNIAFIEam9icxI6CgxvdXRjb21lc19hY2sYAyABKAsyFS5iYXRvbi52MS5PdXRjb21lc0Fja0gAUgtvdXRjb21lc0FjaxIsCgRzdG9wGAQgASgLMhYuYmF0b24udjEuU3RvcEF0dGVtcHRzSABSBHN0b3ASPQoNaGVhcnRiZWF0X2FjaxgFIAEoCzIWLmJhdG9uLnYxLkhlYXJ0YmVhdEFja0gAUgxoZWFydGJlYXRBY2sSLQoHZ29vZGJ5ZRgGIAEoCzIRLmJhdG9uLnYxLkdvb2RieWVIAFIHZ29vZGJ5ZRInCgVkcmFpbhgHIAEoCzIPLmJhdG9uLnYxLkRyYWluSABSBWRyYWluEkMKD2NoZWNrcG9pbnRfYWNrcxgIIAEoCzIYLmJhdG9uLnYxLkNoZWNrcG9pbnRBY2tzSABSDmNoZWNrcG9pbnRBY2tzEjcKC3N0cmVhbV9hY2tzGAkgASgLMhQuYmF0b24udjEuU3RyZWFtQWNrc0gAUgpzdHJlYW1BY2tzQgkKB21lc3NhZ2UiPQoKQXR0ZW1wdFJlZhIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQicQoLSGVsZEF0dGVtcHQSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EiIKCnJ1bm5pbmdfbXMYAyABKANIAFIJcnVubmluZ01ziAEBQg0KC19ydW5uaW5nX21zIqgECgVIZWxsbxIbCgl3b3JrZXJfaWQYASABKAlSCHdvcmtlcklkEhIKBG5hbWUYAiABKAlSBG5hbWUSLgoFdGFza3MYAyADKAsyGC5iYXRvbi52MS5UYXNrRGVmaW5pdGlvblIFdGFza3MSFgoGcXVldWVzGAQgAygJUgZxdWV1ZXMSFAoFc2xvdHMYBSABKAVSBXNsb3RzEhoKCHByZWZldGNoGAYgASgFUghwcmVmZXRjaBIzCgZsYWJlbHMYByADKAsyGy5iYXRvbi52MS5IZWxsby5MYWJlbHNFbnRyeVIGbGFiZWxzEhIKBGhvc3QYCCABKAlSBGhvc3QSEAoDcGlkGAkgASgFUgNwaWQSEAoDc2RrGAogASgJUgNzZGsSGQoIbGVhc2VfbXMYCyABKANSB2xlYXNlTXMSKQoEaGVsZBgMIAMoCzIVLmJhdG9uLnYxLkhlbGRBdHRlbXB0UgRoZWxkEh4KCmNvbm5lY3Rpb24YDSABKAVSCmNvbm5lY3Rpb24STwoSYXV0b21hdGljX3ByZWZldGNoGA4gASgLMhsuYmF0b24udjEuQXV0b21hdGljUHJlZmV0Y2hIAFIRYXV0b21hdGljUHJlZmV0Y2iIAQEaOQoLTGFiZWxzRW50cnkSEAoDa2V5GAEgASgJUgNrZXkSFAoFdmFsdWUYAiABKAlSBXZhbHVlOgI4AUIVChNfYXV0b21hdGljX3ByZWZldGNoIj0KEUF1dG9tYXRpY1ByZWZldGNoEigKBGxvc3QYASADKAsyFC5iYXRvbi52MS5BdHRlbXB0UmVmUgRsb3N0IuAFCg5UYXNrRGVmaW5pdGlvbhISCgRuYW1lGAEgASgJUgRuYW1lEiAKC2Rlc2NyaXB0aW9uGAIgASgJUgtkZXNjcmlwdGlvbhImCgxtYXhfYXR0ZW1wdHMYAyABKAVIAFILbWF4QXR0ZW1wdHOIAQESKwoFcmV0cnkYBCABKAsyFS5iYXRvbi52MS5SZXRyeVBvbGljeVIFcmV0cnkSMQoSYXR0ZW1wdF90aW1lb3V0X21zGAUgASgDSAFSEGF0dGVtcHRUaW1lb3V0TXOIAQESLQoQcXVldWVfdGltZW91dF9tcxgGIAEoA0gCUg5xdWV1ZVRpbWVvdXRNc4gBARIkCgtkZWFkbGluZV9tcxgHIAEoA0gDUgpkZWFkbGluZU1ziAEBEjUKFGhlYXJ0YmVhdF90aW1lb3V0X21zGAggASgDSARSEmhlYXJ0YmVhdFRpbWVvdXRNc4gBARIrCg9jYW5jZWxfZ3JhY2VfbXMYCSABKANIBVINY2FuY2VsR3JhY2VNc4gBARIhCgxpbnB1dF9zY2hlbWEYCiABKAxSC2lucHV0U2NoZW1hEjkKCnVwZGF0ZWRfYXQYCyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgl1cGRhdGVkQXQSFAoFcXVldWUYDCABKAlSBXF1ZXVlEioKBmxpbWl0cxgOIAMoCzISLmJhdG9uLnYxLkpvYkxpbWl0UgZsaW1pdHMSFgoGbm90aWZ5GA0gAygJUgZub3RpZnkSJQoFd2FudHMYDyABKAsyDy5iYXRvbi52MS5XYW50c1IFd2FudHNCDwoNX21heF9hdHRlbXB0c0IVChNfYXR0ZW1wdF90aW1lb3V0X21zQhMKEV9xdWV1ZV90aW1lb3V0X21zQg4KDF9kZWFkbGluZV9tc0IXChVfaGVhcnRiZWF0X3RpbWVvdXRfbXNCEgoQX2NhbmNlbF9ncmFjZV9tcyKgAwoHV2VsY29tZRIWCgZzZXJ2ZXIYASABKAlSBnNlcnZlchIZCghsZWFzZV9tcxgCIAEoA1IHbGVhc2VNcxIyChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKANSE2hlYXJ0YmVhdEludGVydmFsTXMSKgoFc3RhbGUYBCADKAsyFC5iYXRvbi52MS5BdHRlbXB0UmVmUgVzdGFsZRIqChFtZXNzYWdlX2J5dGVzX21heBgFIAEoA1IPbWVzc2FnZUJ5dGVzTWF4EioKEXBheWxvYWRfYnl0ZXNfbWF4GAYgASgDUg9wYXlsb2FkQnl0ZXNNYXgSOwoaaWRsZV9oZWFydGJlYXRfaW50ZXJ2YWxfbXMYByABKANSF2lkbGVIZWFydGJlYXRJbnRlcnZhbE1zEh8KCGZlYXR1cmVzGAggASgJSABSCGZlYXR1cmVziAEBEisKD3ZhbHVlX2J5dGVzX21heBgMIAEoBUgBUg12YWx1ZUJ5dGVzTWF4iAEBQgsKCV9mZWF0dXJlc0ISChBfdmFsdWVfYnl0ZXNfbWF4IjUKCkxlYXNlZEpvYnMSJwoEam9icxgBIAMoCzITLmJhdG9uLnYxLkxlYXNlZEpvYlIEam9icyKpBQoJTGVhc2VkSm9iEhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSGAoHYXR0ZW1wdBgCIAEoBVIHYXR0ZW1wdBISCgR0YXNrGAMgASgJUgR0YXNrEhQKBXF1ZXVlGAQgASgJUgVxdWV1ZRIUCgVpbnB1dBgFIAEoDFIFaW5wdXQSLAoSaW5wdXRfY29udGVudF90eXBlGAYgASgJUhBpbnB1dENvbnRlbnRUeXBlEhoKCHByaW9yaXR5GAcgASgFUghwcmlvcml0eRIhCgxtYXhfYXR0ZW1wdHMYCCABKAVSC21heEF0dGVtcHRzEiMKDWZhaWx1cmVfY291bnQYCSABKAVSDGZhaWx1cmVDb3VudBI5CgpjcmVhdGVkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcFIJY3JlYXRlZEF0EhIKBHRhZ3MYCyADKAlSBHRhZ3MSIQoMdHJhY2VfcGFyZW50GAwgASgJUgt0cmFjZVBhcmVudBIuCgdzZWNyZXRzGA0gASgLMhQuYmF0b24udjEuSm9iU2VjcmV0c1IHc2VjcmV0cxIUCgVzbG90cxgOIAEoBVIFc2xvdHMSLQoQcmVzdWx0X2J5dGVzX21heBgPIAEoBUgAUg5yZXN1bHRCeXRlc01heIgBARIaCgZydW5faWQYECABKAlIAVIFcnVuSWSIAQESLAoPaWRlbXBvdGVuY3lfa2V5GBEgASgJSAJSDmlkZW1wb3RlbmN5S2V5iAEBEiQKC2hhc19zdHJlYW1zGBIgASgISANSCmhhc1N0cmVhbXOIAQFCEwoRX3Jlc3VsdF9ieXRlc19tYXhCCQoHX3J1bl9pZEISChBfaWRlbXBvdGVuY3lfa2V5Qg4KDF9oYXNfc3RyZWFtcyI7CgpKb2JTZWNyZXRzEi0KB3NlY3JldHMYASADKAsyEy5iYXRvbi52MS5Kb2JTZWNyZXRSB3NlY3JldHMiNQoJSm9iU2VjcmV0EhIKBG5hbWUYASABKAlSBG5hbWUSFAoFdmFsdWUYAiABKAlSBXZhbHVlIlUKCE91dGNvbWVzEhoKCHNlcXVlbmNlGAEgASgDUghzZXF1ZW5jZRItCghvdXRjb21lcxgCIAMoCzIRLmJhdG9uLnYxLk91dGNvbWVSCG91dGNvbWVzIswCCgdPdXRjb21lEhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSGAoHYXR0ZW1wdBgCIAEoBVIHYXR0ZW1wdBISCgRraW5kGAMgASgJUgRraW5kEhsKBnJlc3VsdBgEIAEoDEgAUgZyZXN1bHSIAQESKAoFZXJyb3IYBSABKAsyEi5iYXRvbi52MS5Kb2JFcnJvclIFZXJyb3ISHgoIZGVsYXlfbXMYBiABKANIAVIHZGVsYXlNc4gBARIfCgtkdXJhdGlvbl9tcxgHIAEoA1IKZHVyYXRpb25NcxIjCg1jbG9zZXNfbGltaXRzGAggASgIUgxjbG9zZXNMaW1pdHMSJgoMaXNfdW5zdGFydGVkGAkgASgISAJSC2lzVW5zdGFydGVkiAEBQgkKB19yZXN1bHRCCwoJX2RlbGF5X21zQg8KDV9pc191bnN0YXJ0ZWQikQEKC091dGNvbWVzQWNrEhoKCHNlcXVlbmNlGAEgASgDUghzZXF1ZW5jZRIqCgVzdGFsZRgCIAMoCzIULmJhdG9uLnYxLkF0dGVtcHRSZWZSBXN0YWxlEigKDWVhcmxpZXJfY291bnQYAyABKAVIAFIMZWFybGllckNvdW50iAEBQhAKDl9lYXJsaWVyX2NvdW50IkUKD1Byb2dyZXNzUmVwb3J0cxIyCgdyZXBvcnRzGAEgAygLMhguYmF0b24udjEuUHJvZ3Jlc3NSZXBvcnRSB3JlcG9ydHMiqAEKDlByb2dyZXNzUmVwb3J0EhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSGAoHYXR0ZW1wdBgCIAEoBVIHYXR0ZW1wdBIZCgV2YWx1ZRgDIAEoDEgAUgV2YWx1ZYgBARIsCg9pc190cmFuc2ZlcnJpbmcYBCABKAhIAVIOaXNUcmFuc2ZlcnJpbmeIAQFCCAoGX3ZhbHVlQhIKEF9pc190cmFuc2ZlcnJpbmciOAoITG9nQmF0Y2gSLAoHZW50cmllcxgBIAMoCzISLmJhdG9uLnYxLkxvZ0VudHJ5UgdlbnRyaWVzIq8BCghMb2dFbnRyeRIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQSKgoCYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgJhdBIUCgVsZXZlbBgEIAEoCVIFbGV2ZWwSGAoHbWVzc2FnZRgFIAEoCVIHbWVzc2FnZRIWCgZmaWVsZHMYBiABKAxSBmZpZWxkcyInCglIZWFydGJlYXQSGgoIc2VxdWVuY2UYASABKANSCHNlcXVlbmNlIkUKDEhlYXJ0YmVhdEFjaxIaCghzZXF1ZW5jZRgBIAEoA1IIc2VxdWVuY2USGQoIbGVhc2VfbXMYAiABKANSB2xlYXNlTXMiBwoFRHJhaW4iQQoMU3RvcEF0dGVtcHRzEjEKCGF0dGVtcHRzGAEgAygLMhUuYmF0b24udjEuU3RvcEF0dGVtcHRSCGF0dGVtcHRzIosBCgtTdG9wQXR0ZW1wdBIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQSFgoGcmVhc29uGAMgASgJUgZyZWFzb24SGQoIZ3JhY2VfbXMYBCABKANSB2dyYWNlTXMSGAoHbWVzc2FnZRgFIAEoCVIHbWVzc2FnZSIhCgdHb29kYnllEhYKBnJlYXNvbhgBIAEoCVIGcmVhc29uMlAKDVdvcmtlclNlcnZpY2USPwoHQ29ubmVjdBIXLmJhdG9uLnYxLldvcmtlck1lc3NhZ2UaFy5iYXRvbi52MS5TZXJ2ZXJNZXNzYWdlKAEwAWIGcHJvdG8zCvYMChdiYXRvbi92MS9zY2hlZHVsZS5wcm90bxIIYmF0b24udjEaEmJhdG9uL3YxL2pvYi5wcm90byLfAwoMU2NoZWR1bGVSdWxlEhIKBGNyb24YASADKAlSBGNyb24SGAoHZGlhbGVjdBgCIAEoCVIHZGlhbGVjdBIwCgVldmVyeRgDIAEoCzIaLmJhdG9uLnYxLlNjaGVkdWxlSW50ZXJ2YWxSBWV2ZXJ5Eg4KAmF0GAQgAygJUgJhdBIbCgl0aW1lX3pvbmUYBSABKAlSCHRpbWVab25lEiMKDXNraXBwZWRfdGltZXMYBiABKAlSDHNraXBwZWRUaW1lcxIjCg1kb3VibGVkX3RpbWVzGAcgASgJUgxkb3VibGVkVGltZXMSNQoJY2FsZW5kYXJzGAggASgLMhcuYmF0b24udjEuUnVsZUNhbGVuZGFyc1IJY2FsZW5kYXJzEhkKCHN0YXJ0X2F0GAkgASgJUgdzdGFydEF0EhUKBmVuZF9hdBgKIAEoCVIFZW5kQXQSIgoKdGlja19jb3VudBgLIAEoBUgAUgl0aWNrQ291bnSIAQESIAoJc3ByZWFkX21zGAwgASgDSAFSCHNwcmVhZE1ziAEBEiwKBmN1c3RvbRgNIAEoCzIULmJhdG9uLnYxLkN1c3RvbVJ1bGVSBmN1c3RvbUINCgtfdGlja19jb3VudEIMCgpfc3ByZWFkX21zIjoKCkN1c3RvbVJ1bGUSEgoEa2luZBgBIAEoCVIEa2luZBIYCgdvcHRpb25zGAIgASgJUgdvcHRpb25zIlAKEFNjaGVkdWxlSW50ZXJ2YWwSHwoLaW50ZXJ2YWxfbXMYASABKANSCmludGVydmFsTXMSGwoJYW5jaG9yX2F0GAIgASgJUghhbmNob3JBdCJwCg1SdWxlQ2FsZW5kYXJzEhsKCWxlYXZlX291dBgBIAMoCVIIbGVhdmVPdXQSEgoEa2VlcBgCIAMoCVIEa2VlcBIuChRpc19tb3ZlZF90b19uZXh0X2RheRgDIAEoCFIQaXNNb3ZlZFRvTmV4dERheSL2AQoOU2NoZWR1bGVQb2xpY3kSGAoHb3ZlcmxhcBgBIAEoCVIHb3ZlcmxhcBIZCghjYXRjaF91cBgCIAEoCVIHY2F0Y2hVcBIwChJjYXRjaF91cF93aW5kb3dfbXMYAyABKANIAFIPY2F0Y2hVcFdpbmRvd01ziAEBEjUKFHBhdXNlX2FmdGVyX2ZhaWx1cmVzGAQgASgFSAFSEnBhdXNlQWZ0ZXJGYWlsdXJlc4gBARIWCgZub3RpZnkYBSADKAlSBm5vdGlmeUIVChNfY2F0Y2hfdXBfd2luZG93X21zQhcKFV9wYXVzZV9hZnRlcl9mYWlsdXJlcyLHAQoMU2NoZWR1bGVTcGVjEhIKBG5hbWUYASABKAlSBG5hbWUSIAoLZGVzY3JpcHRpb24YAiABKAlSC2Rlc2NyaXB0aW9uEioKBHJ1bGUYAyABKAsyFi5iYXRvbi52MS5TY2hlZHVsZVJ1bGVSBHJ1bGUSMAoGcG9saWN5GAQgASgLMhguYmF0b24udjEuU2NoZWR1bGVQb2xpY3lSBnBvbGljeRIjCgNqb2IYBSABKAsyES5iYXRvbi52MS5Kb2JTcGVjUgNqb2IingEKFUFwcGx5U2NoZWR1bGVzUmVxdWVzdBIWCgZzb3VyY2UYASABKAlSBnNvdXJjZRIYCgd2ZXJzaW9uGAIgASgJUgd2ZXJzaW9uEjQKCXNjaGVkdWxlcxgDIAMoCzIWLmJhdG9uLnYxLlNjaGVkdWxlU3BlY1IJc2NoZWR1bGVzEh0KCmlzX3BydW5pbmcYBCABKAhSCWlzUHJ1bmluZyJRChZBcHBseVNjaGVkdWxlc1Jlc3BvbnNlEjcKCXNjaGVkdWxlcxgBIAMoCzIZLmJhdG9uLnYxLkFwcGxpZWRTY2hlZHVsZVIJc2NoZWR1bGVzIj0KD0FwcGxpZWRTY2hlZHVsZRISCgRuYW1lGAEgASgJUgRuYW1lEhYKBnJlc3VsdBgCIAEoCVIGcmVzdWx0Ml0KD1NjaGVkdWxlU2VydmljZRJKCgVBcHBseRIfLmJhdG9uLnYxLkFwcGx5U2NoZWR1bGVzUmVxdWVzdBogLmJhdG9uLnYxLkFwcGx5U2NoZWR1bGVzUmVzcG9uc2ViBnByb3RvMwqLBwoUYmF0b24vdjEvdmFsdWUucHJvdG8SCGJhdG9uLnYxIhcKFUdldFZhbHVlTGltaXRzUmVxdWVzdCKEAQoLVmFsdWVMaW1pdHMSKgoRcGF5bG9hZF9ieXRlc19tYXgYASABKAVSD3BheWxvYWRCeXRlc01heBImCg92YWx1ZV9ieXRlc19tYXgYAiABKAVSDXZhbHVlQnl0ZXNNYXgSIQoMaXNfc3VwcG9ydGVkGAMgASgIUgtpc1N1cHBvcnRlZCJ2ChNQdXRWYWx1ZVBhcnRSZXF1ZXN0Eg4KAmlkGAEgASgJUgJpZBIUCgVpbmRleBgCIAEoBVIFaW5kZXgSEgoEZGF0YRgDIAEoDFIEZGF0YRIaCgZqb2JfaWQYBCABKAlIAFIFam9iSWSIAQFCCQoHX2pvYl9pZCIWChRQdXRWYWx1ZVBhcnRSZXNwb25zZSI7ChNHZXRWYWx1ZVBhcnRSZXF1ZXN0Eg4KAmlkGAEgASgJUgJpZBIUCgVpbmRleBgCIAEoBVIFaW5kZXgiHwoJVmFsdWVQYXJ0EhIKBGRhdGEYASABKAxSBGRhdGEiegoUR2V0Q2hpbGRJbnB1dFJlcXVlc3QSFQoGcnVuX2lkGAEgASgJUgVydW5JZBIVCgZqb2JfaWQYAiABKAlSBWpvYklkEhIKBG5hbWUYAyABKAlSBG5hbWUSIAoLY29tcGVuc2F0ZXMYBCABKAlSC2NvbXBlbnNhdGVzIjEKCkNoaWxkSW5wdXQSGQoFaW5wdXQYASABKAlIAFIFaW5wdXSIAQFCCAoGX2lucHV0MqMCCgxWYWx1ZVNlcnZpY2USQwoJR2V0TGltaXRzEh8uYmF0b24udjEuR2V0VmFsdWVMaW1pdHNSZXF1ZXN0GhUuYmF0b24udjEuVmFsdWVMaW1pdHMSSAoHUHV0UGFydBIdLmJhdG9uLnYxLlB1dFZhbHVlUGFydFJlcXVlc3QaHi5iYXRvbi52MS5QdXRWYWx1ZVBhcnRSZXNwb25zZRI9CgdHZXRQYXJ0Eh0uYmF0b24udjEuR2V0VmFsdWVQYXJ0UmVxdWVzdBoTLmJhdG9uLnYxLlZhbHVlUGFydBJFCg1HZXRDaGlsZElucHV0Eh4uYmF0b24udjEuR2V0Q2hpbGRJbnB1dFJlcXVlc3QaFC5iYXRvbi52MS5DaGlsZElucHV0YgZwcm90bzMK7QMKF2JhdG9uL3YxL3dvcmtmbG93LnByb3RvEghiYXRvbi52MRofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byKTAQoIV29ya2Zsb3cSEgoEbmFtZRgBIAEoCVIEbmFtZRIYCgd2ZXJzaW9uGAIgASgFUgd2ZXJzaW9uEjkKCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgljcmVhdGVkQXQSHgoKZGVmaW5pdGlvbhgEIAEoCVIKZGVmaW5pdGlvbiJUChJQdXRXb3JrZmxvd1JlcXVlc3QSHgoKZGVmaW5pdGlvbhgBIAEoCVIKZGVmaW5pdGlvbhIeCgtpc19uZXdfb25seRgCIAEoCFIJaXNOZXdPbmx5IlwKE1B1dFdvcmtmbG93UmVzcG9uc2USLgoId29ya2Zsb3cYASABKAsyEi5iYXRvbi52MS5Xb3JrZmxvd1IId29ya2Zsb3cSFQoGaXNfbmV3GAIgASgIUgVpc05ldzJVCg9Xb3JrZmxvd1NlcnZpY2USQgoDUHV0EhwuYmF0b24udjEuUHV0V29ya2Zsb3dSZXF1ZXN0Gh0uYmF0b24udjEuUHV0V29ya2Zsb3dSZXNwb25zZWIGcHJvdG8z"))
+    globals().update({made.__name__: made for made in GetMessages(_FILES.file).values()})

@@ -1,0 +1,60 @@
+"""Values as JSON. What JSON would lose is refused."""
+
+import json
+from typing import Any
+
+from .errors import BatonError
+
+_MASK = "**********"
+
+
+def to_json(name: str, value: object) -> bytes:
+    """Compact UTF-8. Models, dates and the like are converted as by Pydantic.
+
+    Raises `invalid_argument` with the `name` of the value, such as `input`.
+    """
+    try:
+        try:
+            text = _encode(value)
+        except TypeError:
+            # `default` is not asked about keys.
+            text = _encode(_convert(value))
+    except (TypeError, ValueError, RecursionError) as error:
+        raise not_json(name, error) from None
+    # The escape of a lone surrogate is the same in Python and in JSON.
+    return text.encode(errors="backslashreplace")
+
+
+def not_json(name: str, reason: object) -> BatonError:
+    return BatonError("invalid_argument", f"{name} must be JSON: {reason}", {"field": name})
+
+
+def check_unmasked(value: object, converted: object) -> None:
+    """Raises `ValueError` if Pydantic has written asterisks in place of a secret."""
+    if _MASK in repr(converted) and _has_secret(value):
+        raise ValueError("a Pydantic secret would become asterisks; use str and a codec")
+
+
+def _has_secret(value: object) -> bool:
+    if hasattr(value, "get_secret_value"):
+        return True
+    if isinstance(value, dict):
+        value = list(value.values())
+    elif not isinstance(value, list | tuple | set | frozenset):
+        kind = type(value)
+        fields = getattr(kind, "model_fields", None) or getattr(kind, "__dataclass_fields__", ())
+        value = [getattr(value, field, None) for field in fields]
+    return any(map(_has_secret, value))
+
+
+def _convert(value: object) -> Any:
+    from pydantic_core import to_jsonable_python
+
+    converted = to_jsonable_python(value, by_alias=True, round_trip=True, bytes_mode="base64")
+    check_unmasked(value, converted)
+    return converted
+
+
+_encode = json.JSONEncoder(
+    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert
+).encode

@@ -1,0 +1,108 @@
+"""Converts between JSON and the values of one annotation. Pydantic is imported on first use."""
+
+import json
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any
+
+from .errors import BatonError
+from .json_text import check_unmasked, not_json, to_json
+
+if TYPE_CHECKING:
+    from pydantic import ConfigDict, TypeAdapter, ValidationError
+
+CONFIG: "ConfigDict" = {
+    "ser_json_bytes": "base64",
+    "val_json_bytes": "base64",
+    "ser_json_inf_nan": "constants",
+}
+_ISSUES_SHOWN_MAX = 5
+
+
+class Shape:
+    """In its methods, `name` is `input` or `result`. It begins the messages of errors."""
+
+    def __init__(self, annotation: Any = Any) -> None:
+        self._adapter: TypeAdapter[Any] | None = None
+        if annotation is not Any:
+            import pydantic
+
+            try:
+                self._adapter = pydantic.TypeAdapter(annotation, config=CONFIG)
+            except pydantic.PydanticUserError:
+                # Models have a configuration of their own.
+                self._adapter = pydantic.TypeAdapter(annotation)
+
+    def dump(self, name: str, value: object) -> bytes:
+        """Raises `invalid_argument` if the value has no JSON."""
+        if self._adapter is None or value is None:
+            return to_json(name, value)
+        try:
+            plain = self._adapter.dump_python(
+                value, mode="json", by_alias=True, round_trip=True, warnings=False
+            )
+            check_unmasked(value, plain)
+        except (TypeError, ValueError, RecursionError) as error:
+            raise not_json(name, error) from None
+        return to_json(name, plain)
+
+    def load(self, name: str, text: bytes) -> Any:
+        """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""
+        if self._adapter is None:
+            return json.loads(text)
+        try:
+            return self._adapter.validate_json(text)
+        except ValueError as error:
+            refusal: Any = error
+        if refusal.errors()[0]["type"] == "json_invalid":
+            # Pydantic's parser refuses lone surrogates, which JSON allows.
+            value = json.loads(text)
+            try:
+                return self._adapter.validate_python(value)
+            except ValueError as error:
+                refusal = error
+        raise _invalid(name, refusal)
+
+    def schema(self) -> dict[str, Any] | None:
+        """Its JSON Schema, if it has one."""
+        if self._adapter is None:
+            return None
+        import pydantic
+
+        try:
+            schema = self._adapter.json_schema()
+            to_json("schema", schema)
+        except (pydantic.PydanticUserError, BatonError):
+            return None
+        return schema
+
+
+def shape_of(annotation: Any) -> Shape:
+    """Cached. The values of a type that Pydantic does not know stay plain JSON."""
+    try:
+        return _shape_of(annotation)
+    except TypeError:
+        return _shape_of.__wrapped__(annotation)
+
+
+@lru_cache(maxsize=1_000)
+def _shape_of(annotation: Any) -> Shape:
+    import pydantic
+
+    try:
+        return Shape(annotation)
+    except pydantic.PydanticUserError:
+        return Shape()
+
+
+def _invalid(name: str, error: "ValidationError") -> BatonError:
+    issues = error.errors()[:_ISSUES_SHOWN_MAX]
+    texts = [
+        name
+        + "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in issue["loc"])
+        + f": {issue['msg']}"
+        for issue in issues
+    ]
+    if more := error.error_count() - len(issues):
+        texts.append(f"and {more} more")
+    details = [{"path": list(issue["loc"]), "message": issue["msg"]} for issue in issues]
+    return BatonError(f"invalid_{name}", "; ".join(texts), {"issues": details})

@@ -1,0 +1,152 @@
+"""Converts between the arguments of a Python function and the JSON input of a job or run.
+
+The input is an object with the arguments by name. A sole parameter that is a Pydantic model, or
+positional-only, is the whole input.
+"""
+
+import inspect
+import json
+from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property
+from inspect import Parameter
+from types import SimpleNamespace
+from typing import Annotated, Any, get_args, get_origin, get_type_hints
+
+from typing_extensions import NotRequired, TypedDict
+
+from .errors import BatonError, refuse
+from .json_text import not_json, to_json
+from .shape import CONFIG, Shape, shape_of
+
+
+class Signature:
+    """Annotations are read on first use, so they may name classes that are defined later."""
+
+    def __init__(self, function: Callable[..., Any], *, skip: int = 0) -> None:
+        """`skip` counts leading parameters that are not input, such as a context."""
+        self._function = function
+        self._skip = skip
+        self._name = getattr(function, "__name__", "the function")
+
+    def input_of(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
+        """The JSON value of a call, checked as its worker will check it."""
+        try:
+            given = self._signature.bind(*args, **kwargs).arguments
+        except TypeError as error:
+            raise BatonError("invalid_input", f"{self._name}(): {error}") from None
+        for name in given.keys() & self._untyped:
+            try:
+                json.dumps(given[name])
+            except (TypeError, ValueError, RecursionError) as error:
+                raise not_json(f"input.{name}", f"{error}; annotate the parameter") from None
+        if self._whole is None:
+            given.update(given.pop(self._name_of(Parameter.VAR_KEYWORD), {}))
+        text = self._input.dump("input", given.get(self._whole.name) if self._whole else given)
+        self.arguments_of(text)
+        return json.loads(text)
+
+    def arguments_of(self, text: bytes) -> tuple[list[Any], dict[str, Any]]:
+        """Raises `invalid_input`."""
+        is_absent = text in (b"", b"null")
+        if self._whole is not None:
+            if is_absent and self._whole.default is not Parameter.empty:
+                return [], {}
+            return [self._input.load("input", text or b"null")], {}
+        kwargs = self._input.load("input", b"{}" if is_absent else text)
+        args: list[Any] = []
+        for parameter in self._positional:
+            if parameter.kind is Parameter.VAR_POSITIONAL:
+                args += kwargs.pop(parameter.name, ())
+            else:
+                args.append(kwargs.pop(parameter.name, parameter.default))
+        return args, kwargs
+
+    def result_of(self, value: Any) -> Any:
+        """Rebuilds a result from its JSON value. Raises `invalid_result`."""
+        return self.result.load("result", to_json("result", value))
+
+    @cached_property
+    def result(self) -> Shape:
+        try:
+            return shape_of(self._resolve(self._signature.return_annotation))
+        except NameError:
+            return Shape()
+
+    @cached_property
+    def schema(self) -> dict[str, Any] | None:
+        """JSON Schema of the input."""
+        schema = self._input.schema()
+        if schema and self._whole is None and not schema.get("required"):
+            return {**schema, "type": ["object", "null"]}
+        if schema and self._whole and self._whole.default is not Parameter.empty:
+            return {"$defs": schema.pop("$defs", {}), "anyOf": [schema, {"type": "null"}]}
+        return schema
+
+    @cached_property
+    def _signature(self) -> inspect.Signature:
+        signature = inspect.signature(self._function)
+        return signature.replace(parameters=list(signature.parameters.values())[self._skip :])
+
+    @cached_property
+    def _parameters(self) -> list[Parameter]:
+        try:
+            given = self._signature.parameters.values()
+            return [one.replace(annotation=self._resolve(one.annotation)) for one in given]
+        except NameError as error:
+            refuse(f"cannot read the annotations of {self._name}(): {error} in its module")
+
+    @cached_property
+    def _untyped(self) -> set[str]:
+        """A date or a model would reach these as a string or a dictionary."""
+        given = self._signature.parameters.values()
+        return {one.name for one in given if one.annotation is Parameter.empty}
+
+    @cached_property
+    def _positional(self) -> list[Parameter]:
+        return [one for one in self._parameters if one.kind <= Parameter.VAR_POSITIONAL]
+
+    @cached_property
+    def _whole(self) -> Parameter | None:
+        if len(self._parameters) != 1:
+            return None
+        [sole] = self._parameters
+        kind = sole.annotation
+        kind = get_args(kind)[0] if get_origin(kind) is Annotated else kind
+        is_model = hasattr(kind, "model_fields") and sole.kind is Parameter.POSITIONAL_OR_KEYWORD
+        return sole if is_model or sole.kind is Parameter.POSITIONAL_ONLY else None
+
+    @cached_property
+    def _input(self) -> Shape:
+        from pydantic import PydanticUserError
+        from pydantic.fields import FieldInfo
+
+        fields: dict[str, Any] = {}
+        for one in self._parameters:
+            if isinstance(one.default, FieldInfo):
+                refuse(f"{self._name}(): write {one.name}: Annotated[..., Field(...)]")
+            if one.kind is Parameter.VAR_POSITIONAL:
+                fields[one.name] = NotRequired[tuple.__class_getitem__((one.annotation, ...))]
+            elif one.kind is not Parameter.VAR_KEYWORD:
+                is_required = one.default is Parameter.empty
+                kind = one.annotation | None if one.default is None else one.annotation
+                fields[one.name] = kind if is_required else NotRequired[kind]
+        make: Any = TypedDict
+        arguments = make(self._name, fields)
+        # A worker that ignored a new argument, such as `dry_run`, would do the wrong work.
+        extra = "allow" if self._name_of(Parameter.VAR_KEYWORD) else "forbid"
+        arguments.__pydantic_config__ = {**CONFIG, "extra": extra}
+        try:
+            return Shape(self._whole.annotation if self._whole else arguments)
+        except PydanticUserError as error:
+            reason = str(error).partition(". ")[0]
+        refuse(f"the parameters of {self._name}() must have a JSON form, such as an id: {reason}")
+
+    def _name_of(self, kind: object) -> str:
+        return next((one.name for one in self._parameters if one.kind is kind), "")
+
+    def _resolve(self, annotation: Any) -> Any:
+        if annotation is Parameter.empty:
+            return Any
+        scope = getattr(inspect.unwrap(self._function), "__globals__", {})
+        holder = SimpleNamespace(__annotations__={"it": annotation})
+        return get_type_hints(holder, scope, include_extras=True)["it"]

@@ -1,0 +1,163 @@
+"""`@task`: a function that workers run as jobs."""
+
+import copy
+import functools
+import inspect
+from collections.abc import Callable, Coroutine, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, Protocol, overload
+
+from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
+
+from .duration import Duration
+from .errors import refuse, shown
+from .gen.options import JobOptions, TaskJobOptions
+from .options import read_options
+from .schedule import ScheduleOptions, add_schedule
+from .signature import Signature
+
+if TYPE_CHECKING:
+    from .client import AsyncClient, AsyncJobHandle, Client, JobHandle
+
+P = ParamSpec("P")
+R = TypeVar("R")
+Direct = TypeVar("Direct", default=Any)
+"""What a direct call returns: the result, or its coroutine."""
+
+
+class Rate(TypedDict, total=False):
+    count: Required[int]
+    per: Required[Duration]
+    burst: int
+    is_windowed: bool
+
+
+class Limit(TypedDict, total=False):
+    """A concurrency or rate limit across all workers. See docs/limits.md."""
+
+    name: str
+    key: str
+    """A template such as `${input.customer_id}`. Jobs with one value share the permits."""
+    count: int
+    rate: Rate
+    permits: int | str
+    weight: int | str
+    when_full: Literal["wait", "refuse", "drop", "replace"]
+
+
+class TaskOptions(TaskJobOptions, total=False):
+    name: Annotated[str, 1, 128]
+    """Default: the name of the function."""
+    description: str
+    """Default: the first line of its docstring."""
+    limits: Sequence[Limit]
+    notify: Sequence[str]
+    isolate: bool
+    """Runs it in a pool of processes: for CPU work, and for code that can crash."""
+
+
+@dataclass(frozen=True)
+class Call(Generic[R]):
+    """A job that is not yet enqueued. `input` is its JSON value."""
+
+    task: "Task[..., R]"
+    input: Any
+    options: JobOptions
+
+
+class Task(Generic[P, R, Direct]):
+    """Made by `@task`. Calling it runs the function here and now."""
+
+    def __init__(self, function: Callable[P, Direct], options: TaskOptions) -> None:
+        if not callable(function):
+            refuse(f"@task needs a function, got {shown(function)}; pass options by name")
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            refuse("a task cannot be a generator; write to current_job().stream(name)")
+        functools.update_wrapper(self, function, updated=())
+        self._settings = read_options(TaskOptions, options)
+        self.function: Callable[P, Direct] = function
+        self.name: str = self._settings.pop("name", None) or getattr(function, "__name__", "")
+        if self.name in ("", "<lambda>"):
+            refuse(f"the task {shown(function)} needs the option name")
+        self.is_isolated: bool = self._settings.pop("isolate", False)
+        self.signature = Signature(function)
+        self.schedules: dict[str, dict[str, Any]] = {}
+        self.options: JobOptions = {}
+        self._client: Client | AsyncClient | None = None
+
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> Direct:
+        return self.function(*args, **kwargs)
+
+    def __repr__(self) -> str:
+        return f"<Task {self.name}>"
+
+    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> "JobHandle[R]":
+        """Submits a job, and returns when it is stored."""
+        from .client import Client, default_client
+
+        client = self._client or default_client()
+        if not isinstance(client, Client):
+            refuse("enqueue() needs a Client; with an AsyncClient, await aenqueue()")
+        return client.enqueue(self, self.signature.input_of(args, kwargs), **self.options)
+
+    async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> "AsyncJobHandle[R]":
+        """`enqueue` for asyncio."""
+        from .client import AsyncClient, default_async_client
+
+        client = self._client or default_async_client()
+        if not isinstance(client, AsyncClient):
+            refuse("aenqueue() needs an AsyncClient; with a Client, call enqueue()")
+        return await client.enqueue(self, self.signature.input_of(args, kwargs), **self.options)
+
+    def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]:
+        """Checks the arguments, for a bulk, an outbox or a durable function."""
+        return Call(self, self.signature.input_of(args, kwargs), self.options)
+
+    def using(
+        self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[JobOptions]
+    ) -> Self:
+        """A copy whose jobs have these options: `send.using(delay="5m").enqueue(7)`."""
+        read_options(JobOptions, options)
+        other = copy.copy(self)
+        other.options = {**self.options, **options}
+        other._client = client or self._client
+        return other
+
+    def schedule(self, *, name: str | None = None, **options: Unpack[ScheduleOptions]) -> Self:
+        """Adds a schedule, which workers of this task register. Its default name is the task's."""
+        add_schedule(self.schedules, name or self.name, self.name, {**self.options, **options})
+        return self
+
+    def definition(self) -> dict[str, Any]:
+        """What the server knows of the task, as REST takes it."""
+        summary = (self.function.__doc__ or "").strip().partition("\n")[0][:200]
+        definition: dict[str, Any] = {"description": summary, **self._settings}
+        if "limits" in definition:
+            definition["limits"] = [{"name": "limit", **one} for one in definition["limits"]]
+        if self.signature.schema is not None:
+            definition["inputSchema"] = self.signature.schema
+        return definition
+
+
+class _Decorator(Protocol):
+    @overload
+    def __call__(  # type: ignore[overload-overlap]
+        self, function: Callable[P, Coroutine[Any, Any, R]], /
+    ) -> Task[P, R, Coroutine[Any, Any, R]]: ...
+    @overload
+    def __call__(self, function: Callable[P, R], /) -> Task[P, R, R]: ...
+
+
+@overload
+def task(  # type: ignore[overload-overlap]
+    function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
+) -> Task[P, R, Coroutine[Any, Any, R]]: ...
+@overload
+def task(function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R, R]: ...
+@overload
+def task(**options: Unpack[TaskOptions]) -> _Decorator: ...
+def task(function: Any = None, /, **options: Unpack[TaskOptions]) -> Any:
+    """Defines a task: `@task`, or `@task(max_attempts=5)`. Its annotations are its schema."""
+    if function is None:
+        return lambda function: Task(function, options)
+    return Task(function, options)

@@ -1,0 +1,1 @@
+"""The worker. Only its link process imports grpcio."""

@@ -1,0 +1,40 @@
+"""Decides what an exception or a stop means for a job."""
+
+from ..errors import Cancelled, Fatal, RateLimited, RetryAfter, Snooze
+from ..gen.wire import JobError, Outcome
+from ..job_error import error_of, job_error
+
+TIMEOUTS = ("timed_out", "heartbeat_timed_out", "deadline_exceeded")
+
+
+class Ended(Exception):
+    """Ends an attempt with exactly this outcome. The worker adds the fence."""
+
+    def __init__(self, outcome: Outcome) -> None:
+        super().__init__(outcome.error.message)
+        self.outcome = outcome
+
+
+def failed(error: JobError) -> Ended:
+    return Ended(Outcome(kind="failed", error=error))
+
+
+def outcome_of_error(raised: BaseException) -> Outcome:
+    match raised:
+        case Ended():
+            return raised.outcome
+        case Fatal():
+            return Outcome(kind="failed", error=error_of(raised))
+        case RetryAfter():
+            return Outcome(kind="retry", error=error_of(raised), delay_ms=raised.delay_ms)
+        case Snooze() | RateLimited():
+            closes = isinstance(raised, RateLimited)
+            return Outcome(kind="snoozed", delay_ms=raised.delay_ms, closes_limits=closes)
+        case Cancelled():
+            return Outcome(kind="cancelled", error=error_of(raised, "cancelled"))
+    return Outcome(kind="retry", error=error_of(raised))
+
+
+def outcome_of_stop(reason: str, message: str, stack: str = "") -> Outcome:
+    kind = "timed_out" if reason in TIMEOUTS else reason if reason == "cancelled" else "lost"
+    return Outcome(kind=kind, error=job_error(reason, message, stack))

@@ -1,0 +1,73 @@
+"""Replaces a job's secrets by their references, where the server cannot. See docs/protocol.md."""
+
+import base64
+import json
+import re
+from collections.abc import Iterable
+from urllib.parse import quote, quote_plus
+
+from ..gen.wire import JobSecret
+from ..json_text import to_json
+
+_SHORT_CHARACTERS_MAX = 7
+"""Shorter values occur in other text by chance, so they match only as whole words."""
+_WORD = r"(?<![^\W_])(?<![^\W_][-._])(?<!\d,){}(?![-._]?[^\W_]|,\d)"
+_REFERENCE = r'\$\{secret\.[^{}"\\\s]+\}'
+_BASE64 = re.compile(r"(?<![A-Za-z0-9+/])[A-Za-z0-9+/]{6,8192}(?![A-Za-z0-9+/])={0,2}")
+_STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"')
+
+
+class Redactor:
+    def __init__(self, secrets: Iterable[JobSecret]) -> None:
+        self._plain = {one.value: f"${{secret.{one.name}}}" for one in secrets if one.value}
+        self.references: dict[str, str] = {}
+        """By each form in which a secret can be written."""
+        patterns = {}
+        for value, reference in self._plain.items():
+            for form, is_word in _forms(value).items():
+                self.references[form] = reference
+                patterns[form] = _WORD.format(re.escape(form)) if is_word else re.escape(form)
+        longest_first = [patterns[form] for form in sorted(patterns, key=len, reverse=True)]
+        self.pattern = re.compile("|".join([_REFERENCE, *longest_first]))
+
+    def text(self, text: str) -> str:
+        text = self.pattern.sub(lambda match: self.references.get(match[0], match[0]), text)
+        return _BASE64.sub(self._basic_credentials, text)
+
+    def json(self, payload: bytes) -> bytes:
+        """Redacts strings and keys. Numbers keep their digits."""
+        return _STRING.sub(lambda match: to_json("text", self.text(json.loads(match[0]))), payload)
+
+    def start_length(self, text: str) -> int:
+        """How many characters at the end of a text are the start of a secret."""
+        longest = 0
+        for form in self.references:
+            start = text.find(form[0], max(0, len(text) - len(form) + 1))
+            while start >= 0 and not form.startswith(text[start:]):
+                start = text.find(form[0], start + 1)
+            longest = max(longest, len(text) - start if start >= 0 else 0)
+        return longest
+
+    def _basic_credentials(self, match: re.Match[str]) -> str:
+        try:
+            decoded = base64.b64decode(match[0] + "==").decode()
+        except ValueError:
+            return match[0]
+        for value, reference in self._plain.items():
+            is_part = decoded.startswith(f"{value}:") or decoded.endswith(f":{value}")
+            if is_part and len(decoded) - len(value) <= 257:
+                return reference
+        return match[0]
+
+
+def _forms(value: str) -> dict[str, bool]:
+    """The ways to write a value, and whether each counts only as a whole word."""
+    texts = {value, value.strip(), repr(value)[1:-1], quote_plus(value)}
+    texts |= {json.dumps(value, ensure_ascii=is_ascii)[1:-1] for is_ascii in (True, False)}
+    texts |= {quote(value, safe) for safe in ("", "/", "!'()*", "!#$&'()*+,/:;=?@")}
+    is_short = len(value) <= _SHORT_CHARACTERS_MAX
+    forms = {text: is_short for text in texts if len(text) >= min(len(value), 10)}
+    raw = value.encode()
+    for encoded in (base64.b64encode(raw), base64.urlsafe_b64encode(raw).rstrip(b"=")):
+        forms[encoded.decode()] = True
+    return forms
