@@ -76,8 +76,11 @@ class Signature:
     def schema(self) -> dict[str, Any] | None:
         """JSON Schema of the input."""
         schema = self._input.schema()
-        if schema and self._whole is None and not schema.get("required"):
-            return {**schema, "type": ["object", "null"]}
+        if schema and self._whole is None:
+            rest = schema["$defs"]
+            schema = rest.pop(schema["anyOf"][0]["$ref"].rpartition("/")[2])
+            kind = "object" if schema.get("required") else ["object", "null"]
+            return {**schema, "type": kind, **({"$defs": rest} if rest else {})}
         if schema and self._whole and self._whole.default is not Parameter.empty:
             return {"$defs": schema.pop("$defs", {}), "anyOf": [schema, {"type": "null"}]}
         return schema
@@ -131,12 +134,13 @@ class Signature:
                 kind = one.annotation | None if one.default is None else one.annotation
                 fields[one.name] = kind if is_required else NotRequired[kind]
         make: Any = TypedDict
-        arguments = make(self._name, fields)
+        arguments = make("Arguments", fields)
         # A worker that ignored a new argument, such as `dry_run`, would do the wrong work.
         extra = "allow" if self._name_of(Parameter.VAR_KEYWORD) else "forbid"
         arguments.__pydantic_config__ = {**CONFIG, "extra": extra}
         try:
-            return Shape(self._whole.annotation if self._whole else arguments)
+            # Only an adapter's own configuration decides how bytes are written.
+            return Shape(self._whole.annotation if self._whole else arguments | None)
         except PydanticUserError as error:
             reason = str(error).partition(". ")[0]
         refuse(f"the parameters of {self._name}() must have a JSON form, such as an id: {reason}")

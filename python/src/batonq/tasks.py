@@ -141,7 +141,7 @@ class Task(Generic[P, R, Direct]):
 
 class _Decorator(Protocol):
     @overload
-    def __call__(  # type: ignore[overload-overlap]
+    def __call__(
         self, function: Callable[P, Coroutine[Any, Any, R]], /
     ) -> Task[P, R, Coroutine[Any, Any, R]]: ...
     @overload
@@ -149,7 +149,7 @@ class _Decorator(Protocol):
 
 
 @overload
-def task(  # type: ignore[overload-overlap]
+def task(
     function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
 ) -> Task[P, R, Coroutine[Any, Any, R]]: ...
 @overload

@@ -1,1 +1,1 @@
-"""The worker. Only its link process imports grpcio."""
+"""Runs handlers. The protocol is in the link, a process of its own."""

@@ -1,0 +1,103 @@
+"""Where a server's gRPC port is and who calls it, from options and the environment."""
+
+import os
+import re
+from collections.abc import Callable
+from typing import NamedTuple
+
+from typing_extensions import TypedDict
+
+from .errors import refuse, shown
+from .values import VALUES_HEADER
+
+_ADDRESS = r"(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}"
+_TLS_FILES = ("ca_file", "cert_file", "key_file")
+
+
+class TlsOptions(TypedDict, total=False):
+    """Paths of PEM files. Renewed ones are used for new connections."""
+
+    ca_file: str
+    cert_file: str
+    key_file: str
+    server_name: str
+
+
+class CallerOptions(TypedDict, total=False):
+    """None means absent."""
+
+    namespace: str | None
+    """Default: `BATON_NAMESPACE`, or `default`."""
+    api_key: str | None
+    """Default: `BATON_API_KEY`."""
+    token: str | Callable[[], str] | None
+    """Of your identity provider, instead of a key. A function gives the current one."""
+    tls: bool | TlsOptions | None
+    """Default: `BATON_TLS`, `BATON_CA_FILE`, `BATON_CERT_FILE` and `BATON_KEY_FILE`."""
+
+
+class EndpointOptions(CallerOptions, total=False):
+    address: str | None
+    """`host:port` of gRPC, or several with commas. Default: `BATON_ADDRESS`, or localhost:9000."""
+
+
+class Endpoint(NamedTuple):
+    addresses: list[str]
+    namespace: str
+    credential: str | Callable[[], str] | None
+    tls: dict[str, str] | None
+
+    def metadata(self) -> tuple[tuple[str, str], ...]:
+        credential = self.credential() if callable(self.credential) else self.credential
+        headers = (VALUES_HEADER, ("baton-namespace", self.namespace))
+        return (*headers, ("authorization", f"Bearer {credential}")) if credential else headers
+
+
+def read_endpoint(options: EndpointOptions) -> Endpoint:
+    """Raises `invalid_argument`."""
+    given = options.get("address") or os.environ.get("BATON_ADDRESS") or "localhost:9000"
+    addresses = [address.strip() for address in str(given).split(",")]
+    if not all(re.fullmatch(_ADDRESS, address, re.ASCII) for address in addresses):
+        # It is not quoted, because a URL may have a password.
+        refuse("address must be host:port of the server's gRPC, such as localhost:9000")
+    tls = read_tls_files(options.get("tls"))
+    return Endpoint(addresses, read_namespace(options), read_credential(options), tls)
+
+
+def read_namespace(options: CallerOptions) -> str:
+    namespace = options.get("namespace")
+    if namespace is None:
+        namespace = os.environ.get("BATON_NAMESPACE") or "default"
+    return _header_value("namespace", namespace)
+
+
+def read_credential(options: CallerOptions) -> str | Callable[[], str] | None:
+    key, token = options.get("api_key"), options.get("token")
+    if key and token:
+        refuse("pass either api_key or token, not both")
+    if callable(token):
+        return lambda: _header_value("a token", token())
+    credential = token or key or os.environ.get("BATON_API_KEY")
+    return _header_value("an API key or token", credential) if credential else None
+
+
+def read_tls_files(given: bool | TlsOptions | None) -> dict[str, str] | None:
+    """The fields of `TlsOptions` that are set. None: connections are not encrypted."""
+    if given is False:
+        return None
+    own = {} if given is True or given is None else given
+    if not isinstance(own, dict) or own.keys() - TlsOptions.__annotations__.keys():
+        names = ", ".join(TlsOptions.__annotations__)
+        refuse(f"tls must be a bool or a dictionary of {names}, got {shown(given)}")
+    named = {**{name: os.environ.get(f"BATON_{name.upper()}") for name in _TLS_FILES}, **own}
+    files = {name: str(value) for name, value in named.items() if value}
+    if ("cert_file" in files) != ("key_file" in files):
+        refuse("tls needs both cert_file and key_file, or neither")
+    is_wanted = given is not None or os.environ.get("BATON_TLS", "").lower() == "true"
+    return files if is_wanted or files else None
+
+
+def _header_value(name: str, value: object) -> str:
+    if not isinstance(value, str) or not re.fullmatch(r"[!-~]+", value.strip()):
+        refuse(f"{name} must be a string of ASCII characters without spaces")
+    return value.strip()

@@ -1,0 +1,208 @@
+"""The attempts that a worker holds: which wait, which run, which must stop, and how each ended."""
+
+import itertools
+import logging
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Literal
+
+from ..gen import wire
+from ..pipe import Pipe, now
+from ..worker.outcome import TIMEOUTS, outcome_of_stop
+from .outcomes import Fence
+from .outgoing import Outgoing
+
+STOP_GRACE_S = 0.5
+TRANSFER_S_MAX = 300
+_LEASE_LOST = "the worker had no contact to a server for longer than its lease"
+
+
+@dataclass(slots=True, eq=False)
+class Held:
+    job: wire.LeasedJob
+    fence: Fence
+    serial: int
+    """Names it on the pipe. After a restore of the database, a fence can come twice."""
+    slots: int
+    phase: Literal["waiting", "running", "reported", "lost"] = "waiting"
+    started_at: float = 0
+    stop: tuple[str, str] | None = None
+    """The first reason, and its message."""
+    transfer_ends_at: float = -math.inf
+    """Infinite while it moves values or its last chunks."""
+    has_returned: bool = False
+    ignored: wire.LeasedJob | None = None
+    """What has arrived for its job since it was lost."""
+
+
+class Attempts:
+    def __init__(self, pipe: Pipe, outgoing: Outgoing, hello: wire.Hello) -> None:
+        self.by_job: dict[str, Held] = {}
+        self.running: dict[int, Held] = {}
+        self.lease_ends_at = 0.0
+        self.is_taking = True
+        self._pipe = pipe
+        self._outgoing = outgoing
+        self._slots, self._places = hello.slots, hello.slots + hello.prefetch
+        self._running_slots = self._waiting_slots = 0
+        self._waiting: dict[int, Held] = {}
+        self._grace_ends: dict[Held, float] = {}
+        self._serials = itertools.count()
+
+    @property
+    def is_half_free(self) -> bool:
+        return 2 * (self._running_slots + self._waiting_slots) <= self._slots
+
+    def claim(self, hello: wire.Hello) -> None:
+        for held in self.by_job.values():
+            job_id, attempt = held.fence
+            if held.phase != "lost":
+                hello.held.append(wire.HeldAttempt(job_id=job_id, attempt=attempt))
+            elif hello.HasField("automatic_prefetch"):
+                lost = wire.AttemptRef(job_id=job_id, attempt=attempt)
+                hello.automatic_prefetch.lost.append(lost)
+            if held.phase == "running":
+                since = max(held.started_at, held.transfer_ends_at)
+                hello.held[-1].running_ms = round(max(0, now() - since) * 1_000)
+                if since == math.inf:
+                    self.transfer(held, True)
+
+    def accept(self, job: wire.LeasedJob, *, is_wanted: bool = True) -> None:
+        job_id, attempt = fence = job.job_id, job.attempt
+        if known := self.by_job.get(job_id):
+            if known.job.attempt >= attempt:
+                known.ignored = job if known.phase == "lost" else None
+                return
+            self._disown(known, f"attempt {attempt} of the job has arrived")
+        held = self.by_job[job_id] = Held(job, fence, next(self._serials), job.slots or 1)
+        self._waiting[held.serial] = held
+        self._waiting_slots += held.slots
+        has_room = self._running_slots + self._waiting_slots <= self._places
+        if not (is_wanted and self.is_taking and has_room):
+            self._give_back(held)
+
+    def fill(self) -> None:
+        """Starts jobs in the order of their arrival, on which the server's timeouts count."""
+        if not self._waiting or now() >= self.lease_ends_at or self._outgoing.outcomes.is_full:
+            return
+        while held := next(iter(self._waiting.values()), None):
+            if self.running and self._running_slots + held.slots > self._slots:
+                return
+            self._release(held)
+            held.phase, held.started_at = "running", now()
+            self.running[held.serial] = held
+            self._running_slots += held.slots
+            self._pipe.send("start", held.serial, held.job.SerializeToString())
+
+    def report(self, held: Held, outcome: wire.Outcome) -> None:
+        outcome.job_id, outcome.attempt = held.fence
+        if held.phase == "running":
+            outcome.duration_ms = round((now() - held.started_at) * 1_000)
+        self._release(held)
+        held.phase = "reported"
+        self._outgoing.outcomes.add(outcome)
+        self._outgoing.changed.set()
+
+    def acknowledge(self, ack: wire.OutcomesAck) -> None:
+        stale = {ref.job_id for ref in ack.stale}
+        for outcome in self._outgoing.outcomes.acknowledge(ack):
+            held = self._find(outcome)
+            if held is None or held.phase in ("waiting", "running"):
+                continue
+            del self.by_job[outcome.job_id]
+            if stale and outcome.job_id in stale:
+                self._warn(held, "the server rejected the outcome with stale_lease")
+                if held.ignored is not None:
+                    self.accept(held.ignored, is_wanted=False)
+        self._outgoing.changed.set()
+
+    def transfer(self, held: Held, is_under_way: bool) -> None:
+        held.transfer_ends_at = math.inf if is_under_way else now()
+        self._outgoing.report(held.fence, wire.ProgressReport(is_transferring=is_under_way))
+
+    def stop(self, order: wire.StopAttempt) -> None:
+        held = self._find(order)
+        if held is None or held.phase not in ("waiting", "running"):
+            return
+        if order.reason != "cancelled" and order.reason not in TIMEOUTS:
+            self._disown(held, order.message)
+        elif held.phase == "waiting":
+            self.report(held, outcome_of_stop(order.reason, order.message))
+        elif held.stop is None:
+            self._ask_to_stop(held, order.reason, order.message, order.grace_ms / 1_000)
+
+    def disown(self, stale: Iterable[wire.AttemptRef]) -> None:
+        for held in filter(None, map(self._find, stale)):
+            self._disown(held, "the server has reassigned it")
+
+    def drain(self) -> None:
+        self.is_taking = False
+        for held in list(self._waiting.values()):
+            self._give_back(held)
+
+    def stop_all(self) -> None:
+        for held in self.running.values():
+            self._ask_to_stop(held, "worker_stopped", "the worker was stopped", STOP_GRACE_S)
+
+    def give_up(self, held: Held, reason: str, message: str) -> None:
+        """Ends a running attempt in its handler's place."""
+        self._abandon(held, message)
+        self.report(held, outcome_of_stop(reason, message))
+
+    def end_grace_periods(self) -> None:
+        """Finished work that is on its way to the server extends them."""
+        for held, ends_at in list(self._grace_ends.items()):
+            if now() < ends_at or held.stop is None:
+                continue
+            if held.fence in self._outgoing.checkpoints.pending and held.transfer_ends_at < now():
+                self.transfer(held, False)
+            if now() >= min(held.transfer_ends_at + STOP_GRACE_S, ends_at + TRANSFER_S_MAX):
+                reason, message = held.stop
+                self.give_up(held, reason, f"{message} (the handler did not end in time)")
+
+    def fence(self) -> bool:
+        """Stops the worker's own work if its lease has expired. Returns whether it had to."""
+        if now() < self.lease_ends_at:
+            return False
+        doomed = [held for held in self.running.values() if not held.has_returned]
+        for held in doomed:
+            self.give_up(held, "lease_lost", _LEASE_LOST)
+            held.phase = "lost"
+        for held in list(self._waiting.values()) if doomed else ():
+            self._disown(held, _LEASE_LOST)
+        return bool(doomed)
+
+    def _ask_to_stop(self, held: Held, reason: str, message: str, grace_s: float) -> None:
+        held.stop = held.stop or (reason, message)
+        self._grace_ends[held] = min(self._grace_ends.get(held, math.inf), now() + grace_s)
+        self._pipe.send("stop", held.serial, reason, message)
+
+    def _give_back(self, held: Held) -> None:
+        self.report(held, wire.Outcome(kind="snoozed", delay_ms=0, is_unstarted=True))
+
+    def _disown(self, held: Held, message: str) -> None:
+        self._abandon(held, message)
+        self._release(held)
+        del self.by_job[held.job.job_id]
+
+    def _abandon(self, held: Held, message: str) -> None:
+        self._warn(held, f"abandoned: {message}")
+        self._pipe.send("abandon", held.serial, message)
+        self._outgoing.checkpoints.drop(held.fence)
+        self._outgoing.appends.drop(held.fence)
+
+    def _release(self, held: Held) -> None:
+        if self._waiting.pop(held.serial, None):
+            self._waiting_slots -= held.slots
+        elif self.running.pop(held.serial, None):
+            self._running_slots -= held.slots
+            self._grace_ends.pop(held, None)
+
+    def _find(self, ref: wire.AttemptRef | wire.StopAttempt | wire.Outcome) -> Held | None:
+        held = self.by_job.get(ref.job_id)
+        return held if held is not None and held.fence[1] == ref.attempt else None
+
+    def _warn(self, held: Held, text: str) -> None:
+        job = held.job
+        self._pipe.send("say", logging.WARNING, f"{job.task} {job.job_id} #{job.attempt}: {text}")

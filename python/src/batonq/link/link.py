@@ -1,0 +1,245 @@
+"""Connects and reconnects, relays between the worker and the server, and shuts down.
+
+The methods `on_*` are the messages of the worker's process.
+"""
+
+import asyncio
+import itertools
+import logging
+import math
+import random
+from functools import partial
+
+import grpc
+
+from ..endpoint import Endpoint
+from ..errors import BatonError
+from ..gen import wire
+from ..pipe import Pipe, now
+from ..rpc import error_of_rpc, open_channel
+from .attempts import TRANSFER_S_MAX, Attempts
+from .outgoing import STALE, Outgoing
+from .parent import Parent
+from .session import Session
+
+_TICK_S = 0.05
+_CALL_TIMEOUT_S = 30
+_CRASHED = "the worker's process was killed, or has crashed"
+
+
+class Link:
+    def __init__(self, pipe: Pipe, parent: Parent, endpoint: Endpoint, hello: wire.Hello) -> None:
+        self._pipe = pipe
+        self._parent = parent
+        self._endpoint = endpoint
+        self._hello = hello
+        self._outgoing = Outgoing()
+        self._attempts = Attempts(pipe, self._outgoing, hello)
+        self._session = Session(self._outgoing, self._receive, self._extend_lease)
+        self._channel: grpc.aio.Channel | None = None
+        self._calls: set[asyncio.Task[None]] = set()
+        self._welcomed_at: float | None = None
+        self._stopped_at = math.inf
+
+    async def run(self) -> None:
+        """Returns after a shutdown. Raises `BatonError` if the server refuses the worker."""
+        connecting = asyncio.create_task(self._stay_connected())
+        while not self._is_finished():
+            await asyncio.sleep(_TICK_S)
+            if connecting.done():
+                connecting.result()
+            self._tick()
+        if count := len(self._attempts.by_job):
+            text = f"{count} outcomes did not reach a server; their jobs will run again"
+            self._pipe.send("say", logging.WARNING, text)
+        await self._session.close()
+        connecting.cancel()
+
+    def _tick(self) -> None:
+        if self._pipe.closed.is_set() or self._parent.is_gone():
+            self._parent.kill_children()
+            self.on_shut_down()
+            for held in list(self._attempts.running.values()):
+                self._attempts.give_up(held, *(held.stop or ("worker_lost", _CRASHED)))
+            self._stopped_at = min(self._stopped_at, now())
+        self._guard_lease()
+        self._attempts.end_grace_periods()
+        self._attempts.fill()
+        if not self._parent.is_suspended():
+            self._session.tick()
+
+    def _is_finished(self) -> bool:
+        attempts, session = self._attempts, self._session
+        if attempts.is_taking:
+            return False
+        if (
+            self._stopped_at
+            <= now()
+            >= min(attempts.lease_ends_at, self._stopped_at + TRANSFER_S_MAX)
+        ):
+            return True
+        if session.is_open:
+            return not attempts.by_job and now() >= session.drained_at
+        return all(held.phase == "lost" for held in attempts.by_job.values())
+
+    async def _stay_connected(self) -> None:
+        addresses = random.sample(self._endpoint.addresses, len(self._endpoint.addresses))
+        failure_count, said = 0, ""
+        for address in itertools.cycle(addresses):
+            while self._parent.is_suspended():
+                await asyncio.sleep(_TICK_S)
+            before = self._welcomed_at
+            error = await self._connect(address)
+            if self._session.is_refused and self._welcomed_at is None:
+                raise error
+            if self._welcomed_at not in (None, before):
+                said = ""
+                failure_count *= now() - (self._welcomed_at or 0) < 1
+            if said != error.code and not self._is_finished():
+                said = error.code
+                self._pipe.send("say", logging.WARNING, f"reconnecting to {address}: {error}")
+            # Sixty tries take about a minute.
+            delay_max_s = min(2, 0.2 * 2**failure_count) if failure_count < 60 else 10
+            failure_count += 1
+            await asyncio.sleep(random.uniform(0, delay_max_s))
+
+    async def _connect(self, address: str) -> BatonError:
+        self._guard_lease()
+        self._hello.connection += 1
+        hello = wire.Hello()
+        hello.CopyFrom(self._hello)
+        self._attempts.claim(hello)
+        self._session = Session(self._outgoing, self._receive, self._extend_lease)
+        try:
+            self._channel = channel = open_channel(grpc.aio, self._endpoint, address)
+        except BatonError as error:
+            self._session.is_refused = True
+            return error
+        async with channel:
+            connect = channel.stream_stream(
+                "/baton.v1.WorkerService/Connect",
+                wire.WorkerMessage.SerializeToString,
+                wire.ServerMessage.FromString,
+            )
+            return await self._session.run(connect(metadata=self._endpoint.metadata()), hello)
+
+    def _guard_lease(self) -> bool:
+        """Also before each message: after a suspension, that can come before the next tick."""
+        if is_fenced := self._attempts.fence():
+            self._session.end("the lease has expired")
+        return is_fenced
+
+    def _extend_lease(self, ends_at: float) -> None:
+        # The worker must stop first, and looks only once in a tick.
+        ends_at -= _TICK_S
+        self._guard_lease()
+        if self._session.is_open and ends_at > self._attempts.lease_ends_at:
+            self._attempts.lease_ends_at = ends_at
+            self._pipe.send("lease", ends_at)
+            self._attempts.fill()
+
+    def _receive(self, message: wire.ServerMessage) -> None:
+        if self._guard_lease():
+            return
+        match message.WhichOneof("message"):
+            case "jobs":
+                for job in message.jobs.jobs:
+                    self._attempts.accept(job)
+            case "outcomes_ack":
+                self._attempts.acknowledge(message.outcomes_ack)
+            case "checkpoint_acks":
+                for ack in message.checkpoint_acks.acks:
+                    self._outgoing.checkpoints.acknowledge((ack.job_id, ack.attempt), ack)
+            case "stream_acks":
+                for stream_ack in message.stream_acks.acks:
+                    self._outgoing.appends.acknowledge(stream_ack.writer, stream_ack)
+            case "stop":
+                for order in message.stop.attempts:
+                    self._attempts.stop(order)
+            case "drain":
+                self.on_shut_down()
+            case "welcome":
+                self._welcomed_at = now()
+                self._attempts.disown(message.welcome.stale)
+                self._outgoing.restart(message.welcome)
+                self._pipe.send("welcome", message.welcome.SerializeToString())
+                if not self._attempts.is_taking:
+                    self._session.drain()
+        self._attempts.fill()
+        self._pipe.flush()
+
+    def on_shut_down(self, is_forced: bool = False) -> None:
+        self._pipe.send("draining")
+        self._session.drain()
+        self._attempts.drain()
+        if is_forced:
+            self._stopped_at = min(self._stopped_at, now())
+            self._attempts.stop_all()
+
+    def on_outcome(self, serial: int, data: bytes) -> None:
+        if held := self._attempts.running.get(serial):
+            self._attempts.report(held, wire.Outcome.FromString(data))
+            self._attempts.fill()
+
+    def on_transfer(self, serial: int, is_under_way: bool, has_returned: bool) -> None:
+        if held := self._attempts.running.get(serial):
+            held.has_returned = has_returned
+            self._attempts.transfer(held, is_under_way)
+
+    def on_progress(self, serial: int, value: bytes | None) -> None:
+        if held := self._attempts.running.get(serial):
+            self._outgoing.report(held.fence, wire.ProgressReport(value=value))
+
+    def on_log(self, serial: int, data: bytes) -> None:
+        if held := self._attempts.running.get(serial):
+            self._outgoing.log(held.fence, data)
+
+    def on_checkpoint(self, ticket: int, serial: int, data: bytes) -> None:
+        if held := self._attempts.running.get(serial):
+            checkpoint = wire.Checkpoint.FromString(data)
+            checkpoint.job_id, checkpoint.attempt = held.fence
+            if not self._attempts.is_half_free:
+                checkpoint.ClearField("awaits_call")
+            reply = partial(self._pipe.send, "reply", ticket)
+            self._outgoing.checkpoints.add(held.fence, checkpoint, reply)
+            self._outgoing.changed.set()
+        else:
+            self._pipe.send("reply", ticket, STALE)
+
+    def on_append(self, ticket: int, serial: int, data: bytes) -> None:
+        if held := self._attempts.running.get(serial):
+            append = wire.StreamAppend.FromString(data)
+            append.job_id, append.attempt = held.fence
+            reply = partial(self._pipe.send, "reply", ticket)
+            self._outgoing.appends.add(append.writer, append, reply)
+            self._outgoing.changed.set()
+        else:
+            self._pipe.send("reply", ticket, STALE)
+
+    def on_wake(self, data: bytes) -> None:
+        self._outgoing.wake_ups.append(wire.WakeUp.FromString(data))
+        self._outgoing.changed.set()
+
+    def on_credential(self, credential: str | None) -> None:
+        self._endpoint = self._endpoint._replace(credential=credential)
+
+    def on_children(self, pids: list[int]) -> None:
+        self._parent.children = pids
+
+    def on_call(self, ticket: int, method: str, data: bytes) -> None:
+        task = asyncio.create_task(self._call(ticket, method, data))
+        self._calls.add(task)
+        task.add_done_callback(self._calls.discard)
+
+    async def _call(self, ticket: int, method: str, data: bytes) -> None:
+        reply: object = ("connection_failed", "the worker has no connection")
+        try:
+            if self._channel is not None and self._session.is_open:
+                reply = await self._channel.unary_unary(f"/baton.v1.{method}")(
+                    data, metadata=self._endpoint.metadata(), timeout=_CALL_TIMEOUT_S
+                )
+        except grpc.aio.AioRpcError as cause:
+            error = error_of_rpc(cause)
+            reply = (error.code, error.message)
+        finally:
+            self._pipe.send("reply", ticket, reply)

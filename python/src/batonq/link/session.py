@@ -1,0 +1,147 @@
+"""One stream to a server, from Hello to its end: reading, writing and heartbeats."""
+
+import asyncio
+import math
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+import grpc
+
+from ..errors import BatonError
+from ..gen import wire
+from ..pipe import now
+from ..rpc import error_of_rpc
+from .outgoing import Outgoing
+
+_WELCOME_TIMEOUT_S = 10
+_DRAIN_TIMEOUT_S = 5
+_CLOSE_TIMEOUT_S = 2
+_SILENT_HEARTBEATS_MAX = 2
+_REFUSALS = (
+    grpc.StatusCode.INVALID_ARGUMENT,
+    grpc.StatusCode.FAILED_PRECONDITION,
+    grpc.StatusCode.UNIMPLEMENTED,
+    grpc.StatusCode.UNAUTHENTICATED,
+    grpc.StatusCode.PERMISSION_DENIED,
+)
+
+
+class Session:
+    def __init__(
+        self,
+        outgoing: Outgoing,
+        on_message: Callable[[wire.ServerMessage], None],
+        on_lease: Callable[[float], None],
+    ) -> None:
+        self.is_open = False
+        self.is_refused = False
+        self.drained_at = math.inf
+        """From then on, no job is on its way here."""
+        self._outgoing = outgoing
+        self._on_message = on_message
+        self._on_lease = on_lease
+        self._ended: asyncio.Future[BatonError] = asyncio.get_running_loop().create_future()
+        self._urgent: deque[wire.WorkerMessage | None] = deque()
+        self._interval_s = math.inf
+        self._beat_at = now()
+        self._sequence = 0
+        self._drain_sequence = math.inf
+        self._unanswered: dict[int, float] = {}
+
+    async def run(self, call: Any, hello: wire.Hello) -> BatonError:
+        """Returns why the stream has ended."""
+        self._urgent.append(wire.WorkerMessage(hello=hello))
+        tasks = [asyncio.create_task(self._read(call)), asyncio.create_task(self._write(call))]
+        for task in tasks:
+            task.add_done_callback(lambda task: task.cancelled() or task.result())
+        try:
+            return await self._ended
+        finally:
+            call.cancel()
+            for task in tasks:
+                task.cancel()
+
+    def end(self, reason: BatonError | str) -> None:
+        self.is_open = False
+        if not self._ended.done():
+            error = BatonError("connection_failed", reason) if isinstance(reason, str) else reason
+            self._ended.set_result(error)
+
+    def tick(self) -> None:
+        if not self.is_open:
+            if now() >= self._beat_at + _WELCOME_TIMEOUT_S:
+                self.end("the server does not answer")
+        elif now() >= self._beat_at + self._interval_s:
+            if len(self._unanswered) >= _SILENT_HEARTBEATS_MAX:
+                self.end("the server does not answer heartbeats")
+            else:
+                self._beat()
+
+    def drain(self) -> None:
+        if self.is_open and self.drained_at == math.inf:
+            self._urgent.append(wire.WorkerMessage(drain=wire.Drain()))
+            self._beat()
+            self._drain_sequence, self.drained_at = self._sequence, now() + _DRAIN_TIMEOUT_S
+
+    async def close(self) -> None:
+        if self.is_open:
+            self._urgent.append(None)
+            self._outgoing.changed.set()
+            await asyncio.wait([self._ended], timeout=_CLOSE_TIMEOUT_S)
+
+    def _beat(self) -> None:
+        self._sequence += 1
+        self._unanswered[self._sequence] = self._beat_at = now()
+        self._urgent.append(wire.WorkerMessage(heartbeat=wire.Heartbeat(sequence=self._sequence)))
+        self._outgoing.changed.set()
+
+    async def _read(self, call: Any) -> None:
+        try:
+            async for message in call:
+                if not self._ended.done():
+                    self._receive(message)
+        except grpc.aio.AioRpcError as error:
+            self.is_refused = error.code() in _REFUSALS
+            self.end(error_of_rpc(error))
+        finally:
+            self.end("the server has ended the stream")
+
+    def _receive(self, message: wire.ServerMessage) -> None:
+        match message.WhichOneof("message"):
+            case "welcome":
+                hello_at, self.is_open = self._beat_at, True
+                self._interval_s = message.welcome.heartbeat_interval_ms / 1_000
+                self._on_message(message)
+                self._on_lease(hello_at + message.welcome.lease_ms / 1_000)
+            case "heartbeat_ack":
+                ack = message.heartbeat_ack
+                sent_at = self._unanswered.get(ack.sequence, -math.inf)
+                self._unanswered = {n: at for n, at in self._unanswered.items() if n > ack.sequence}
+                if ack.sequence >= self._drain_sequence:
+                    self.drained_at = now()
+                self._on_lease(sent_at + ack.lease_ms / 1_000)
+                if self._outgoing.appends.unsent and not self._outgoing.takes_appends:
+                    self.end("the server is too old for streams; upgrade it")
+            case "goodbye":
+                self.end(f"the server said goodbye: {message.goodbye.reason}")
+            case _:
+                self._on_message(message)
+
+    async def _write(self, call: Any) -> None:
+        changed = self._outgoing.changed
+        # The reader gets the status.
+        with suppress(grpc.aio.AioRpcError, asyncio.InvalidStateError):
+            while True:
+                changed.clear()
+                await self._write_urgent(call)
+                for message in self._outgoing.take() if self.is_open else ():
+                    await call.write(message)
+                    await self._write_urgent(call)
+                await changed.wait()
+
+    async def _write_urgent(self, call: Any) -> None:
+        while self._urgent:
+            message = self._urgent.popleft()
+            await (call.done_writing() if message is None else call.write(message))

@@ -1,0 +1,210 @@
+"""One running attempt: the `JobContext` of its handler."""
+
+import asyncio
+import itertools
+import logging
+import threading
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from datetime import datetime, timezone
+from functools import cached_property, partial
+
+from ..context import CURRENT_JOB, LOG_TARGET, JobInfo
+from ..duration import Duration
+from ..errors import BatonError, Cancelled, LeaseLost, TimedOut, WorkerStopped, milliseconds, refuse
+from ..gen import wire
+from ..job_error import error_of
+from ..pipe import now
+from .chunks import PROGRESS_INTERVAL_S, Chunks, StreamWriter, progress_json
+from .host import Host
+from .job_log import JobLogger
+from .outcome import Ended, outcome_of_error, outcome_of_stop
+from .redactor import Redactor
+
+_STOPS = {"cancelled": Cancelled, "lease_lost": LeaseLost, "worker_stopped": WorkerStopped}
+_UNREPORTED_S = 0.01
+"""A shorter transfer, such as the encryption of a small value, is not worth a message."""
+
+
+class Attempt:
+    stop_reason: Exception | None = None
+    is_over = False
+    has_returned = False
+    has_writers = False
+    seal_chunks: Callable[[wire.StreamAppend], Awaitable[None]] | None = None
+    _stop_code = ""
+    _progress: bytes | None = None
+    _reported_at = 0.0
+    _is_report_due = False
+    _transfer_count = 0
+
+    def __init__(self, host: Host, serial: int, job: wire.LeasedJob) -> None:
+        self.host = host
+        self.serial = serial
+        self.job = job
+        self.listeners: list[Callable[[Exception], object]] = []
+        """Called when it must stop."""
+        self._chunks: dict[str, Chunks] = {}
+
+    @cached_property
+    def info(self) -> JobInfo:
+        job = self.job
+        created_s = job.created_at.seconds + job.created_at.nanos / 1e9
+        return JobInfo(
+            id=job.job_id,
+            attempt=job.attempt,
+            task=job.task,
+            queue=job.queue,
+            namespace=self.host.namespace,
+            tags=tuple(job.tags),
+            priority=job.priority,
+            created_at=datetime.fromtimestamp(created_s, timezone.utc),
+            max_attempts=job.max_attempts,
+            failure_count=job.failure_count,
+            run_id=job.run_id or None,
+        )
+
+    @property
+    def id(self) -> str:
+        return self.job.job_id
+
+    @property
+    def attempt(self) -> int:
+        return self.job.attempt
+
+    @property
+    def idempotency_key(self) -> str:
+        return self.job.idempotency_key or self.job.job_id
+
+    @cached_property
+    def log(self) -> logging.Logger:
+        return JobLogger(partial(self.host.pipe.send, "log", self.serial))
+
+    @cached_property
+    def redactor(self) -> Redactor | None:
+        return Redactor(self.job.secrets.secrets) if self.job.secrets.secrets else None
+
+    def raise_if_stopped(self) -> None:
+        if self.stop_reason is not None:
+            raise self.stop_reason
+
+    def sleep(self, duration: Duration) -> None:
+        if asyncio._get_running_loop() is self.host.loop:
+            refuse("sleep() would block the worker; in async def, await asyncio.sleep()")
+        stopped = threading.Event()
+        self.listeners.append(listener := lambda _: stopped.set())
+        try:
+            self.raise_if_stopped()
+            stopped.wait(milliseconds("duration", duration) / 1_000)
+        finally:
+            self.listeners.remove(listener)
+        self.raise_if_stopped()
+
+    def progress(self, value: object) -> None:
+        self._progress = progress_json(value)
+        self.heartbeat()
+
+    def heartbeat(self) -> None:
+        if self.is_over:
+            return
+        loop = self.host.loop
+        if now() >= self._reported_at + PROGRESS_INTERVAL_S:
+            self._is_report_due = True
+            self._report()
+            # A coroutine that computes gives the loop no turn.
+            if asyncio._get_running_loop() is loop:
+                self.host.pipe.flush()
+        elif not self._is_report_due:
+            self._is_report_due = True
+            loop.call_soon_threadsafe(loop.call_later, PROGRESS_INTERVAL_S, self._report)
+
+    def _report(self) -> None:
+        if self._is_report_due:
+            self._is_report_due, self._reported_at = False, now()
+            self.host.pipe.send("progress", self.serial, self._progress)
+
+    def stream(self, name: str) -> StreamWriter:
+        return self.chunks.writer(name)
+
+    @property
+    def chunks(self) -> Chunks:
+        """Those of the handler. `setdefault` decides between threads."""
+        return self._chunks.get("") or self._chunks.setdefault("", self.open_chunks(""))
+
+    def open_chunks(self, step: str) -> Chunks:
+        writer, sequences = next(self.host.numbers), itertools.count(1)
+
+        async def send(append: wire.StreamAppend) -> None:
+            append.writer, append.sequence, append.step = writer, next(sequences), step
+            if self.seal_chunks is not None:
+                await self.seal_chunks(append)
+            reply = await self.host.ask("append", self.serial, append.SerializeToString())
+            ack = wire.StreamAck.FromString(reply)
+            if ack.is_stale:
+                raise BatonError("stale_lease", "this attempt can no longer write to streams")
+            if ack.HasField("refusal"):
+                raise BatonError(ack.refusal.code, ack.refusal.message)
+
+        self.has_writers = True
+        chunks = Chunks(self.host.loop, send, self.redactor, self.transfer)
+        chunks.is_closed = self.is_over
+        return chunks
+
+    @contextmanager
+    def transfer(self) -> Iterator[None]:
+        """Timeouts and grace periods wait meanwhile, so that no outcome depends on a size."""
+        is_reported = False
+
+        def report(change: int) -> None:
+            nonlocal is_reported
+            is_reported = True
+            self._transfer_count += change
+            self.host.pipe.send(
+                "transfer", self.serial, self._transfer_count > 0, self.has_returned
+            )
+
+        timer = self.host.loop.call_later(_UNREPORTED_S, report, 1)
+        try:
+            yield
+        finally:
+            timer.cancel()
+            if is_reported:
+                report(-1)
+
+    def stop(self, code: str, message: str) -> None:
+        if self.stop_reason is None:
+            self._stop_code = code
+            self.stop_reason = _STOPS[code](message) if code in _STOPS else TimedOut(code, message)
+            for listener in list(self.listeners):
+                listener(self.stop_reason)
+
+    @property
+    def stop_order(self) -> tuple[str, str]:
+        return self._stop_code, str(self.stop_reason)
+
+    def enter(self) -> None:
+        """Makes it the job of the current context."""
+        CURRENT_JOB.set(self)
+        LOG_TARGET.set(lambda record: self.log.handle(record))
+
+    async def settle(self, work: Awaitable[bytes | None]) -> wire.Outcome:
+        """A handler that returns has succeeded, even after a stop. One that fails has stopped."""
+        try:
+            result = await work
+            self.has_returned = True
+            if self._chunks:
+                await self.chunks.finish()
+            outcome = wire.Outcome(kind="succeeded", result=result)
+        except BaseException as raised:
+            if self.is_over or isinstance(raised, GeneratorExit):
+                raise asyncio.CancelledError from None
+            if self.stop_reason is None:
+                outcome = outcome_of_error(raised)
+            else:
+                error = raised.outcome.error if isinstance(raised, Ended) else error_of(raised)
+                outcome = outcome_of_stop(*self.stop_order, error.stack)
+            self.has_returned = True
+            if self._chunks:
+                await self.chunks.close()
+        self._report()
+        return outcome

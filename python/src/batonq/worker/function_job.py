@@ -1,0 +1,151 @@
+"""The job of a durable function: its `Activation`."""
+
+import inspect
+import json
+import logging
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ..context import LOG_TARGET, JobInfo
+from ..errors import BatonError, LeaseLost
+from ..gen import wire
+from ..job_error import job_error
+from ..json_text import to_json
+from ..values import has_marker
+from .activation import Function
+from .attempt import Attempt
+from .attempt_values import AttemptValues
+from .chunks import Chunks
+from .outcome import Ended, failed
+from .record_values import RecordValues
+
+if TYPE_CHECKING:
+    from .runner import Runner
+
+
+async def run_function(
+    function: Function, runner: "Runner", attempt: Attempt, values: AttemptValues
+) -> bytes:
+    job = attempt.job
+    told = json.loads(job.input) if job.run_id and job.input else None
+    if not isinstance(told, dict) or "epoch" not in told:
+        message = f"Only runs of the workflow {function.name} start jobs of this task."
+        raise failed(job_error("invalid_input", message))
+    await runner.registered.wait()
+    LOG_TARGET.set(lambda record: attempt.log.handle(record))
+    # The epoch grows with each generation and each repair.
+    records = RecordValues(values, job, is_repaired=told["epoch"] >= told["generation"])
+    end = await function.activate(told, _Activation(runner, attempt, values, records))
+    try:
+        return to_json("result", {"kind": end["kind"], **end})
+    except BatonError as error:
+        raise failed(job_error("invalid_result", error.message)) from None
+
+
+class _Activation:
+    def __init__(
+        self, runner: "Runner", attempt: Attempt, values: AttemptValues, records: RecordValues
+    ) -> None:
+        self.worker = runner
+        self.run_id = attempt.job.run_id
+        self.connection = runner.connection_count
+        self.result_bytes_max = max(runner.limits.payload_bytes_max, runner.limits.value_bytes_max)
+        self._attempt = attempt
+        self._values = values
+        self._records = records
+
+    @property
+    def info(self) -> JobInfo:
+        return self._attempt.info
+
+    @property
+    def log(self) -> logging.Logger:
+        return self._attempt.log
+
+    @property
+    def stop_reason(self) -> Exception | None:
+        return self._attempt.stop_reason
+
+    @property
+    def is_draining(self) -> bool:
+        return self.worker.is_draining
+
+    @property
+    def has_lease(self) -> bool:
+        return self.worker.has_lease
+
+    @property
+    def has_streams(self) -> bool:
+        return self._attempt.has_writers or self._attempt.job.has_streams
+
+    def supports(self, feature: str) -> bool:
+        return feature in self.worker.features
+
+    def on_stop(self, callback: Callable[[Exception], object]) -> None:
+        if self.stop_reason is None:
+            self._attempt.listeners.append(callback)
+        else:
+            callback(self.stop_reason)
+
+    def open_chunks(self, step: str) -> Chunks:
+        return self._attempt.open_chunks(step)
+
+    def wake(self, awaited_ms: int) -> None:
+        awaited_ms = min(awaited_ms, 2**31 - 1)
+        wake_up = wire.WakeUp(run_id=self.run_id, job_id=self._attempt.id, awaited_ms=awaited_ms)
+        self.worker.pipe.send("wake", wake_up.SerializeToString())
+
+    async def call(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        host, bound = self.worker, partial(function, *args, **kwargs)
+        if inspect.iscoroutinefunction(function):
+            return await host.awrapped(bound)
+        value = await host.threads.run(lambda: host.wrapped(bound))
+        return await host.awrapped(lambda: value) if inspect.isawaitable(value) else value
+
+    async def checkpoint(
+        self,
+        revision: int,
+        records: Sequence[wire.NewStepRecord],
+        *,
+        is_idle: bool = False,
+        awaits_call: bool = False,
+    ) -> wire.CheckpointAck:
+        known: dict[bytes, bytes] = {}
+        if not all(map(self._records.is_plain, records)):
+            with self._attempt.transfer():
+                sealed = await self._seal(revision, records)
+            pairs = zip(sealed, records, strict=True)
+            known = {sent.record.output: own.record.output for sent, own in pairs}
+            records = sealed
+        ack = await self._send(revision, records, awaits_call)
+        for record in ack.records:
+            if has_marker(output := record.output):
+                record.output = known.get(output) or await self._values.open(output)
+        return ack
+
+    async def _seal(
+        self, revision: int, records: Sequence[wire.NewStepRecord]
+    ) -> list[wire.NewStepRecord]:
+        sealed, unreadable = [], None
+        for new in records:
+            try:
+                sealed.append(await self._records.seal(new))
+            except Ended as error:
+                unreadable = error
+        if unreadable is None:
+            return sealed
+        # What is done must not repeat when the run goes on.
+        final = [new for new in sealed if new.record.state not in ("waiting", "running")]
+        await self._send(revision, final, False)
+        raise unreadable
+
+    async def _send(
+        self, revision: int, records: Sequence[wire.NewStepRecord], awaits_call: bool
+    ) -> wire.CheckpointAck:
+        data = wire.Checkpoint(revision=revision, records=records, awaits_call=awaits_call or None)
+        reply = await self.worker.ask("checkpoint", self._attempt.serial, data.SerializeToString())
+        ack = wire.CheckpointAck.FromString(reply)
+        if ack.is_stale:
+            raise LeaseLost("this worker no longer runs the function")
+        return ack

@@ -1,0 +1,64 @@
+"""Runs the function of a task: from the JSON of its input to that of its result."""
+
+import asyncio
+import base64
+import inspect
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from ..errors import BatonError
+from ..job_error import job_error
+from ..tasks import Task
+from .attempt import Attempt
+from .outcome import failed
+
+JSON_TYPES = ("", "application/json")
+
+
+async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
+    """Validators and serializers are user code too, so they run where the function does."""
+    host, job = attempt.host, attempt.job
+
+    def begin() -> Any:
+        text = job.input
+        if job.input_content_type not in JSON_TYPES:
+            text = b'"%b"' % base64.urlsafe_b64encode(text)
+        try:
+            args, kwargs = task.signature.arguments_of(text)
+        except (BatonError, ValueError) as error:
+            raise failed(job_error("invalid_input", str(error))) from None
+        attempt.raise_if_stopped()
+        value = task.function(*args, **kwargs)
+        return finish(value) if inspect.isawaitable(value) else _result_json(task, value)
+
+    async def finish(value: Awaitable[object]) -> bytes | None:
+        return _result_json(task, await value)
+
+    attempt.enter()
+    if inspect.iscoroutinefunction(task.function):
+        return await _until_stopped(attempt, begin)
+    result = await host.threads.run(lambda: host.wrapped(begin))
+    if result is None or isinstance(result, bytes):
+        return result
+    # A decorator has hidden that the function is asynchronous.
+    return await _until_stopped(attempt, lambda: result)
+
+
+async def _until_stopped(attempt: Attempt, begin: Callable[[], Any]) -> bytes | None:
+    own = asyncio.current_task()
+    assert own is not None
+    attempt.raise_if_stopped()
+    attempt.listeners.append(listener := lambda reason: own.cancel(str(reason)))
+    try:
+        result: bytes | None = await attempt.host.awrapped(begin)
+        return result
+    finally:
+        attempt.listeners.remove(listener)
+
+
+def _result_json(task: Task[..., Any], value: object) -> bytes | None:
+    try:
+        return None if value is None else task.signature.result.dump("result", value)
+    except BatonError as error:
+        # The next attempt would repeat the work, and return the same.
+        raise failed(job_error("invalid_result", error.message)) from None

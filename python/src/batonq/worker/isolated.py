@@ -1,0 +1,90 @@
+"""The process of isolated tasks. `def` handlers get its main thread, as signal handlers need."""
+
+import asyncio
+import faulthandler
+import logging
+import os
+import signal
+import sys
+import threading
+from contextlib import suppress
+from importlib import import_module
+from multiprocessing import spawn
+from pkgutil import resolve_name
+from queue import SimpleQueue
+from typing import Any
+
+from ..gen import wire
+from ..tasks import Task
+from .attempt import Attempt
+from .handler import run_handler
+from .host import Host
+from .job_log import capture_logs
+from .threads import Threads
+
+
+def main() -> None:
+    # A supervisor's SIGTERM drains the worker, and must not end its jobs.
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    os.register_at_fork(after_in_child=lambda: signal.signal(signal.SIGTERM, signal.SIG_DFL))
+    made: SimpleQueue[Threads] = SimpleQueue()
+
+    async def listen() -> None:
+        try:
+            host = _IsolatedHost(Threads(given_count=1))
+            made.put(host.threads)
+            await host.pipe.attach()
+            await host.pipe.closed.wait()
+        finally:
+            os.killpg(0, signal.SIGKILL)
+
+    threading.Thread(target=asyncio.run, args=[listen()], daemon=True).start()
+    made.get().serve()
+
+
+class _IsolatedHost(Host):
+    def on_configure(self, setup: dict[str, Any]) -> None:
+        self._setup = setup
+        self._tasks: dict[str, Task[..., Any]] = {}
+        self._is_set_up = False
+        self.namespace = setup["namespace"]
+        sys.argv = setup["argv"]
+        faulthandler.enable(setup["crash_fd"])
+
+    def on_start(self, serial: int, module: str, data: bytes) -> None:
+        self._attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
+        self._running = self.loop.create_task(self._run(module, self._attempt))
+
+    def on_stop(self, serial: int, code: str, message: str) -> None:
+        if self._attempt.serial == serial:
+            self._attempt.stop(code, message)
+
+    async def _run(self, module: str, attempt: Attempt) -> None:
+        async def work() -> bytes | None:
+            name = attempt.job.task
+            if name not in self._tasks:
+                # Imports can take long, and count for no timeout.
+                with attempt.transfer():
+                    self._tasks[name] = await self.threads.run(lambda: self._load(module, name))
+            return await run_handler(self._tasks[name], attempt)
+
+        outcome = await attempt.settle(work())
+        attempt.is_over = True
+        # The process will be killed without a flush.
+        with suppress(OSError, ValueError, AttributeError):
+            sys.stdout.flush()
+        self.pipe.send("outcome", outcome.SerializeToString())
+
+    def _load(self, module: str, name: str) -> Task[..., Any]:
+        setup = self._setup
+        if not self._is_set_up:
+            logging.root.setLevel(setup["level"])
+            if setup["setup"]:
+                resolve_name(setup["setup"])()
+            spawn.prepare(setup["main"])
+            if setup["around"]:
+                self.around = resolve_name(setup["around"])
+            self._is_set_up = True
+        members = vars(import_module(module)).values()
+        capture_logs()
+        return {one.name: one for one in members if type(one) is Task}[name]

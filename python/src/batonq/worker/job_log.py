@@ -1,0 +1,71 @@
+"""Copies the records of `logging` to the log of the job in which they arise."""
+
+import logging
+from collections.abc import Callable
+
+from ..context import LOG_TARGET
+from ..errors import BatonError, shown
+from ..gen.wire import LogEntry, Timestamp
+from ..job_error import shortened
+from ..json_text import to_json
+
+_TEXT_MAX = 16 * 1024
+_LINES_MAX = 10_001
+"""One more than a server keeps of an attempt, so that it notes the cut."""
+_LEVELS = ((logging.ERROR, "error"), (logging.WARNING, "warn"), (logging.INFO, "info"))
+_STANDARD = {*vars(logging.makeLogRecord({})), "message", "asctime"}
+_FORMATTER = logging.Formatter()
+
+
+class JobLogger(logging.Logger):
+    """Never raises. It is outside the hierarchy of loggers, and ends with its attempt."""
+
+    def __init__(self, send: Callable[[bytes], None]) -> None:
+        super().__init__("batonq.job", logging.DEBUG)
+        self._send = send
+        self._count = 0
+
+    def handle(self, record: logging.LogRecord) -> None:
+        self._count += 1
+        if self._count <= _LINES_MAX:
+            self._send(_entry_of(record).SerializeToString())
+
+
+class _Capture(logging.Handler):
+    # Not `emit`, which takes a lock that an interrupted thread could leave locked.
+    def handle(self, record: logging.LogRecord) -> bool:
+        if target := LOG_TARGET.get():
+            target(record)
+        # Python prints warnings by itself only while a logger has no handler at all.
+        if logging.lastResort and record.levelno >= logging.lastResort.level:
+            logger: logging.Logger | None = logging.getLogger(record.name)
+            while logger and logger.handlers in ([], [self]):
+                logger = logger.parent
+            if logger is None:
+                logging.lastResort.handle(record)
+        return True
+
+
+_CAPTURE = _Capture()
+
+
+def capture_logs() -> None:
+    logging.root.addHandler(_CAPTURE)
+
+
+def _entry_of(record: logging.LogRecord) -> LogEntry:
+    try:
+        message = _FORMATTER.format(record)
+    except Exception:
+        message = f"{shown(record.msg)} % {shown(record.args)}"
+    extra = {name: value for name, value in vars(record).items() if name not in _STANDARD}
+    try:
+        fields = to_json("fields", extra) if extra else b""
+    except BatonError:
+        fields = to_json("fields", {str(name): shown(value) for name, value in extra.items()})
+    return LogEntry(
+        at=Timestamp(seconds=int(record.created), nanos=int(record.created % 1 * 1e9)),
+        level=next((name for level, name in _LEVELS if record.levelno >= level), "debug"),
+        message=shortened(message, _TEXT_MAX),
+        fields=fields if len(fields) <= _TEXT_MAX else b'{"note":"the fields exceed 16 KiB"}',
+    )

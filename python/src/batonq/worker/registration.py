@@ -1,0 +1,72 @@
+"""Tells the server of a worker's tasks, workflows and schedules."""
+
+import asyncio
+import logging
+from collections.abc import Mapping
+from typing import Any
+
+from google.protobuf.json_format import ParseDict
+from google.protobuf.message import Message
+
+from ..errors import BatonError
+from ..gen import wire
+from ..json_text import to_json
+from ..values import escape
+from .host import Host
+
+_TRANSIENT = ("connection_failed", "unavailable", "internal")
+_logger = logging.getLogger("batonq.worker")
+
+
+def task_message(name: str, definition: Mapping[str, Any]) -> wire.TaskDefinition:
+    """From the form that REST takes."""
+    fields = _with_wants(definition)
+    schema = fields.pop("inputSchema", None)
+    fields["limits"] = [
+        {**limit, **{key: str(limit[key]) for key in ("permits", "weight") if key in limit}}
+        for limit in fields.get("limits", ())
+    ]
+    text = to_json("schema", schema) if schema else b""
+    return ParseDict(fields, wire.TaskDefinition(name=name, input_schema=text))
+
+
+def schedule_message(name: str, schedule: Mapping[str, Any]) -> wire.ScheduleSpec:
+    rule, job = dict(schedule["rule"]), _with_wants(schedule["job"])
+    rule.update({f"{kind}Times": choice for kind, choice in rule.pop("clockChange", {}).items()})
+    text = escape(to_json("input", job.pop("input")))
+    message = wire.ScheduleSpec(name=name, job=wire.JobSpec(input=text))
+    return ParseDict({**schedule, "rule": rule, "job": job}, message)
+
+
+def _with_wants(options: Mapping[str, Any]) -> dict[str, Any]:
+    fields = dict(options)
+    wants = {name: fields.pop(name) for name in ("requires", "prefers", "slots") if name in fields}
+    return {**fields, "wants": wants or None}
+
+
+async def register(
+    host: Host, workflows: Mapping[str, object], schedules: wire.ApplySchedulesRequest
+) -> None:
+    """A refusal is logged, and the worker goes on. Schedules need their workflows first."""
+    for name, workflow in workflows.items():
+        definition = to_json("definition", workflow).decode()
+        request = wire.PutWorkflowRequest(definition=definition, is_new_only=True)
+        await _call(host, "WorkflowService/Put", request, f'the workflow "{name}"')
+    if schedules.schedules:
+        reply = await _call(host, "ScheduleService/Apply", schedules, "the schedules")
+        for one in wire.ApplySchedulesResponse.FromString(reply).schedules:
+            if one.result == "foreign":
+                _logger.warning('the schedule "%s" belongs to another source, and stays', one.name)
+            elif one.result != "unchanged":
+                _logger.info('schedule "%s": %s', one.name, one.result)
+
+
+async def _call(host: Host, method: str, request: Message, subject: str) -> bytes:
+    while True:
+        try:
+            return await host.ask("call", method, request.SerializeToString())
+        except BatonError as error:
+            if error.code not in _TRANSIENT:
+                _logger.error("the server refused %s: %s", subject, error)
+                return b""
+        await asyncio.sleep(1)

@@ -1,0 +1,134 @@
+"""The options of a worker, checked and with their defaults."""
+
+import os
+import socket
+import sys
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from types import ModuleType
+from typing import Annotated, Any
+
+from typing_extensions import TypedDict
+
+from .. import __version__
+from ..duration import Duration
+from ..endpoint import EndpointOptions, read_endpoint
+from ..errors import refuse, shown
+from ..gen import wire
+from ..options import read_options
+from ..tasks import Task
+from ..values import Codec, read_codec
+from .activation import FUNCTION_PREFIX, Function
+from .host import Around
+from .isolation import module_of, setup_of
+from .registration import schedule_message, task_message
+
+
+class _PlainOptions(TypedDict, total=False):
+    slots: Annotated[int, 1, 10_000]
+    """Handlers that run at the same time. Default: 10."""
+    prefetch: Annotated[int, 0, 10_000]
+    """Jobs to hold beyond the slots. Default: the server leases ahead while handlers are short."""
+    queues: Annotated[Sequence[str], 1, 100]
+    """Default: `default`, and those of the tasks."""
+    name: Annotated[str, 1, 128]
+    labels: Annotated[Mapping[str, str], 0, 32]
+    lease: Annotated[Duration, 2_000, 600_000]
+    """How long it keeps its jobs without contact to a server. Default: 7 s."""
+    drain_timeout: Duration
+    """Then a graceful shutdown stops the running jobs. Default: none."""
+    source: str
+    """The program that owns the schedules. Default: `worker`."""
+    version: str
+    """Of that program. An older one never overwrites the schedules of a newer one."""
+    setup: str
+    """`module:function`, called first in each process of isolated tasks."""
+    jobs_per_process: Annotated[int, 1, 1_000_000_000]
+    """Then such a process is replaced, which frees leaked memory. Default: 1,000."""
+
+
+class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
+    codec: Codec | str | None
+    """Encrypts payloads. Default: `BATON_CODEC_KEYS`."""
+    around: Around | None
+    """Makes a context manager that wraps each handler and step, in its thread."""
+
+
+class Settings:
+    """Raises `invalid_argument`."""
+
+    def __init__(self, given: Iterable[object], options: WorkerOptions) -> None:
+        if os.name != "posix":
+            refuse("a worker needs Linux or macOS; on Windows, use WSL or a container")
+        if f"{__package__}.isolated" in sys.modules:
+            refuse(
+                'isolated tasks import this program; start its worker under `if __name__ == "__main__":`'
+            )
+        others = WorkerOptions.__annotations__.keys() - _PlainOptions.__annotations__.keys()
+        plain = read_options(_PlainOptions, {k: v for k, v in options.items() if k not in others})
+        self.endpoint = read_endpoint(options)
+        self.codec = read_codec(options.get("codec"))
+        self.around = options.get("around")
+        self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
+        self.jobs_per_process: int = plain.get("jobsPerProcess", 1_000)
+
+        found = _by_name(given)
+        self.tasks = {name: one for name, one in found.items() if isinstance(one, Task)}
+        self.functions = {name: one for name, one in found.items() if not isinstance(one, Task)}
+        self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
+        self.isolation = {"namespace": self.endpoint.namespace, "setup": plain.get("setup")}
+        if self.modules:
+            self.isolation.update(setup_of(self.modules.values(), self.around))
+        self.schedules = wire.ApplySchedulesRequest(
+            source=plain.get("source", "worker"),
+            version=plain.get("version"),
+            schedules=[
+                schedule_message(*named)
+                for one in found.values()
+                for named in one.schedules.items()
+            ],
+        )
+        self.workflows = {one.name: one.definition() for one in self.functions.values()}
+        self.hello = self._hello(plain)
+
+    def _hello(self, plain: dict[str, Any]) -> wire.Hello:
+        tasks = [task_message(name, one.definition()) for name, one in self.tasks.items()]
+        tasks += [task_message(name, one.task_definition()) for name, one in self.functions.items()]
+        version = {"version": plain["version"]} if plain.get("version") else {}
+        host = socket.gethostname()[:100]
+        return wire.Hello(
+            name=plain.get("name", f"{host}-{os.getpid()}"),
+            tasks=tasks,
+            queues=plain.get("queues", sorted({"default", *(one.queue for one in tasks)} - {""})),
+            slots=plain.get("slots", 10),
+            prefetch=plain.get("prefetch"),
+            automatic_prefetch=None if "prefetch" in plain else wire.AutomaticPrefetch(),
+            labels={**version, **plain.get("labels", {})},
+            host=host,
+            sdk=f"batonq/{__version__}",
+            lease_ms=plain.get("leaseMs"),
+        )
+
+
+def _by_name(given: Iterable[object]) -> dict[str, Task[..., Any] | Function]:
+    found: dict[str, Task[..., Any] | Function] = {}
+    for one in _members(given):
+        name = one.name if isinstance(one, Task) else FUNCTION_PREFIX + one.name
+        # The copies that `using` makes share their schedules.
+        if found.setdefault(name, one).schedules is not one.schedules:
+            places = f"{found[name].__module__} and {one.__module__}"
+            refuse(f'{places} both define "{one.name}"; give one another name, with name="..."')
+    return found or refuse("a worker needs at least one @task or @workflow, and has found none")
+
+
+def _members(given: Iterable[object]) -> Iterator[Task[..., Any] | Function]:
+    for one in given if isinstance(given, Iterable) and not isinstance(given, str) else [given]:
+        if isinstance(one, ModuleType):
+            # By `type`: `isinstance` would evaluate lazy objects, such as a framework's request.
+            members = [(type(member), member) for member in vars(one).values()]
+            yield from (
+                it for kind, it in members if kind is Task or hasattr(kind, "task_definition")
+            )
+        elif isinstance(one, Task | Function):
+            yield one
+        else:
+            refuse(f"a worker takes a list of tasks, workflows and modules, got {shown(one)}")

@@ -1,0 +1,109 @@
+"""Runs blocking code in threads, which are reused and never keep the process alive."""
+
+import asyncio
+import contextvars
+import ctypes
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from queue import SimpleQueue
+from typing import Any, TypeVar
+
+from ..pipe import Batcher
+
+T = TypeVar("T")
+
+
+class Abandoned(BaseException):
+    """Raised in a thread whose result no longer counts. Another attempt may already run."""
+
+
+class _Work:
+    thread: threading.Thread | None = None
+    is_abandoned = False
+    value: Any = None
+    error: BaseException | None = None
+
+    def __init__(self, function: Callable[[], object], done: asyncio.Future[None]) -> None:
+        self.function = function
+        self.done = done
+        self.context = contextvars.copy_context()
+        self.lock = threading.Lock()
+
+
+class Threads:
+    """Has a thread for each call under way, so that an abandoned call holds up no other."""
+
+    def __init__(self, given_count: int = 0) -> None:
+        """`given_count` threads of the caller will `serve`."""
+        self._loop = asyncio.get_running_loop()
+        self._queue: SimpleQueue[_Work | None] = SimpleQueue()
+        self._finished = Batcher(self._deliver)
+        self._idle_count = given_count
+        self._abandoned: list[threading.Thread] = []
+
+    async def run(self, function: Callable[[], T]) -> T:
+        """Cancelling it raises `Abandoned` in the thread, at its next line of Python."""
+        if self._idle_count:
+            self._idle_count -= 1
+        else:
+            threading.Thread(target=self.serve, name="baton-handler", daemon=True).start()
+        work = _Work(function, self._loop.create_future())
+        self._queue.put(work)
+        try:
+            await work.done
+        except asyncio.CancelledError:
+            self._abandon(work)
+            raise
+        if work.error is not None:
+            raise work.error
+        value: T = work.value
+        return value
+
+    def serve(self) -> None:
+        with suppress(Abandoned):
+            while self._serve_one():
+                pass
+
+    async def close(self, patience_s: float) -> None:
+        """Gives abandoned threads this time for their `finally` blocks."""
+        self._queue.put(None)
+        deadline = time.monotonic() + patience_s
+        while any(one.is_alive() for one in self._abandoned) and time.monotonic() < deadline:
+            await asyncio.sleep(0.01)
+
+    def _serve_one(self) -> bool:
+        work = self._queue.get()
+        if work is None:
+            self._queue.put(None)
+            return False
+        with work.lock:
+            if work.is_abandoned:
+                return False
+            work.thread = threading.current_thread()
+        try:
+            work.value = work.context.run(work.function)
+        except BaseException as error:
+            work.error = error
+        with work.lock:
+            work.thread = None
+            # An interrupted thread is not reused: the exception may still be on its way.
+            if work.is_abandoned:
+                return False
+        self._finished.add(work)
+        return True
+
+    def _deliver(self, finished: list[_Work]) -> None:
+        self._idle_count += len(finished)
+        for work in finished:
+            if not work.done.cancelled():
+                work.done.set_result(None)
+
+    def _abandon(self, work: _Work) -> None:
+        with work.lock:
+            work.is_abandoned = True
+            if work.thread is not None:
+                self._abandoned = [one for one in (*self._abandoned, work.thread) if one.is_alive()]
+                ident = ctypes.c_ulong(work.thread.ident or 0)
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(ident, ctypes.py_object(Abandoned))

@@ -1,0 +1,162 @@
+"""The life of a worker: start, graceful shutdown and signals."""
+
+import asyncio
+import logging
+import os
+import signal
+import threading
+from collections.abc import Iterable, Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager, suppress
+from types import ModuleType
+from typing import Any
+
+from typing_extensions import Self, Unpack
+
+from ..errors import BatonError, refuse
+from ..tasks import Task
+from .activation import Function
+from .job_log import capture_logs
+from .runner import Runner
+from .settings import Settings, WorkerOptions
+
+_logger = logging.getLogger("batonq.worker")
+
+
+class Worker:
+    """Runs tasks and durable functions. A module stands for all that it has at its top level.
+
+    Call `run()` in a process of its own. `with worker:` runs it in a background thread, and
+    `async with worker:` on your event loop. Both wait for the connection, and drain at their end.
+    """
+
+    def __init__(
+        self,
+        tasks: Iterable[Task[..., Any] | Function | ModuleType],
+        **options: Unpack[WorkerOptions],
+    ) -> None:
+        self._settings = Settings(tasks, options)
+        self._runner: Runner | None = None
+        self._is_started = self._is_ending = self._is_forced = False
+
+    def run(self) -> None:
+        """Blocks until it has stopped. SIGTERM and SIGINT `drain` it, and a second one `stop`s it.
+
+        Raises `BatonError` if the server refuses the worker.
+        """
+        with self._signals():
+            self._run_loop(Future())
+
+    def drain(self) -> None:
+        """Begins a graceful shutdown: running jobs finish, and the others return to their queues."""
+        self._is_ending = True
+        if self._runner is not None:
+            with suppress(RuntimeError):
+                self._runner.loop.call_soon_threadsafe(self._shut_down, self._runner)
+
+    def stop(self) -> None:
+        """Like `drain`, but handlers get only half a second. Their jobs run again."""
+        self._is_forced = True
+        self.drain()
+
+    def __enter__(self) -> Self:
+        def run() -> None:
+            try:
+                self._run_loop(started)
+            except BaseException as error:
+                if started.done():
+                    raise
+                started.set_exception(error)
+
+        started: Future[None] = Future()
+        self._thread = threading.Thread(target=run, name="baton-worker", daemon=True)
+        self._thread.start()
+        try:
+            started.result()
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.drain()
+        self._thread.join()
+
+    async def __aenter__(self) -> Self:
+        started: Future[None] = Future()
+        self._task = asyncio.create_task(self._serve(started))
+        try:
+            either = [self._task, asyncio.wrap_future(started)]
+            await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
+        except BaseException:
+            self.stop()
+            raise
+        if self._task.done():
+            self._task.result()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.drain()
+        await self._task
+
+    def _run_loop(self, started: Future[None]) -> None:
+        # Not `asyncio.run`, which would wait for handlers that ignore their cancellation.
+        loop = asyncio.new_event_loop()
+        try:
+            loop.run_until_complete(self._serve(started))
+        finally:
+            if left := [task for task in asyncio.all_tasks(loop) if task.cancel()]:
+                loop.run_until_complete(asyncio.wait(left, timeout=1))
+            loop.close()
+
+    async def _serve(self, started: Future[None]) -> None:
+        if self._is_started:
+            refuse("a worker can be started only once")
+        self._is_started = True
+        capture_logs()
+        while not self._is_ending:
+            runner = Runner(self._settings, lambda: started.done() or started.set_result(None))
+            await runner.start()
+            self._runner = runner
+            if self._is_ending:
+                self._shut_down(runner)
+            code = await runner.wait()
+            if runner.is_draining:
+                break
+            problem = f"the worker's link process has ended with code {code}"
+            if not started.done():
+                raise BatonError("internal", problem)
+            _logger.error("%s; its jobs will run again, and a new one starts", problem)
+            await asyncio.sleep(1)
+        if not started.done():
+            started.set_result(None)
+
+    def _shut_down(self, runner: Runner) -> None:
+        if not runner.is_draining:
+            _logger.info("shutting down after the running jobs")
+            if self._settings.drain_timeout_ms is not None:
+                runner.loop.call_later(self._settings.drain_timeout_ms / 1_000, self.stop)
+        runner.is_draining = True
+        runner.pipe.send("shut_down", self._is_forced)
+
+    @contextmanager
+    def _signals(self) -> Iterator[None]:
+        # Not `add_signal_handler`, through which a signal to a fork would reach this process.
+        def handle(number: int, _: object) -> None:
+            if self._is_forced or os.getpid() != pid:
+                signal.signal(number, signal.SIG_DFL)
+                os.kill(os.getpid(), number)
+            elif self._is_ending:
+                self.stop()
+            else:
+                self.drain()
+
+        pid = os.getpid()
+        is_main = threading.current_thread() is threading.main_thread()
+        numbers = (signal.SIGINT, signal.SIGTERM) if is_main else ()
+        earlier = {number: signal.signal(number, handle) for number in numbers}
+        try:
+            yield
+        finally:
+            for number, handler in earlier.items():
+                signal.signal(number, handler)
