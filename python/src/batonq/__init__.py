@@ -9,6 +9,23 @@ from typing import TYPE_CHECKING
 __version__ = "0.2.0"
 
 if TYPE_CHECKING:
+    from .client import AsyncClient as AsyncClient
+    from .client import AsyncJobHandle as AsyncJobHandle
+    from .client import AsyncRunHandle as AsyncRunHandle
+    from .client import Client as Client
+    from .client import JobHandle as JobHandle
+    from .client import RunHandle as RunHandle
+    from .client import configure as configure
+    from .client import default_async_client as default_async_client
+    from .client import default_client as default_client
+    from .client.submissions import Key as Key
+    from .client.views import Job as Job
+    from .client.views import JobFailedError as JobFailedError
+    from .client.views import Run as Run
+    from .client.views import RunFailedError as RunFailedError
+    from .client.views import StreamChunk as StreamChunk
+    from .client.views import StreamEnd as StreamEnd
+    from .client.views import StreamReset as StreamReset
     from .context import JobContext as JobContext
     from .context import JobInfo as JobInfo
     from .context import current_job as current_job
@@ -22,6 +39,21 @@ if TYPE_CHECKING:
     from .errors import Snooze as Snooze
     from .errors import TimedOut as TimedOut
     from .errors import WorkerStopped as WorkerStopped
+    from .functions.attempt import StepContext as StepContext
+    from .functions.attempt import current_step as current_step
+    from .functions.context import Approval as Approval
+    from .functions.context import ReceivedMessage as ReceivedMessage
+    from .functions.context import WorkflowContext as WorkflowContext
+    from .functions.failures import StepFailed as StepFailed
+    from .functions.race import RaceResult as RaceResult
+    from .functions.specs import StepLimit as StepLimit
+    from .functions.specs import UndoByCall as UndoByCall
+    from .functions.specs import UndoByKey as UndoByKey
+    from .functions.specs import WorkflowName as WorkflowName
+    from .functions.step import StepFuture as StepFuture
+    from .functions.workflow import RunCall as RunCall
+    from .functions.workflow import Workflow as Workflow
+    from .functions.workflow import workflow as workflow
     from .gen.options import JobOptions as JobOptions
     from .gen.options import RetryPolicy as RetryPolicy
     from .gen.options import RunOptions as RunOptions
@@ -29,14 +61,28 @@ if TYPE_CHECKING:
     from .tasks import Limit as Limit
     from .tasks import Task as Task
     from .tasks import task as task
+    from .values import AesCodec as AesCodec
+    from .values import Codec as Codec
     from .worker.chunks import StreamWriter as StreamWriter
     from .worker.worker import Worker as Worker
 else:
     _NAMES = {
+        "client": "AsyncClient AsyncJobHandle AsyncRunHandle Client JobHandle RunHandle configure"
+        " default_async_client default_client",
+        "client.submissions": "Key",
+        "client.views": "Job JobFailedError Run RunFailedError StreamChunk StreamEnd StreamReset",
+        "values": "AesCodec Codec",
         "context": "JobContext JobInfo current_job",
         "duration": "Duration",
         "errors": "BatonError Cancelled Fatal LeaseLost RateLimited RetryAfter Snooze TimedOut"
         " WorkerStopped",
+        "functions.attempt": "StepContext current_step",
+        "functions.context": "Approval ReceivedMessage WorkflowContext",
+        "functions.failures": "StepFailed",
+        "functions.race": "RaceResult",
+        "functions.specs": "StepLimit UndoByCall UndoByKey WorkflowName",
+        "functions.step": "StepFuture",
+        "functions.workflow": "RunCall Workflow workflow",
         "gen.options": "JobOptions RetryPolicy RunOptions",
         "tasks": "Call Limit Task task",
         "worker.chunks": "StreamWriter",

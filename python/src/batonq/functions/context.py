@@ -1,0 +1,376 @@
+"""What a durable function gets as `ctx`. Each method checks its arguments and creates a step."""
+
+from __future__ import annotations
+
+import logging
+import math
+import random
+import re
+import time
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta, timezone
+from functools import cached_property
+from inspect import isawaitable
+from typing import Any, Generic, NamedTuple, NoReturn, overload
+from uuid import UUID, uuid4
+
+from typing_extensions import TypeVar, TypeVarTuple, Unpack
+
+from ..client.submissions import Key
+from ..client.views import SentMessage
+from ..duration import Duration
+from ..errors import BatonError, milliseconds, refuse, shown
+from ..gen.options import CallOptions
+from ..json_text import to_json
+from ..options import read_options
+from ..signature import Signature
+from ..tasks import Call, Task
+from . import specs
+from .history import Recorded
+from .race import RaceResult, clean_up, race
+from .replay import Replay
+from .results import result_type, result_type_of
+from .specs import ApprovalOptions, Compensation, StepOptions, WorkflowName, checked_name
+from .step import CLEANUP, Request, Spec, StepFuture, Value
+from .workflow import RunCall, Workflow
+
+R = TypeVar("R", default=Any)
+Fallback = TypeVar("Fallback", default=NoReturn)
+Args = TypeVarTuple("Args")
+
+_FAIL: Any = object()
+_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+
+
+class RunInfo(NamedTuple):
+    """`generation` counts from 1, and grows with `continue_as_new` and restarts."""
+
+    id: str
+    generation: int
+
+
+class Approval(NamedTuple):
+    """Who has approved."""
+
+    by: str
+    comment: str
+
+
+@dataclass(frozen=True)
+class ReceivedMessage(Generic[R]):
+    """A message or signal."""
+
+    payload: R
+    _post: Callable[[object], Awaitable[None]] = field(repr=False)
+
+    def reply(self, value: object = None) -> Awaitable[None]:
+        """Answers it. The first reply counts, and commits before any later step."""
+        return self._post(value)
+
+
+class WorkflowContext:
+    """A step starts when it is created, and its result is recorded under its name.
+
+    A name that is used again is numbered: `charge`, `charge~2`. Steps that run at the same time
+    need different names. A step raises `StepFailed`, or `Cancelled` if its run is stopped.
+    `returns` is the type that a result is rebuilt as, where no annotation gives one.
+    """
+
+    def __init__(
+        self,
+        replay: Replay,
+        run: RunInfo,
+        signature: Signature,
+        write_log: Callable[[logging.LogRecord], None],
+    ) -> None:
+        self.run = run
+        self._replay = replay
+        self._signature = signature
+        self._write_log = write_log
+
+    @cached_property
+    def log(self) -> logging.Logger:
+        """Writes to the run's log, except during replay."""
+        log = logging.Logger("batonq.function")
+        log.handle = self._write_log  # type: ignore[assignment]
+        return log
+
+    @overload
+    def step(
+        self,
+        name: str,
+        code: Callable[[Unpack[Args]], Awaitable[R]],
+        /,
+        *args: Unpack[Args],
+        returns: Any = None,
+        compensate: Compensation[R] | None = None,
+        **options: Unpack[StepOptions],
+    ) -> StepFuture[R]: ...
+    @overload
+    def step(
+        self,
+        name: str,
+        code: Callable[[Unpack[Args]], R],
+        /,
+        *args: Unpack[Args],
+        returns: Any = None,
+        compensate: Compensation[R] | None = None,
+        **options: Unpack[StepOptions],
+    ) -> StepFuture[R]: ...
+    def step(
+        self,
+        name: str,
+        code: Any,
+        /,
+        *args: Unpack[Args],
+        returns: Any = None,
+        compensate: Any = None,
+        **options: Unpack[StepOptions],
+    ) -> StepFuture[Any]:
+        """Runs `code(*args)` in this worker, at least once: `def` in a thread.
+
+        The code has `current_step()`, and cannot use `ctx`.
+        """
+        work = specs.code_of(code, args, {} if self._replay.has_made_up_results else options)
+        result = result_type_of(code) if returns is None else result_type(returns)
+        undo = None if compensate is None else specs.undo_of(compensate, work)
+        return self._create(name, Spec("step", work, result, undo))
+
+    def call(
+        self,
+        name: str,
+        target: Call[R] | RunCall[R] | Task[..., R] | Workflow[..., R] | WorkflowName | str,
+        input: object = None,
+        *,
+        returns: type[R] | None = None,
+        compensate: Compensation[R] | None = None,
+        fill_secrets: bool = False,
+        **options: Unpack[CallOptions],
+    ) -> StepFuture[R]:
+        """Runs a task as a job, or a workflow as a child run: `ctx.call("x", ship.prepare(7))`.
+
+        A target that is not prepared takes its JSON `input`. A string is the name of a task.
+        """
+        if isinstance(target, Call | RunCall):
+            if input is not None:
+                refuse(f"the prepared call {name} has its input, got {shown(input)} too")
+            target, input = target.task if isinstance(target, Call) else target.workflow, target
+        text = self._encode(lambda: specs.input_of(target, input))
+        spec = specs.call_of(target, text, options, fills_secrets=fill_secrets)
+        spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
+        spec.undo = None if compensate is None else specs.undo_of(compensate)
+        return self._create(name, spec)
+
+    def sleep(self, name: str, until: Duration | datetime) -> StepFuture[None]:
+        """Waits without a worker, for a duration or until an instant with a time zone."""
+        wait: dict[str, Any]
+        if isinstance(until, datetime):
+            if until.utcoffset() is None:
+                refuse(f"sleep {name} needs a datetime with a time zone, got {until}")
+            text = until.astimezone(timezone.utc).isoformat(timespec="milliseconds")
+            wait, for_ms = {"until": f"{text[:-6]}Z"}, (until.timestamp() - time.time()) * 1000
+        else:
+            # The time left until a deadline can be negative.
+            seconds = until.total_seconds() if isinstance(until, timedelta) else until
+            is_past = isinstance(seconds, int | float) and seconds < 0
+            for_ms = 0 if is_past else milliseconds(f"sleep {name}", until)
+            wait = {"forMs": for_ms}
+        return self._create(name, Spec("sleep", self._request(wait=wait), for_ms=for_ms))
+
+    def wait_for(
+        self,
+        signal: str,
+        *,
+        returns: type[R] | None = None,
+        timeout: Duration | None = None,
+        on_timeout: Fallback = _FAIL,
+    ) -> StepFuture[R | Fallback]:
+        """The payload of the next signal of this name, also of one that was sent earlier.
+
+        At its timeout it gives the value `on_timeout`, or fails with `signal_timed_out`.
+        """
+        return self._listen(signal, returns, timeout, on_timeout, None)
+
+    def receive(
+        self,
+        name: str,
+        *,
+        returns: type[R] | None = None,
+        timeout: Duration | None = None,
+        on_timeout: Fallback = _FAIL,
+    ) -> StepFuture[ReceivedMessage[R] | Fallback]:
+        """Like `wait_for`, with the means to reply."""
+
+        def message_of(wait: Recorded, payload: Any) -> ReceivedMessage[Any]:
+            # Named after its wait, since replies can come in any order.
+            reply = re.sub(r"~(?=\d+$)", "#", wait.name.replace("signal:", "reply:", 1))
+            return ReceivedMessage(
+                payload,
+                lambda value: self._post(
+                    reply, Spec("reply", self._value(reply, value), arrival=wait.arrival)
+                ),
+            )
+
+        return self._listen(name, returns, timeout, on_timeout, message_of)
+
+    def publish(self, name: str, value: object) -> Awaitable[None]:
+        """Sets a value that clients read; None deletes it. It commits before any later step."""
+        work = Value(None) if value is None else self._value(name, value)
+        return self._post(f"publish:{checked_name(name)}", Spec("publish", work, target=name))
+
+    def send(
+        self,
+        name: str,
+        to: Key | str,
+        message: str,
+        payload: object = None,
+        *,
+        id: str | None = None,
+    ) -> StepFuture[SentMessage]:
+        """Gives a message to another run, exactly once."""
+        spec = Spec("send", self._addressed(to, None, name=message, payload=payload, id=id))
+        spec.wrap = lambda _, sent: sent and SentMessage(sent["runId"], bool(sent.get("isStarted")))
+        return self._create(name, spec)
+
+    def ask(
+        self,
+        name: str,
+        to: Key | str,
+        message: str,
+        payload: object = None,
+        *,
+        id: str | None = None,
+        returns: type[R] | None = None,
+        timeout: Duration | None = None,
+    ) -> StepFuture[R]:
+        """Also waits for the reply. It fails with `no_reply` or `signal_timed_out`."""
+        request = self._addressed(to, timeout, name=message, payload=payload, id=id)
+        return self._create(name, Spec("ask", request, result_type(returns)))
+
+    def join(
+        self,
+        name: str,
+        run: Key | str,
+        *,
+        returns: type[R] | None = None,
+        timeout: Duration | None = None,
+    ) -> StepFuture[R]:
+        """The output of another run. It fails with `run_failed` unless that run succeeds."""
+        return self._create(name, Spec("join", self._addressed(run, timeout), result_type(returns)))
+
+    def approval(self, name: str, **options: Unpack[ApprovalOptions]) -> StepFuture[Approval]:
+        """Waits for a person's decision. It fails with `rejected` or `signal_timed_out`."""
+        spec = Spec("approval", self._request(approval=read_options(ApprovalOptions, options)))
+        spec.wrap = lambda _, given: (
+            given and Approval(given.get("by", ""), given.get("comment", ""))
+        )
+        return self._create(name, spec)
+
+    async def race(
+        self,
+        name: str,
+        branches: Mapping[str, Awaitable[Any] | Callable[[], Awaitable[Any]]],
+        *,
+        keep: Collection[str] = (),
+    ) -> RaceResult:
+        """Records which branch settles first, and raises if that one does.
+
+        Steps and coroutines that lose are cancelled, unless their keys are in `keep`. Losers that
+        have taken effect are compensated when the function ends.
+        """
+        self._replay.require_own_code(name)
+        pairs = branches.items() if isinstance(branches, Mapping) else ()
+        if not pairs or not all(
+            isinstance(k, str) and (isawaitable(v) or callable(v)) for k, v in pairs
+        ):
+            refuse(f"race {name} needs steps or coroutines by name, got {shown(branches)}")
+        if isinstance(keep, str) or not all(key in branches for key in keep):
+            refuse(f"keep of race {name} must list keys of its branches, got {shown(keep)}")
+        return await race(self._replay, checked_name(name), branches, keep)
+
+    async def cleanup(self, code: Callable[[], Awaitable[R]]) -> R:
+        """Runs steps that neither a stop nor a cancelled task interrupts, for `finally`.
+
+        `await ctx.cleanup(lambda: ctx.step("unlock", unlock))`
+        """
+        self._replay.require_own_code("cleanup")
+        result: R = await clean_up(self._replay, code)
+        return result
+
+    def patched(self, name: str) -> bool:
+        """False for a run that older code has taken past this point. A run keeps its answer."""
+        self._replay.require_own_code(name)
+        return self._replay.trail.is_patched(checked_name(name), self._replay.after)
+
+    def now(self, name: str = "now") -> StepFuture[datetime]:
+        """The time by the database's clock, in UTC."""
+        spec = Spec("now", Value(None))
+        spec.wrap = lambda recorded, _: _EPOCH + timedelta(milliseconds=recorded.last.at_ms)
+        return self._create(name, spec)
+
+    def random(self, name: str = "random") -> StepFuture[float]:
+        """Uniform in [0, 1)."""
+        return self._draw(name, "random", random.SystemRandom().random())
+
+    def uuid(self, name: str = "uuid") -> StepFuture[UUID]:
+        """A random UUID."""
+        return self._draw(name, "uuid", uuid4())
+
+    def continue_as_new(self, /, *args: Any, **kwargs: Any) -> Awaitable[NoReturn]:
+        """Starts the function again with these arguments and an empty history, in the same run.
+
+        It never returns, so the steps of `finally` blocks do not run.
+        """
+        self._replay.require_own_code("continue_as_new")
+        text = self._encode(lambda: to_json("input", self._signature.input_of(args, kwargs)))
+        self._replay.end("continued", text)
+        return self._replay.loop.create_future()
+
+    def _create(self, name: str, spec: Spec) -> StepFuture[Any]:
+        return self._replay.create(checked_name(name), spec).future
+
+    def _draw(self, name: str, kind: str, drawn: object) -> StepFuture[Any]:
+        # A retry can hand the earlier value back.
+        reset = self._replay.history.resets.get(self._replay.trail.name_of(checked_name(name)))
+        text = reset.output if reset and reset.output else to_json(kind, drawn)
+        return self._create(name, Spec(kind, Value(text), result_type(type(drawn))))
+
+    def _listen(
+        self, signal: str, returns: Any, timeout: Duration | None, on_timeout: object, wrap: Any
+    ) -> StepFuture[Any]:
+        signal = checked_name(signal)
+        if on_timeout is not _FAIL and (timeout is None or callable(on_timeout)):
+            refuse(f"on_timeout of the wait for {signal} must be a value, and needs a timeout")
+        limit = {} if timeout is None else {"forMs": milliseconds("timeout", timeout)}
+        spec = Spec("signal", self._request(wait={"signal": signal, **limit}), result_type(returns))
+        spec.target, spec.wrap, spec.for_ms = signal, wrap, limit.get("forMs", math.inf)
+        spec.fallback = () if on_timeout is _FAIL else (on_timeout,)
+        return self._replay.create(f"signal:{signal}", spec).future
+
+    def _post(self, name: str, spec: Spec) -> Awaitable[None]:
+        """The function goes on at once, so no stop may cancel the record."""
+        self._replay.create(name, spec, CLEANUP)
+        done = self._replay.loop.create_future()
+        done.set_result(None)
+        return done
+
+    def _addressed(self, to: object, timeout: Duration | None, **fields: object) -> Request:
+        fields["timeoutMs"] = None if timeout is None else milliseconds("timeout", timeout)
+        given = {name: value for name, value in fields.items() if value is not None}
+        return Request(self._encode(lambda: to_json("step", {**specs.address_of(to), **given})))
+
+    def _request(self, **fields: object) -> Request:
+        return Request(self._encode(lambda: to_json("step", fields)))
+
+    def _value(self, name: str, value: object) -> Value:
+        return Value(self._encode(lambda: to_json(name, value)))
+
+    def _encode(self, encode: Callable[[], bytes]) -> bytes:
+        try:
+            return encode()
+        except BatonError:
+            # A look-ahead sends nothing, and its results have no JSON.
+            if self._replay.has_made_up_results:
+                return b"null"
+            raise

@@ -1,0 +1,118 @@
+"""A function's history as its worker knows it: always a prefix of what the server has."""
+
+from __future__ import annotations
+
+import math
+
+from ..gen.wire import StepRecord
+
+STOP = "(stop)"
+SECOND_STOP = "(stop)~2"
+UNWIND = "(unwind)"
+HALT = "(halt)"
+FAILURE = "(failure)"
+
+_FINAL_STATES = frozenset({"succeeded", "failed", "cancelled", "skipped"})
+_RECORD_BYTES = 1024
+
+
+def is_marker(name: str) -> bool:
+    """Whether records of this name are no steps of the code."""
+    return name.startswith("(")
+
+
+class Recorded:
+    """A step as its records leave it: what it is comes from the first, the rest from the last."""
+
+    def __init__(self, record: StepRecord, before: Recorded | None = None) -> None:
+        has = record.HasField
+        self.first: StepRecord = before.first if before else record
+        self.last = record
+        self.name = record.name
+        self.kind = record.kind
+        self.state = record.state
+        self.number = record.number
+        self.after = self.first.after
+        self.is_added = self.first.is_added
+        self.is_final = self.state in _FINAL_STATES
+        self.attempts: int = record.attempts
+        self.failures: int = int(has("error"))
+        self.is_in_doubt: bool | None = record.is_in_doubt if has("is_in_doubt") else None
+        self.has_queued: bool = has("waits_for")
+        #: Attempts of a limited step that got their permits and have no outcome.
+        self.losses: int = 0
+        if before:
+            is_answer = self.state == "running" or self.has_queued
+            self.losses = before.losses + (is_answer and before.state == "running")
+            self.attempts = max(self.attempts, before.attempts)
+            self.failures += before.failures
+            self.has_queued |= before.has_queued
+            if self.is_in_doubt is None:
+                self.is_in_doubt = before.is_in_doubt
+
+    @property
+    def arrival(self) -> int | None:
+        """The place of its signal among those of the run."""
+        return self.last.arrival if self.last.HasField("arrival") else None
+
+
+_UNRECORDED = Recorded(StepRecord())
+
+
+class History:
+    """Folds records into steps. The first final record counts, until a reset discards it."""
+
+    def __init__(self) -> None:
+        #: In the order of their first records.
+        self.steps: dict[str, Recorded] = {}
+        self.resets: dict[str, StepRecord] = {}
+        self.revision = 0
+        self.memory_bytes = 0
+        self.waiting_count = 0
+        #: The function has reacted to all records before this one.
+        self.reacted_to = -1
+        self._first_discarded = math.inf
+        self._last_reset = 0
+
+    def of(self, name: str) -> Recorded:
+        """The step of this name. One without a record has the state "" and the number 0."""
+        return self.steps.get(name, _UNRECORDED)
+
+    def add(self, record: StepRecord) -> bool:
+        """Applies the next record, and returns whether it gives its step a new state."""
+        name = record.name
+        before = self.steps.get(name)
+        self.memory_bytes += _RECORD_BYTES + len(record.output)
+        if before and before.state == "waiting":
+            self.waiting_count -= 1
+        if record.state == "reset":
+            self.resets[name] = record
+            self._last_reset = record.number
+            if before:
+                del self.steps[name]
+                self._first_discarded = min(self._first_discarded, before.number)
+            return False
+        if before and before.is_final:
+            return False
+        step = self.steps[name] = Recorded(record, before)
+        self.waiting_count += step.state == "waiting"
+        if step.after > self.reacted_to and (name == FAILURE or not is_marker(name)):
+            self.reacted_to = step.after
+        return True
+
+    def is_in_doubt(self, name: str) -> bool:
+        """Whether a step may have had its effect, although it has not succeeded."""
+        step, reset = self.of(name), self.resets.get(name)
+        if step.state == "succeeded":
+            return False
+        if step.is_in_doubt is not None:
+            return step.is_in_doubt
+        if reset is not None and reset.HasField("is_in_doubt"):
+            return reset.is_in_doubt
+        return step.attempts > 0 and step.state != "failed"
+
+    def is_certain(self, step: Recorded) -> bool:
+        """Whether unchanged code must reach a step. After a repair, it can take another path."""
+        return step.after < self._first_discarded or (
+            step.first.number > self._last_reset and step.state != "skipped"
+        )

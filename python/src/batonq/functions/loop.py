@@ -1,0 +1,210 @@
+"""The event loop of one replay. It has no clock, threads or I/O, so only records move it.
+
+It runs inside a callback of the worker's loop until no coroutine is runnable.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections import deque
+from collections.abc import AsyncGenerator, Callable
+from contextvars import Context
+from types import FrameType
+from typing import Any, NoReturn, TypeVar
+
+T = TypeVar("T")
+
+#: Between two records. Ends a busy wait with `asyncio.sleep(0)`, which would block the worker.
+_CALLBACKS_MAX = 500_000
+#: How often a dropped coroutine is cancelled: once for each `finally` that awaits.
+_CANCELS_MAX = 100
+#: Dropped tasks that swallow every cancellation. Collecting them would run their code again.
+_unstoppable: list[asyncio.Task[Any]] = []
+
+
+class OrderedFuture(asyncio.Future[T]):
+    """Has the same hash in each replay, so the sets of `asyncio.wait` keep their order."""
+
+    def __init__(self, loop: ReplayLoop) -> None:
+        self._hash = loop.next_hash()
+        super().__init__(loop=loop)
+
+    def __hash__(self) -> int:
+        return self._hash
+
+
+class BranchTask(asyncio.Task[Any]):
+    """A task of a function, with a hash like that of `OrderedFuture`."""
+
+    def __init__(self, coroutine: Any, loop: ReplayLoop, **options: Any) -> None:
+        self._hash = loop.next_hash()
+        self.parent = loop.current_branch()
+        #: It has lost a race, and goes on.
+        self.has_lost = False
+        super().__init__(coroutine, loop=loop, **options)
+
+    def __hash__(self) -> int:
+        return self._hash
+
+
+class ReplayLoop(asyncio.AbstractEventLoop):
+    """`misuse` fails the function, and returns the error. `seed` keeps hashes of runs apart."""
+
+    def __init__(self, seed: int, misuse: Callable[[str], Exception]) -> None:
+        #: Held strongly, as are generators: the garbage collector must not decide when code runs.
+        self.tasks: dict[BranchTask, None] = {}
+        self.failed: list[asyncio.Future[Any]] = []
+        self.is_dropped = False
+        self._generators: list[AsyncGenerator[Any, Any]] = []
+        self._ready: deque[asyncio.Handle] = deque()
+        self._hash = seed << 24
+        self._misuse = misuse
+
+    def run(self, action: Callable[..., object], *args: object) -> None:
+        """Calls `action` in this loop, and then all callbacks that follow from it."""
+        outer = asyncio._get_running_loop()
+        task = asyncio.current_task(outer) if outer else None
+        hooks = sys.get_asyncgen_hooks()
+        # From Python 3.14 on, a thread has one current task for all its loops.
+        if outer and task:
+            asyncio._leave_task(outer, task)
+        asyncio._set_running_loop(self)
+        sys.set_asyncgen_hooks(self._generators.append, _ignore)
+        try:
+            action(*args)
+            self._run_ready()
+        finally:
+            sys.set_asyncgen_hooks(*hooks)
+            asyncio._set_running_loop(outer)
+            if outer and task:
+                asyncio._enter_task(outer, task)
+
+    def _run_ready(self) -> None:
+        for _ in range(_CALLBACKS_MAX):
+            if not self._ready:
+                return
+            handle = self._ready.popleft()
+            try:
+                if not handle.cancelled():
+                    handle._run()
+            except SystemExit:
+                # Its task has failed with it. It must end the run, not the worker.
+                continue
+        self._misuse("The function waits in a busy loop. Await a step, a task or an asyncio.Event.")
+        self.cancel_tasks()
+
+    def cancel_tasks(self) -> None:
+        """Cancels all unfinished tasks."""
+        for task in self.tasks:
+            task.cancel()
+
+    def drop(self) -> None:
+        """Unwinds all coroutines now, while their steps do nothing."""
+        self.is_dropped = True
+        for _ in range(_CANCELS_MAX):
+            if self.tasks:
+                self.run(self.cancel_tasks)
+            elif self._generators:
+                self.run(self._close_generators)
+            else:
+                break
+        _unstoppable.extend(self.tasks)
+
+    def _close_generators(self) -> None:
+        while self._generators:
+            self.create_task(self._generators.pop().aclose())
+
+    def next_hash(self) -> int:
+        """Counts futures and tasks."""
+        self._hash += 1
+        return self._hash
+
+    def current_branch(self) -> BranchTask | None:
+        """The task that runs now."""
+        task = asyncio.current_task(self)
+        return task if isinstance(task, BranchTask) else None
+
+    def create_task(self, coro: Any, **options: Any) -> Any:
+        # A step has already started, and cancelling a task around it could come too early.
+        if isinstance(coro, OrderedFuture):
+            return coro
+        if caller := _unordered_caller(sys._getframe(1)):
+            self._misuse(
+                f"asyncio.{caller} starts coroutines in a random order, which cannot be replayed. "
+                "Pass it steps, or tasks from asyncio.create_task."
+            )
+        task = BranchTask(coro, self, **{k: v for k, v in options.items() if v is not None})
+        self.tasks[task] = None
+        task.add_done_callback(self._forget)
+        if caller:
+            task.cancel()
+        return task
+
+    def _forget(self, task: BranchTask) -> None:
+        del self.tasks[task]
+        if task._log_traceback:
+            self.failed.append(task)
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return OrderedFuture(self)
+
+    def call_soon(  # type: ignore[override]
+        self, callback: Callable[..., object], *args: Any, context: Context | None = None
+    ) -> asyncio.Handle:
+        if asyncio._get_running_loop() is not self:
+            self._misuse(
+                "Code outside of the function has woken it, which cannot be replayed. Do not share "
+                "its locks, events, queues or futures with the code of steps or with other runs."
+            )
+        handle = asyncio.Handle(callback, args, self, context)
+        self._ready.append(handle)
+        return handle
+
+    call_soon_threadsafe = call_soon  # type: ignore[assignment]
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        # All other reports come from the garbage collector; `failed` has those errors in time.
+        if "handle" in context:
+            self._misuse(f"A callback of the function has raised {context.get('exception')!r}.")
+
+    def get_debug(self) -> bool:
+        return False
+
+    def is_running(self) -> bool:
+        return True
+
+    def is_closed(self) -> bool:
+        return False
+
+    def _refuse_clock(self, *_args: Any, **_options: Any) -> NoReturn:
+        raise self._misuse(
+            "asyncio.sleep and the timeouts of asyncio are not durable. Use ctx.sleep, the option "
+            'timeout of a step, or ctx.race("name", {"done": ..., "late": ctx.sleep(...)}).'
+        )
+
+    def _refuse_io(self, *_args: Any, **_options: Any) -> NoReturn:
+        raise self._misuse(
+            "A durable function cannot use I/O or threads outside of its steps. "
+            'Move that code into one: await ctx.step("name", code).'
+        )
+
+    time = call_later = call_at = _refuse_clock  # type: ignore[assignment]
+    run_in_executor = add_reader = add_writer = _refuse_io  # type: ignore[assignment]
+    getaddrinfo = getnameinfo = connect_read_pipe = connect_write_pipe = _refuse_io
+    create_connection = create_unix_connection = create_datagram_endpoint = _refuse_io
+    create_server = create_unix_server = subprocess_exec = subprocess_shell = _refuse_io
+    sock_connect = sock_accept = sock_recv = sock_recv_into = sock_sendall = _refuse_io
+
+
+def _ignore(_generator: object) -> None:
+    pass
+
+
+def _unordered_caller(frame: FrameType | None) -> str | None:
+    """Finds the two functions of asyncio that put coroutines into a set before they start them."""
+    while frame and frame.f_globals is vars(asyncio.tasks):
+        if frame.f_code.co_name in ("as_completed", "wait"):
+            return frame.f_code.co_name
+        frame = frame.f_back
+    return None

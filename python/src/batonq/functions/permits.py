@@ -1,0 +1,36 @@
+"""The records by which a limited step asks for its permits, and gives them back."""
+
+from ..gen.wire import NewStepRecord
+from ..job_error import job_error
+from .history import History
+from .step import Step
+
+#: A step in doubt may be what kills its workers, and must not hold up the other compensations.
+RECOVERIES_MAX = 2
+#: As for jobs. The server cannot tell: to it, each request for permits is progress.
+_LOSSES_MAX = 10
+
+
+def permit_request(step: Step, limits: str, history: History) -> NewStepRecord:
+    """Asks for permits, or fails a step that was lost too often."""
+    recorded = history.of(step.name)
+    is_in_doubt = history.is_in_doubt(step.name) or None
+    is_lost = recorded.state == "running"
+    losses_max = RECOVERIES_MAX if step.spec.is_recovery else _LOSSES_MAX
+    if is_lost and recorded.losses + 1 >= losses_max:
+        error = job_error("lost_too_often", f"its worker was lost {losses_max} times")
+        return step.record(
+            "failed", attempts=recorded.attempts, error=error, is_in_doubt=is_in_doubt
+        )
+    record = step.record("waiting", attempts=recorded.attempts - is_lost, is_in_doubt=is_in_doubt)
+    # A server without limits of steps carries out the request, so the step never runs unlimited.
+    record.limits, record.request = limits, b'{"wait":{"forMs":10000}}'
+    return record
+
+
+def permit_release(step: Step, attempts: int, closes_ms: int = 0) -> NewStepRecord:
+    """To a server without limits of steps, it only says that the step has run."""
+    record = step.record("running", attempts=attempts, duration_ms=1)
+    record.release.SetInParent()
+    record.release.closes_ms = closes_ms
+    return record

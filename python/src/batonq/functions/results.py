@@ -1,0 +1,79 @@
+"""Results of steps as JSON. The function always gets one that is rebuilt from its record."""
+
+import inspect
+from collections.abc import Awaitable, Callable, Coroutine
+from functools import lru_cache, partial
+from types import SimpleNamespace
+from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
+
+from ..errors import refuse
+from ..shape import Shape, shape_of
+
+
+class ResultType(NamedTuple):
+    """None is recorded as no output."""
+
+    shape: Shape
+
+    def encode(self, value: object) -> bytes | None:
+        """Raises unless the value can be rebuilt."""
+        text = None if value is None else self.shape.dump("result", value)
+        if self is not UNTYPED:
+            self.decode(text)
+        return text
+
+    def decode(self, text: bytes | None) -> Any:
+        """Raises `invalid_result`."""
+        return self.shape.load("result", text or b"null")
+
+
+UNTYPED = ResultType(Shape())
+
+
+def result_type(annotation: Any) -> ResultType:
+    """None stands for plain JSON."""
+    return UNTYPED if annotation is None else ResultType(shape_of(annotation))
+
+
+def result_type_of(code: Callable[..., Any]) -> ResultType:
+    """By the return annotation of a function."""
+    while isinstance(code, partial):
+        code = code.func
+    if hasattr(code, "__wrapped__"):
+        code = inspect.unwrap(code)
+    if isinstance(code, type):
+        return result_type(code)
+    try:
+        annotation = getattr(code, "__annotations__", {}).get("return")
+        if annotation is None or type(annotation) is type:
+            return result_type(annotation)
+        scope = _Globals(getattr(code, "__globals__", _NO_GLOBALS))
+        try:
+            return _resolve(annotation, scope)
+        except TypeError:
+            return _resolve.__wrapped__(annotation, scope)
+    except NameError as error:
+        refuse(f"cannot read the return annotation of {code!r}: {error}; pass returns=")
+
+
+_NO_GLOBALS: dict[str, Any] = {}
+
+
+class _Globals:
+    """A key for the cache. Functions make poor keys: each run has its own closures."""
+
+    def __init__(self, names: dict[str, Any]) -> None:
+        self.names = names
+
+    def __hash__(self) -> int:
+        return id(self.names)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Globals) and other.names is self.names
+
+
+@lru_cache(maxsize=1_000)
+def _resolve(annotation: Any, scope: _Globals) -> ResultType:
+    holder = SimpleNamespace(__annotations__={"it": annotation})
+    hint = get_type_hints(holder, scope.names, include_extras=True)["it"]
+    return result_type(get_args(hint)[-1] if get_origin(hint) in (Awaitable, Coroutine) else hint)

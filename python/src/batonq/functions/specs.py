@@ -1,0 +1,211 @@
+"""The options of steps and calls, and their conversion to what a replay works with."""
+
+import inspect
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Annotated, Any, Generic, TypeVar
+
+from typing_extensions import TypedDict
+
+from ..client.submissions import Key, workflow_name
+from ..duration import Duration
+from ..errors import refuse, shown
+from ..gen.options import CallOptions, RetryPolicy, RunOptions
+from ..json_text import to_json
+from ..options import read_options
+from ..tasks import Call, Rate, Task
+from .results import UNTYPED, ResultType
+from .step import Code, Request, Spec, UndoCall, UndoCode
+from .workflow import RunCall, Workflow
+
+R = TypeVar("R")
+
+#: With its number and `.compensate`, a name stays below the server's 200.
+_NAME_CHARACTERS_MAX = 160
+_RESERVED_NAME = re.compile(r"^\(|(~[0-9]+|\.compensate)$|[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
+
+
+class StepLimit(TypedDict, total=False):
+    """A concurrency or rate limit of steps, across all runs. It needs a count or a rate."""
+
+    name: str
+    key: str | int
+    count: int
+    rate: Rate
+    permits: int
+
+
+class StepOptions(TypedDict, total=False):
+    """A compensation has the same, except the limits."""
+
+    max_attempts: Annotated[int, 1, 1000]
+    """Default: 3."""
+    retry: RetryPolicy
+    timeout: Duration
+    """Of one attempt; 0 means none. Default: 1 hour."""
+    limits: Sequence[StepLimit]
+
+
+class Approvers(TypedDict, total=False):
+    """Who may decide. By default, all callers that may change the run."""
+
+    names: Sequence[str]
+    roles: Sequence[str]
+
+
+class ApprovalOptions(TypedDict, total=False):
+    """`details` is any JSON."""
+
+    title: str
+    details: Any
+    approvers: Approvers
+    timeout: Duration
+
+
+@dataclass(frozen=True)
+class WorkflowName:
+    """A workflow to call whose code is elsewhere. A plain string names a task."""
+
+    name: str
+    version: int | None = None
+
+
+Target = Task[..., Any] | Workflow[..., Any] | WorkflowName | str
+
+
+@dataclass(frozen=True)
+class UndoByKey:
+    """A compensation that gets its step's idempotency key, and also runs for a step in doubt.
+
+    It must do nothing if the key was never used.
+    """
+
+    code: Callable[[str], object]
+
+
+@dataclass(frozen=True)
+class UndoByCall(Generic[R]):
+    """A compensation by a task or workflow. `input` makes its JSON input of the step's result."""
+
+    target: Target
+    input: Callable[[R], object]
+
+
+Compensation = Callable[[R], object] | UndoByKey | UndoByCall[R]
+
+
+def checked_name(name: object) -> str:
+    """The name of a step or signal. Raises `invalid_argument`."""
+    if (
+        isinstance(name, str)
+        and not _RESERVED_NAME.search(name)
+        and 0 < _length(name) <= _NAME_CHARACTERS_MAX
+    ):
+        # A member of a string enum formats differently in each version of Python.
+        return str.__str__(name)
+    refuse(
+        "a step's name must be 1 to 160 printable characters that do not begin with ( "
+        f"or end with ~ and a number or .compensate, got {shown(name)}"
+    )
+
+
+def _length(text: str) -> int:
+    """As the server counts."""
+    return len(text) if text.isascii() else len(text.encode("utf-16-le")) // 2
+
+
+def code_of(run: object, args: tuple[Any, ...], options: Mapping[str, Any]) -> Code:
+    """Checks the code and options of a step."""
+    if not callable(run):
+        if inspect.iscoroutine(run):
+            run.close()
+        refuse(f'pass a function and its arguments, ctx.step("name", code, 7), got {shown(run)}')
+    code = Code(run, args)
+    if not options:
+        return code
+    read = read_options(StepOptions, options)
+    for limit in (limits := read.get("limits", ())):
+        if "count" not in limit and "rate" not in limit:
+            refuse("a limit needs a count or a rate, got neither")
+        if "key" in limit:
+            limit["key"] = str(limit["key"])
+    return code._replace(
+        max_attempts=read.get("maxAttempts", code.max_attempts),
+        retry=read.get("retry"),
+        timeout_ms=read.get("timeoutMs", code.timeout_ms),
+        limits=to_json("limits", limits).decode() if limits else None,
+    )
+
+
+def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | UndoCall:
+    """Checks a compensation now, while nothing has to be undone."""
+    if isinstance(given, UndoByCall) and callable(given.input):
+        target, make = given.target, given.input
+        call_of(target, b"null", {})
+        return UndoCall(
+            lambda result: input_of(target, make(result)), lambda text: call_of(target, text, {})
+        )
+    run = given.code if isinstance(given, UndoByKey) else given
+    if not callable(run) or isinstance(run, Task):
+        refuse(f"compensate must be a function, UndoByKey or UndoByCall, got {shown(given)}")
+    try:
+        inspect.signature(run, follow_wrapped=False).bind(None)
+    except TypeError:
+        refuse(f"a compensation must take one argument, the result or key, got {shown(run)}")
+    except ValueError:
+        pass  # Some built-in functions have no signature.
+    code = like._replace(run=run, args=(), limits=None) if like else Code(run)
+    return UndoCode(code, is_by_key=isinstance(given, UndoByKey))
+
+
+def input_of(target: object, value: object) -> bytes:
+    """The input of a call, checked if the code of its target is known."""
+    if isinstance(value, Call | RunCall):
+        return to_json("input", value.input)
+    text = to_json("input", value)
+    if isinstance(target, Task | Workflow):
+        target.signature.arguments_of(text)
+    return text
+
+
+def call_of(
+    target: object, text: bytes, options: Mapping[str, Any], *, fills_secrets: bool = False
+) -> Spec:
+    """The call of a task or workflow with this input."""
+    if isinstance(target, Task | Workflow):
+        options = {**target.options, **options}
+    if isinstance(target, Task | str):
+        kind, name = "task", target if isinstance(target, str) else target.name
+        request = read_options(CallOptions, options)
+    elif isinstance(target, Workflow | WorkflowName):
+        kind, name = "workflow", target.name
+        for option in sorted(options.keys() - {"version"}):
+            refuse(f"the call of a workflow has no option {option}")
+        version = target.version if isinstance(target, WorkflowName) else options.get("version")
+        request = {} if version is None else {"workflowVersion": version}
+    else:
+        refuse(
+            f"call needs a task, a workflow, a task's name or a WorkflowName, got {shown(target)}"
+        )
+    head = to_json("step", {**request, kind: checked_name(name)})
+    work = Request(b'%b,"input":%b}' % (head[:-1], text), fills_secrets)
+    return Spec(kind, work, target=name)
+
+
+def result_of_target(target: object) -> ResultType:
+    """By the return annotation of a task or workflow."""
+    return ResultType(target.signature.result) if isinstance(target, Task | Workflow) else UNTYPED
+
+
+def address_of(to: object) -> dict[str, Any]:
+    """The fields of a request that name another run."""
+    if isinstance(to, str):
+        return {"runId": to}
+    if not isinstance(to, Key) or not isinstance(to.key, str):
+        refuse(f"an address must be the id of a run, or a Key with a text, got {shown(to)}")
+    address: dict[str, Any] = {"workflow": workflow_name(to.workflow), "key": to.key}
+    if to.start is not False:
+        options = read_options(RunOptions, {} if to.start is True else to.start)
+        address["start"] = {**options, "input": to.input}
+    return address

@@ -1,0 +1,119 @@
+"""How far a replay has come: the names that it has given, its markers, and what it has missed."""
+
+import re
+from collections import OrderedDict
+from collections.abc import Iterator, Mapping, Sequence
+
+from .history import History, Recorded, is_marker
+
+
+class Trail:
+    """In `renamed` and `removed`, a name that ends with `*` is a prefix."""
+
+    def __init__(
+        self, history: History, renamed: Mapping[str, str], removed: Sequence[str]
+    ) -> None:
+        self.reached: set[str] = set()
+        self.markers: dict[str, bool] = {}
+        #: Markers that must be committed before any further step starts.
+        self.unsent: list[str] = []
+        self._history = history
+        self._renamed = renamed
+        self._removed = removed
+        self._counts: dict[str, int] = {}
+        # Finding the first key of a plain dict takes longer with each key that was deleted.
+        self._ahead: OrderedDict[str, None] = OrderedDict()
+
+    def unused(self) -> Iterator[Recorded]:
+        """Recorded steps that the function has not created."""
+        for name, step in self._history.steps.items():
+            if name not in self.reached and not is_marker(name) and not step.first.compensates:
+                yield step
+
+    def missed(self) -> list[Recorded]:
+        """The unused steps that unchanged code would reach, the earliest first."""
+        return [self._history.steps[name] for name in self._ahead if self._is_missed(name)]
+
+    def first_missed(self) -> Recorded | None:
+        """The first of `missed`, in constant time."""
+        while self._ahead:
+            name = next(iter(self._ahead))
+            if self._is_missed(name):
+                return self._history.steps[name]
+            del self._ahead[name]
+        return None
+
+    def is_removed(self, name: str) -> bool:
+        """Whether the run goes on without this step."""
+        return self.marker(f"(removed) {name}") or any(
+            _rest_of(re.sub(r"~\d+$", "", name), pattern) is not None for pattern in self._removed
+        )
+
+    def expect(self, name: str) -> None:
+        """Notes a step of the history."""
+        if name not in self.reached and not is_marker(name):
+            self._ahead[name] = None
+
+    def name_of(self, given: str, offset: int = 0) -> str:
+        """The recorded name of the next step that the code calls so; with -1, of the last one."""
+        count = self._counts.get(given, 0) + 1 + offset
+        name = self._former_name(given) if self._renamed else given
+        return name if count == 1 else f"{name}~{count}"
+
+    def reach(self, given: str, name: str) -> None:
+        """Uses up a name from `name_of`."""
+        self._counts[given] = self._counts.get(given, 0) + 1
+        self.reached.add(name)
+        self._ahead.pop(name, None)
+
+    def skip_before(self, given: str, after: int) -> None:
+        """Skips the uses of a name that had ended before a record: a deployment removed them."""
+        while 0 < self._history.of(self.name_of(given)).number < after:
+            self._counts[given] = self._counts.get(given, 0) + 1
+
+    def use_new_names(self) -> None:
+        """Only for a new run. Any other may have an old name in a key, even without a record."""
+        for name in self._renamed.values():
+            self.mark(f"(renamed) {name}")
+
+    def is_patched(self, name: str, after: int) -> bool:
+        """False if older code has taken the run past the record `after`."""
+        marker = f"(patch) {name}"
+        if self.marker(marker) is None:
+            was_here = any(step.after >= after for step in self.unused()) or any(
+                reset.is_in_doubt and reset.name not in self.reached
+                for reset in self._history.resets.values()
+            )
+            self.mark(marker, value=not was_here)
+        return bool(self.marker(marker))
+
+    def marker(self, name: str) -> bool | None:
+        """The value of a marker, committed or not."""
+        recorded = self._history.steps.get(name)
+        return recorded.last.output != b"false" if recorded else self.markers.get(name)
+
+    def mark(self, name: str, *, value: bool = True) -> None:
+        """Sets a marker once."""
+        if self.marker(name) is None:
+            self.markers[name] = value
+            self.unsent.append(name)
+
+    def _is_missed(self, name: str) -> bool:
+        step = self._history.steps.get(name)
+        if step is None or step.first.compensates:
+            return False
+        return self._history.is_certain(step) and not self.is_removed(name)
+
+    def _former_name(self, given: str) -> str:
+        if given not in self._history.steps and given not in self._history.resets:
+            for old, new in self._renamed.items():
+                rest = _rest_of(given, new)
+                if rest is not None and not self.marker(f"(renamed) {new}"):
+                    return old.removesuffix("*") + rest
+        return given
+
+
+def _rest_of(name: str, pattern: str) -> str | None:
+    if pattern.endswith("*"):
+        return name[len(pattern) - 1 :] if name.startswith(pattern[:-1]) else None
+    return "" if name == pattern else None

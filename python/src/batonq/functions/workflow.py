@@ -1,0 +1,183 @@
+"""`@workflow`: an `async def` that survives crashes, because its steps are recorded."""
+
+import copy
+import inspect
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Annotated, Any, Concatenate, Generic, Literal, Protocol, overload
+from weakref import WeakKeyDictionary
+
+from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
+
+from ..duration import Duration
+from ..errors import refuse, shown
+from ..gen.options import FunctionJobOptions, RunOptions
+from ..options import read_options
+from ..schedule import ScheduleOptions, add_schedule
+from ..signature import Signature
+
+if TYPE_CHECKING:
+    from ..client import AsyncClient, AsyncRunHandle, Client, RunHandle
+    from ..worker.activation import Activation
+    from .context import WorkflowContext
+    from .host import Host
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+#: As long as a step may take by default: one that succeeds after a cancel must be recorded.
+_CANCEL_GRACE_MS = 3_600_000
+
+
+class WorkflowLimit(TypedDict, total=False):
+    """How many runs may run at the same time. `key` is a template such as `${input.customer}`."""
+
+    count: Required[int]
+    key: str
+    when_full: Literal["wait", "refuse", "drop", "replace"]
+
+
+class _DefinitionOptions(TypedDict, total=False):
+    name: Annotated[str, 1, 119]
+    """Default: the name of the function."""
+    description: str
+    timeout: Duration
+    limit: WorkflowLimit
+    notify: Sequence[str]
+    on_failure: str
+
+
+class WorkflowOptions(_DefinitionOptions, FunctionJobOptions, total=False):
+    """Job options apply to the jobs that run the function."""
+
+    strict: bool
+    """After a stop, only steps inside `ctx.cleanup` start. Recommended."""
+    renamed: Mapping[str, str]
+    """New names of steps by their old names. A final `*` in both matches any rest."""
+    removed: Sequence[str]
+    """Steps that runs may have recorded, and that the code has dropped on purpose."""
+
+
+@dataclass(frozen=True)
+class RunCall(Generic[R]):
+    """A run that is not yet started. `input` is its JSON value."""
+
+    workflow: "Workflow[..., R]"
+    input: Any
+    options: RunOptions
+
+
+class Workflow(Generic[P, R]):
+    """A durable function, made by `@workflow`."""
+
+    def __init__(self, function: Callable[..., Awaitable[R]], options: WorkflowOptions) -> None:
+        self.function = function
+        if not inspect.iscoroutinefunction(function) or not inspect.signature(function).parameters:
+            refuse(
+                f"@workflow needs an async def with ctx as first parameter, got {shown(function)}"
+            )
+        self.__doc__, self.__module__ = function.__doc__, function.__module__
+        settings = read_options(WorkflowOptions, options)
+        self.name: str = settings.get("name") or function.__name__
+        self.signature = Signature(function, skip=1)
+        self.is_strict: bool = settings.get("strict", False)
+        self.renamed: Mapping[str, str] = settings.get("renamed", {})
+        self.removed: Sequence[str] = settings.get("removed", [])
+        self.schedules: dict[str, dict[str, Any]] = {}
+        self.options: RunOptions = {}
+        self._definition = _part(_DefinitionOptions, options)
+        self._job = {"cancelGraceMs": _CANCEL_GRACE_MS, **_part(FunctionJobOptions, options)}
+        self._client: Client | AsyncClient | None = None
+        self._hosts: WeakKeyDictionary[object, Host] = WeakKeyDictionary()
+        if len({*self.renamed, *self.renamed.values()} - {""}) < 2 * len(self.renamed) or any(
+            old.endswith("*") != new.endswith("*") for old, new in self.renamed.items()
+        ):
+            refuse('renamed must be like {"old": "new"} or {"old *": "new *"}, with each name once')
+
+    def __repr__(self) -> str:
+        return f"<Workflow {self.name}>"
+
+    def start(self, /, *args: P.args, **kwargs: P.kwargs) -> "RunHandle[R]":
+        """Starts a run, and returns when it is stored."""
+        from ..client import Client, default_client
+
+        client = self._client or default_client()
+        if not isinstance(client, Client):
+            refuse("start() needs a Client; with an AsyncClient, await astart()")
+        return client.runs.start(self, self.signature.input_of(args, kwargs), **self.options)
+
+    async def astart(self, /, *args: P.args, **kwargs: P.kwargs) -> "AsyncRunHandle[R]":
+        """`start` for asyncio."""
+        from ..client import AsyncClient, default_async_client
+
+        client = self._client or default_async_client()
+        if not isinstance(client, AsyncClient):
+            refuse("astart() needs an AsyncClient; with a Client, call start()")
+        return await client.runs.start(self, self.signature.input_of(args, kwargs), **self.options)
+
+    def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> RunCall[R]:
+        """Checks the arguments, for `ctx.call`."""
+        return RunCall(self, self.signature.input_of(args, kwargs), self.options)
+
+    def using(
+        self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[RunOptions]
+    ) -> Self:
+        """A copy whose runs have these options: `order.using(unique_key="7").start(7)`."""
+        read_options(RunOptions, options)
+        other = copy.copy(self)
+        other.options = {**self.options, **options}
+        other._client = client or self._client
+        return other
+
+    def schedule(self, *, name: str | None = None, **options: Unpack[ScheduleOptions]) -> Self:
+        """Adds a schedule, which its workers register. Its default name is the workflow's."""
+        given = {**self.options, **options}
+        add_schedule(self.schedules, name or self.name, f"workflow:{self.name}", given)
+        return self
+
+    def definition(self) -> dict[str, Any]:
+        """What the server knows of the workflow, as REST takes it."""
+        job = {"task": f"function:{self.name}", **self._job}
+        definition = {"name": self.name, **self._definition, "steps": {}, "function": job}
+        if self.signature.schema is not None:
+            definition["inputSchema"] = self.signature.schema
+        return definition
+
+    def task_definition(self) -> dict[str, Any]:
+        """The definition of the task whose jobs run the function."""
+        job = {name: value for name, value in self._job.items() if name != "priority"}
+        return {"description": f"Runs the workflow {self.name}.", "attemptTimeoutMs": 0, **job}
+
+    async def activate(self, told: dict[str, Any], activation: "Activation") -> dict[str, Any]:
+        """For workers: runs one job of that task."""
+        host = self._hosts.get(activation.worker)
+        if host is None:
+            from .host import Host
+
+            host = self._hosts[activation.worker] = Host(self)
+        return await host.activate(told, activation)
+
+
+def _part(table: Any, options: Mapping[str, Any]) -> dict[str, Any]:
+    return read_options(table, {name: options.get(name) for name in table.__annotations__})
+
+
+class _Decorator(Protocol):
+    def __call__(
+        self, function: "Callable[Concatenate[WorkflowContext, P], Awaitable[R]]", /
+    ) -> Workflow[P, R]: ...
+
+
+@overload
+def workflow(
+    function: "Callable[Concatenate[WorkflowContext, P], Awaitable[R]]",
+    /,
+    **options: Unpack[WorkflowOptions],
+) -> Workflow[P, R]: ...
+@overload
+def workflow(**options: Unpack[WorkflowOptions]) -> _Decorator: ...
+def workflow(function: Any = None, /, **options: Unpack[WorkflowOptions]) -> Any:
+    """Defines a durable function: `@workflow`, or `@workflow(strict=True)`."""
+    if function is None:
+        return lambda function: Workflow(function, options)
+    return Workflow(function, options)
