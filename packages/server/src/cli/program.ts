@@ -22,6 +22,7 @@ const RUN_COMMANDS: Commands = {
   cluster: () => import("./commands/cluster.ts"),
   doctor: () => import("./commands/doctor.ts"),
   torture: () => import("./commands/torture.ts"),
+  "test-server": () => import("./commands/test-server.ts"),
   migrate: () => import("./commands/migrate.ts"),
   config: () => import("./commands/config.ts"),
   plugins: () => import("./commands/plugins.ts"),

@@ -1,0 +1,222 @@
+"""`AsyncClient` and its handles. Each method runs one operation, and raises `BatonError`."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator, Iterable
+from typing import TYPE_CHECKING, Any, Generic
+
+from typing_extensions import Self, TypeVar, Unpack
+
+from . import jobs, runs, schedules
+from .api import Api
+from .remote import Handle
+from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
+
+if TYPE_CHECKING:
+    from .. import Call, Duration, JobOptions, Key, RunOptions, Task, Workflow
+    from ..schedule import ScheduleOptions
+    from .settings import ClientOptions
+
+R = TypeVar("R", default=Any)
+
+
+class AsyncClient:
+    """`Client` for asyncio. Any number of event loops can share it.
+
+    A call that is cancelled may still take effect.
+    """
+
+    def __init__(self, **options: Unpack[ClientOptions]) -> None:
+        from .http.asyncio_driver import AsyncioDriver  # Blocking programs do without asyncio.
+
+        self._api = Api(options, AsyncioDriver())
+        self.namespace: str = self._api.settings.namespace
+        self.runs: AsyncRuns = AsyncRuns(self._api)
+        self.schedules: AsyncSchedules = AsyncSchedules(self._api)
+
+    async def enqueue(
+        self, task: Task[..., R] | str, input: Any = None, **options: Unpack[JobOptions]
+    ) -> AsyncJobHandle[R]:
+        """Submits a job with this JSON input, and returns when it is stored."""
+        return AsyncJobHandle(await jobs.enqueue(self._api, task, input, options))
+
+    async def enqueue_many(self, calls: Iterable[Call[R]]) -> list[AsyncJobHandle[R]]:
+        """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order."""
+        return [AsyncJobHandle(job) for job in await jobs.enqueue_many(self._api, calls)]
+
+    def job(self, id: str, task: Task[..., R] | None = None) -> AsyncJobHandle[R]:
+        """Returns the handle of a known id. With its task, the result has that task's type."""
+        return AsyncJobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))
+
+    def close(self) -> None:
+        """Closes idle connections. This is optional, and a later call opens new ones."""
+        self._api.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+
+class AsyncJobHandle(Handle, Generic[R]):
+    """A job. Its waits outlast outages of up to 5 minutes."""
+
+    def __init__(self, remote: jobs.RemoteJob) -> None:
+        super().__init__(remote)
+        self._job = remote
+
+    async def result(self, timeout: Duration | None = None) -> R:
+        """Waits for the end. Raises `JobFailedError`, or `deadline_exceeded` while it continues."""
+        result: R = await self._job.result(timeout)
+        return result
+
+    async def get(self) -> Job:
+        """Returns the job as it is now, with its attempts."""
+        return await self._job.get()
+
+    async def cancel(self, reason: str | None = None) -> None:
+        """Cancels the job. A running one is asked to stop, and may still succeed."""
+        await self._job.cancel({"reason": reason})
+
+    def watch(self) -> AsyncGenerator[Job, None]:
+        """Yields the job now, and after each change until its end."""
+        return self._job.changes(Job)
+
+    def logs(self) -> AsyncGenerator[LogLine, None]:
+        """Yields the lines that are stored, oldest first."""
+        return self._job.logs()
+
+    def stream(
+        self, name: str, *, after: int = 0, follow: bool = True
+    ) -> AsyncGenerator[StreamEvent, None]:
+        """Yields the events after a position. Without `follow`, only those that are stored."""
+        return self._job.stream(name, after, follow)
+
+
+class AsyncRuns:
+    """`client.runs`. An address `to` is the id of a run, or a `Key`."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    async def start(
+        self, workflow: Workflow[..., R] | str, input: Any = None, **options: Unpack[RunOptions]
+    ) -> AsyncRunHandle[R]:
+        """Starts a run with this JSON input, and returns when it is stored."""
+        return AsyncRunHandle(await runs.start(self._api, workflow, input, options))
+
+    def handle(self, id: str, workflow: Workflow[..., R] | None = None) -> AsyncRunHandle[R]:
+        """Returns the handle of a known id. With its workflow, the result has that type."""
+        return AsyncRunHandle(
+            runs.RemoteRun(self._api, id, workflow.signature if workflow else None)
+        )
+
+    async def send(
+        self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None
+    ) -> SentMessage:
+        """Sends a message. One `id` has one effect."""
+        return await runs.send(self._api, to, runs.Message(name, payload, id))
+
+    async def ask(
+        self,
+        to: Key | str,
+        name: str,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Any:
+        """Sends a message, and waits for its reply. A timeout does not withdraw the message."""
+        return await runs.ask(self._api, to, runs.Message(name, payload, id), timeout)
+
+    async def state(self, to: Key | str, name: str) -> Any:
+        """Returns a value that the run has published, or None."""
+        return await runs.state(self._api, to, name)
+
+
+class AsyncRunHandle(Handle, Generic[R]):
+    """A run. Its waits outlast outages of up to 5 minutes."""
+
+    def __init__(self, remote: runs.RemoteRun) -> None:
+        super().__init__(remote)
+        self._run = remote
+
+    async def result(self, timeout: Duration | None = None) -> R:
+        """Waits for the end. Raises `RunFailedError`, or `deadline_exceeded` while it continues."""
+        result: R = await self._run.result(timeout)
+        return result
+
+    async def get(self) -> Run:
+        """Returns the run as it is now, with its steps."""
+        return await self._run.get()
+
+    async def cancel(self, reason: str | None = None, *, force: bool = False) -> None:
+        """Cancels the run. Its compensations still run, unless it is forced."""
+        await self._run.cancel({"reason": reason, "force": force})
+
+    async def signal(self, name: str, payload: Any = None, *, id: str | None = None) -> None:
+        """Sends a signal, which is buffered until a step waits for it."""
+        await self._run.signal(runs.Message(name, payload, id))
+
+    async def approve(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
+        """Approves a step that waits for a decision: if given, only this `execution` of it."""
+        await self._run.decide(step, True, comment, execution)
+
+    async def reject(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
+        """The opposite of `approve`."""
+        await self._run.decide(step, False, comment, execution)
+
+    async def send(self, name: str, payload: Any = None, *, id: str | None = None) -> SentMessage:
+        """`client.runs.send` to this run."""
+        return await runs.send(self._run.api, self.id, runs.Message(name, payload, id))
+
+    async def ask(
+        self,
+        name: str,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Any:
+        """`client.runs.ask` to this run."""
+        return await runs.ask(self._run.api, self.id, runs.Message(name, payload, id), timeout)
+
+    async def state(self, name: str) -> Any:
+        """Returns a value that the run has published, or None."""
+        return await runs.state(self._run.api, self.id, name)
+
+    def watch(self) -> AsyncGenerator[Run, None]:
+        """Yields the run now, and after each change until its end."""
+        return self._run.changes(Run)
+
+    def logs(self) -> AsyncGenerator[LogLine, None]:
+        """Yields the stored lines of all steps."""
+        return self._run.logs()
+
+    def stream(
+        self, name: str, *, after: int = 0, follow: bool = True
+    ) -> AsyncGenerator[StreamEvent, None]:
+        """Yields the events after a position. Without `follow`, only those that are stored."""
+        return self._run.stream(name, after, follow)
+
+
+class AsyncSchedules:
+    """`client.schedules`, for those that come and go with data, such as one for each customer."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    async def put(
+        self, name: str, target: schedules.Target, **options: Unpack[ScheduleOptions]
+    ) -> Schedule:
+        """Creates or replaces the schedule of a task, a workflow, or a task's name."""
+        return await schedules.put(self._api, name, target, options)
+
+    async def get(self, name: str) -> Schedule:
+        """Raises `schedule_not_found` if there is none."""
+        return await schedules.get(self._api, name)
+
+    async def delete(self, name: str) -> None:
+        """Deletes a schedule. Its unfinished jobs continue."""
+        await schedules.delete(self._api, name)

@@ -1,0 +1,220 @@
+"""`Client` and its handles. Each method runs one operation, and raises `BatonError`."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable
+from typing import TYPE_CHECKING, Any, Generic
+
+from typing_extensions import Self, TypeVar, Unpack
+
+from . import jobs, runs, schedules
+from .api import Api
+from .http.driver import BlockingDriver, block, block_each
+from .remote import Handle
+from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
+
+if TYPE_CHECKING:
+    from .. import Call, Duration, JobOptions, Key, RunOptions, Task, Workflow
+    from ..schedule import ScheduleOptions
+    from .settings import ClientOptions
+
+R = TypeVar("R", default=Any)
+
+
+class Client:
+    """Connects on its first call. Threads and forked processes can share it.
+
+    A call is repeated after a lost response, and takes effect at most once. If its outcome stays
+    unknown, its error has `details["mayHaveHappened"]`.
+    """
+
+    def __init__(self, **options: Unpack[ClientOptions]) -> None:
+        self._api = Api(options, BlockingDriver())
+        self.namespace: str = self._api.settings.namespace
+        self.runs: Runs = Runs(self._api)
+        self.schedules: Schedules = Schedules(self._api)
+
+    def enqueue(
+        self, task: Task[..., R] | str, input: Any = None, **options: Unpack[JobOptions]
+    ) -> JobHandle[R]:
+        """Submits a job with this JSON input, and returns when it is stored."""
+        return JobHandle(block(jobs.enqueue(self._api, task, input, options)))
+
+    def enqueue_many(self, calls: Iterable[Call[R]]) -> list[JobHandle[R]]:
+        """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order."""
+        return [JobHandle(job) for job in block(jobs.enqueue_many(self._api, calls))]
+
+    def job(self, id: str, task: Task[..., R] | None = None) -> JobHandle[R]:
+        """Returns the handle of a known id. With its task, the result has that task's type."""
+        return JobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))
+
+    def close(self) -> None:
+        """Closes idle connections. This is optional, and a later call opens new ones."""
+        self._api.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class JobHandle(Handle, Generic[R]):
+    """A job. Its waits outlast outages of up to 5 minutes."""
+
+    def __init__(self, remote: jobs.RemoteJob) -> None:
+        super().__init__(remote)
+        self._job = remote
+
+    def result(self, timeout: Duration | None = None) -> R:
+        """Waits for the end. Raises `JobFailedError`, or `deadline_exceeded` while it continues."""
+        result: R = block(self._job.result(timeout))
+        return result
+
+    def get(self) -> Job:
+        """Returns the job as it is now, with its attempts."""
+        return block(self._job.get())
+
+    def cancel(self, reason: str | None = None) -> None:
+        """Cancels the job. A running one is asked to stop, and may still succeed."""
+        block(self._job.cancel({"reason": reason}))
+
+    def watch(self) -> Generator[Job, None, None]:
+        """Yields the job now, and after each change until its end."""
+        return block_each(self._job.changes(Job))
+
+    def logs(self) -> Generator[LogLine, None, None]:
+        """Yields the lines that are stored, oldest first."""
+        return block_each(self._job.logs())
+
+    def stream(
+        self, name: str, *, after: int = 0, follow: bool = True
+    ) -> Generator[StreamEvent, None, None]:
+        """Yields the events after a position. Without `follow`, only those that are stored."""
+        return block_each(self._job.stream(name, after, follow))
+
+
+class Runs:
+    """`client.runs`. An address `to` is the id of a run, or a `Key`."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    def start(
+        self, workflow: Workflow[..., R] | str, input: Any = None, **options: Unpack[RunOptions]
+    ) -> RunHandle[R]:
+        """Starts a run with this JSON input, and returns when it is stored."""
+        return RunHandle(block(runs.start(self._api, workflow, input, options)))
+
+    def handle(self, id: str, workflow: Workflow[..., R] | None = None) -> RunHandle[R]:
+        """Returns the handle of a known id. With its workflow, the result has that type."""
+        return RunHandle(runs.RemoteRun(self._api, id, workflow.signature if workflow else None))
+
+    def send(
+        self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None
+    ) -> SentMessage:
+        """Sends a message. One `id` has one effect."""
+        return block(runs.send(self._api, to, runs.Message(name, payload, id)))
+
+    def ask(
+        self,
+        to: Key | str,
+        name: str,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Any:
+        """Sends a message, and waits for its reply. A timeout does not withdraw the message."""
+        return block(runs.ask(self._api, to, runs.Message(name, payload, id), timeout))
+
+    def state(self, to: Key | str, name: str) -> Any:
+        """Returns a value that the run has published, or None."""
+        return block(runs.state(self._api, to, name))
+
+
+class RunHandle(Handle, Generic[R]):
+    """A run. Its waits outlast outages of up to 5 minutes."""
+
+    def __init__(self, remote: runs.RemoteRun) -> None:
+        super().__init__(remote)
+        self._run = remote
+
+    def result(self, timeout: Duration | None = None) -> R:
+        """Waits for the end. Raises `RunFailedError`, or `deadline_exceeded` while it continues."""
+        result: R = block(self._run.result(timeout))
+        return result
+
+    def get(self) -> Run:
+        """Returns the run as it is now, with its steps."""
+        return block(self._run.get())
+
+    def cancel(self, reason: str | None = None, *, force: bool = False) -> None:
+        """Cancels the run. Its compensations still run, unless it is forced."""
+        block(self._run.cancel({"reason": reason, "force": force}))
+
+    def signal(self, name: str, payload: Any = None, *, id: str | None = None) -> None:
+        """Sends a signal, which is buffered until a step waits for it."""
+        block(self._run.signal(runs.Message(name, payload, id)))
+
+    def approve(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
+        """Approves a step that waits for a decision: if given, only this `execution` of it."""
+        block(self._run.decide(step, True, comment, execution))
+
+    def reject(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
+        """The opposite of `approve`."""
+        block(self._run.decide(step, False, comment, execution))
+
+    def send(self, name: str, payload: Any = None, *, id: str | None = None) -> SentMessage:
+        """`client.runs.send` to this run."""
+        return block(runs.send(self._run.api, self.id, runs.Message(name, payload, id)))
+
+    def ask(
+        self,
+        name: str,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Any:
+        """`client.runs.ask` to this run."""
+        return block(runs.ask(self._run.api, self.id, runs.Message(name, payload, id), timeout))
+
+    def state(self, name: str) -> Any:
+        """Returns a value that the run has published, or None."""
+        return block(runs.state(self._run.api, self.id, name))
+
+    def watch(self) -> Generator[Run, None, None]:
+        """Yields the run now, and after each change until its end."""
+        return block_each(self._run.changes(Run))
+
+    def logs(self) -> Generator[LogLine, None, None]:
+        """Yields the stored lines of all steps."""
+        return block_each(self._run.logs())
+
+    def stream(
+        self, name: str, *, after: int = 0, follow: bool = True
+    ) -> Generator[StreamEvent, None, None]:
+        """Yields the events after a position. Without `follow`, only those that are stored."""
+        return block_each(self._run.stream(name, after, follow))
+
+
+class Schedules:
+    """`client.schedules`, for those that come and go with data, such as one for each customer."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    def put(
+        self, name: str, target: schedules.Target, **options: Unpack[ScheduleOptions]
+    ) -> Schedule:
+        """Creates or replaces the schedule of a task, a workflow, or a task's name."""
+        return block(schedules.put(self._api, name, target, options))
+
+    def get(self, name: str) -> Schedule:
+        """Raises `schedule_not_found` if there is none."""
+        return block(schedules.get(self._api, name))
+
+    def delete(self, name: str) -> None:
+        """Deletes a schedule. Its unfinished jobs continue."""
+        block(schedules.delete(self._api, name))

@@ -1,0 +1,157 @@
+"""One HTTP/1.1 connection. llhttp parses its responses; every failure is an `OSError`."""
+
+import os
+import ssl
+import time
+from collections.abc import Callable
+from socket import IPPROTO_TCP, TCP_NODELAY, socket
+from typing import TypeVar
+
+from httptools import HttpParserError, HttpParserUpgrade, HttpResponseParser
+
+from .driver import RECEIVE_BYTES, Driver
+
+T = TypeVar("T")
+
+# Servers keep an idle connection for 72 s, and many proxies for 60 s.
+_IDLE_SECONDS_MAX = 50
+# Of a response or an event. Large values travel in parts.
+BODY_BYTES_MAX = 256 * 1024 * 1024
+
+
+class Response:
+    """What has arrived of a response. The parser calls the `on_` methods."""
+
+    def __init__(self) -> None:
+        self.status = 0
+        self.content_type = b""
+        self.body = bytearray()
+        self.is_complete = False
+        self.keeps_alive = False
+        self.parser = HttpResponseParser(self)
+
+    def on_header(self, name: bytes, value: bytes) -> None:
+        if name.lower() == b"content-type":
+            self.content_type = value.partition(b";")[0].strip().lower()
+
+    def on_headers_complete(self) -> None:
+        status = self.parser.get_status_code()
+        self.status = status if status >= 200 else 0  # Another response follows a 1xx.
+        self.keeps_alive = self.parser.should_keep_alive()
+
+    def on_body(self, body: bytes) -> None:
+        self.body += body
+
+    def on_message_complete(self) -> None:
+        self.is_complete = self.status != 0
+
+
+class Connection:
+    """Has one user at a time. Deadlines are values of `time.monotonic`."""
+
+    def __init__(self, sock: socket, driver: Driver) -> None:
+        self._socket = sock
+        self._driver = driver
+        self._pid = os.getpid()
+        self._used_at = time.monotonic()
+        sock.setblocking(False)
+        sock.setsockopt(IPPROTO_TCP, TCP_NODELAY, 1)
+
+    def is_reusable(self) -> bool:
+        """Whether this process has opened it, and the server has been silent since its last use."""
+        if self._pid != os.getpid() or time.monotonic() - self._used_at > _IDLE_SECONDS_MAX:
+            return False
+        try:
+            self._socket.setblocking(False)
+            self._socket.recv(1)
+        except OSError as error:
+            return isinstance(error, BlockingIOError)
+        return False
+
+    async def request(self, message: bytes, deadline: float) -> Response:
+        """Sends a request, and waits for the headers of its response."""
+        self._used_at = time.monotonic()
+        await self._send(message, deadline)
+        response = Response()
+        while not response.status:
+            await self.read_more(response, deadline)
+        return response
+
+    async def read_more(self, response: Response, deadline: float) -> None:
+        """Waits for the next bytes of an incomplete response."""
+        try:
+            response.parser.feed_data(await self._receive(deadline))
+        except (HttpParserError, HttpParserUpgrade):
+            raise ConnectionError("the response is not HTTP/1.1; is this the gRPC port?") from None
+        if len(response.body) > BODY_BYTES_MAX:
+            raise ConnectionError(f"the response has more than {BODY_BYTES_MAX} bytes")
+        if response.is_complete:
+            del response.parser  # Their cycle would keep the body until the next collection.
+
+    async def read_all(self, response: Response, deadline: float) -> None:
+        """Waits for the rest of a response."""
+        while not response.is_complete:
+            await self.read_more(response, deadline)
+
+    def close(self) -> None:
+        """Closes the socket. A forked child only forgets it: it may have reused the descriptor."""
+        if self._pid == os.getpid():
+            self._socket.close()
+        else:
+            self._socket.detach()
+
+    __del__ = close
+
+    async def _send(self, data: bytes, deadline: float) -> None:
+        await self._driver.send(self._socket, data, seconds_until(deadline))
+
+    async def _receive(self, deadline: float) -> bytes:
+        return _unless_closed(await self._driver.receive(self._socket, seconds_until(deadline)))
+
+
+class TlsConnection(Connection):
+    """Encrypts in memory, because event loops take only plain sockets."""
+
+    def __init__(self, sock: socket, driver: Driver, context: ssl.SSLContext, name: str) -> None:
+        super().__init__(sock, driver)
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=name)
+
+    async def handshake(self, deadline: float) -> None:
+        """Verifies the server."""
+        await self._pump(self._tls.do_handshake, deadline)
+
+    async def _send(self, data: bytes, deadline: float) -> None:
+        rest = memoryview(data)
+        while rest:
+            rest = rest[self._tls.write(rest) :]
+        await self._flush(deadline)
+
+    async def _receive(self, deadline: float) -> bytes:
+        return _unless_closed(await self._pump(lambda: self._tls.read(RECEIVE_BYTES), deadline))
+
+    async def _pump(self, step: Callable[[], T], deadline: float) -> T:
+        while True:
+            try:
+                return step()
+            except ssl.SSLWantReadError:
+                await self._flush(deadline)
+                self._incoming.write(await super()._receive(deadline))
+
+    async def _flush(self, deadline: float) -> None:
+        if self._outgoing.pending:
+            await super()._send(self._outgoing.read(), deadline)
+
+
+def seconds_until(deadline: float) -> float:
+    """Raises `TimeoutError` if none are left."""
+    seconds = deadline - time.monotonic()
+    if seconds <= 0:
+        raise TimeoutError("timed out")
+    return seconds
+
+
+def _unless_closed(data: bytes) -> bytes:
+    if not data:
+        raise ConnectionError("the server closed the connection")
+    return data

@@ -1,0 +1,70 @@
+"""The calls that wait. Everything above them is written once, as coroutines.
+
+With the blocking driver these coroutines never suspend, so they run without an event loop.
+"""
+
+import time
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
+from contextlib import AbstractAsyncContextManager, nullcontext
+from socket import socket
+from typing import Any, Protocol, TypeVar, cast
+
+T = TypeVar("T")
+
+RECEIVE_BYTES = 64 * 1024
+
+
+class Driver(Protocol):
+    """Waits for sockets, time and blocking functions. Sockets raise `TimeoutError`."""
+
+    async def send(self, sock: socket, data: bytes, seconds: float) -> None: ...
+
+    async def receive(self, sock: socket, seconds: float) -> bytes: ...
+
+    async def sleep(self, seconds: float) -> None: ...
+
+    async def offload(self, blocking: Callable[[], T]) -> T: ...
+
+    def turn(self) -> AbstractAsyncContextManager[None]:
+        """Limits the number of concurrent calls."""
+
+
+class BlockingDriver:
+    """Blocks the calling thread."""
+
+    async def send(self, sock: socket, data: bytes, seconds: float) -> None:
+        sock.settimeout(seconds)
+        sock.sendall(data)
+
+    async def receive(self, sock: socket, seconds: float) -> bytes:
+        sock.settimeout(seconds)
+        return sock.recv(RECEIVE_BYTES)
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    async def offload(self, blocking: Callable[[], T]) -> T:
+        return blocking()
+
+    def turn(self) -> AbstractAsyncContextManager[None]:
+        return nullcontext()
+
+
+def block(operation: Coroutine[Any, Any, T]) -> T:
+    """Runs an operation over the blocking driver."""
+    try:
+        operation.send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise AssertionError("an operation of a blocking client has suspended")
+
+
+def block_each(items: AsyncGenerator[T, None]) -> Generator[T, None, None]:
+    """Iterates over an operation over the blocking driver."""
+    try:
+        while True:
+            yield block(items.asend(None))
+    except StopAsyncIteration:
+        return
+    finally:
+        block(items.aclose())

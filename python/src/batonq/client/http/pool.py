@@ -1,0 +1,58 @@
+"""The connections to one server. It has no lock, which a forked child could inherit held."""
+
+import socket
+import time
+from collections import deque
+from collections.abc import Iterator
+
+from ..settings import Server
+from .connection import Connection, TlsConnection, seconds_until
+from .driver import Driver
+
+IDLE_CONNECTIONS_MAX = 64
+# Leaves a call the time to try another server.
+_CONNECT_SECONDS_MAX = 4
+
+
+class Pool:
+    """Threads and event loops share it: `append` and `pop` of a deque are atomic."""
+
+    def __init__(self, server: Server, driver: Driver) -> None:
+        self.server = server
+        self._driver = driver
+        self._idle: deque[Connection] = deque(maxlen=IDLE_CONNECTIONS_MAX)
+
+    async def take(self, deadline: float) -> Connection:
+        """Returns an idle connection or a new one. Raises `OSError`."""
+        for connection in self._pop_idle():
+            if connection.is_reusable():
+                return connection
+            connection.close()
+        connection = await self._driver.offload(lambda: self._connect(deadline))
+        if isinstance(connection, TlsConnection):
+            await connection.handshake(deadline)
+        return connection
+
+    def give_back(self, connection: Connection) -> None:
+        """Keeps a connection whose response was read completely."""
+        self._idle.append(connection)
+
+    def close(self) -> None:
+        """Closes the idle connections."""
+        for connection in self._pop_idle():
+            connection.close()
+
+    def _pop_idle(self) -> Iterator[Connection]:
+        try:
+            while True:
+                yield self._idle.pop()
+        except IndexError:
+            return
+
+    def _connect(self, deadline: float) -> Connection:
+        host, tls = self.server.host, self.server.tls
+        seconds = seconds_until(min(deadline, time.monotonic() + _CONNECT_SECONDS_MAX))
+        sock = socket.create_connection((host, self.server.port), seconds)
+        if tls is None:
+            return Connection(sock, self._driver)
+        return TlsConnection(sock, self._driver, tls.context(), tls.server_name or host)

@@ -1,0 +1,166 @@
+"""Requests with retries and failover. Each must be safe to repeat: it reads, or it has an id."""
+
+import json
+import math
+import time
+from contextlib import nullcontext
+from random import SystemRandom
+from typing import Literal, NamedTuple
+
+from ...errors import BatonError
+from ..settings import Settings
+from .connection import Response
+from .driver import Driver
+from .pool import Pool
+
+# After these, the request may have been committed.
+_LOST = {"connection_failed", "deadline_exceeded", "unavailable", "request_timeout"}
+TRANSIENT = _LOST | {"resource_exhausted", "query_timed_out", "internal"}
+_CODE_BY_PROXY_STATUS = {
+    401: "unauthenticated",
+    403: "permission_denied",
+    408: "request_timeout",
+    413: "payload_too_large",
+    429: "resource_exhausted",
+}
+# Of the first try, and doubled after each timeout: a response can be lost on an open connection.
+_RESPONSE_SECONDS = 10
+_UPLOAD_BYTES_PER_SECOND_MIN = 1_000_000
+# Later, the receipt of the first try may have expired. Servers keep it for 15 minutes.
+_REPEAT_SECONDS_MAX = 300
+# Independent of the program's seed, and of the parent's state after a fork.
+_random = SystemRandom()
+
+
+class Request(NamedTuple):
+    """A request below `/api/v1`."""
+
+    method: Literal["GET", "POST", "PUT", "DELETE"]
+    path: str
+    body: bytes = b""
+    content_type: str = "application/json"
+    headers: str = ""
+    """Whole lines."""
+    wait_seconds: float = 0
+    """How long the server may hold it."""
+
+
+class Transport:
+    """Stays with one server until it fails, and then moves to the next."""
+
+    def __init__(self, settings: Settings, driver: Driver) -> None:
+        self.settings = settings
+        self.driver = driver
+        self._pools = [Pool(server, driver) for server in settings.servers]
+        self.pool = _random.choice(self._pools)
+
+    async def send(self, request: Request, deadline: float = math.inf) -> Response:
+        """Returns a successful response. Errors of a change in doubt have `mayHaveHappened`."""
+        seconds = self.settings.timeout_seconds + request.wait_seconds
+        deadline = min(deadline, time.monotonic() + seconds)
+        # A long poll must not hold up the call that it waits for.
+        async with nullcontext() if request.wait_seconds else self.driver.turn():
+            return await self._repeat(request, deadline)
+
+    async def _repeat(self, request: Request, deadline: float) -> Response:
+        started_at = time.time()  # The wall clock also counts a suspension of the machine.
+        connect_deadline = min(deadline, time.monotonic() + self.settings.connect_timeout_seconds)
+        try_seconds = min(self.settings.timeout_seconds / 3, _RESPONSE_SECONDS)
+        try_seconds += len(request.body) / _UPLOAD_BYTES_PER_SECOND_MIN
+        is_in_doubt, failures = False, 0
+        while True:
+            pool, connection = self.pool, None
+            try_deadline = min(deadline, time.monotonic() + try_seconds + request.wait_seconds)
+            try:
+                message = await self.message(pool, request)
+                connection = await pool.take(try_deadline)
+                try:
+                    response = await connection.request(message, try_deadline)
+                    await connection.read_all(response, try_deadline)
+                except BaseException:
+                    connection.close()
+                    raise
+                if response.keeps_alive:
+                    pool.give_back(connection)
+                return checked(pool, response)
+            except (OSError, BatonError) as cause:
+                error = self.note_failure(pool, cause)
+            is_in_doubt |= connection is not None and error.code in _LOST
+            try_seconds *= 2 if error.code == "deadline_exceeded" else 1
+            failures += 1
+            delay = 0 if failures < len(self._pools) else backoff_seconds(failures)
+            codes, until = (TRANSIENT, deadline) if is_in_doubt else (_LOST, connect_deadline)
+            if error.code in codes and time.monotonic() + delay < until:
+                await self.driver.sleep(delay)
+                if abs(time.time() - started_at) < _REPEAT_SECONDS_MAX:
+                    continue
+            raise in_doubt(error) if is_in_doubt and request.method != "GET" else error
+
+    async def message(self, pool: Pool, request: Request) -> bytes:
+        """Returns the request as it is sent to this server."""
+        settings, server = self.settings, pool.server
+        head = (
+            f"{request.method} {server.prefix}/api/v1{request.path} HTTP/1.1\r\n"
+            f"host: {server.authority}\r\n{settings.headers}{request.headers}"
+        )
+        if callable(settings.credential):
+            head += f"authorization: Bearer {await self.driver.offload(settings.credential)}\r\n"
+        elif settings.credential:
+            head += f"authorization: Bearer {settings.credential}\r\n"
+        if request.body:
+            head += f"content-type: {request.content_type}\r\n"
+            head += f"content-length: {len(request.body)}\r\n"
+        return f"{head}\r\n".encode() + request.body
+
+    def note_failure(self, pool: Pool, cause: OSError | BatonError) -> BatonError:
+        """Returns the error to report, and leaves a server that cannot serve."""
+        if isinstance(cause, BatonError):
+            error = cause
+        else:
+            code = "deadline_exceeded" if isinstance(cause, TimeoutError) else "connection_failed"
+            error = BatonError(code, f"the request to Baton at {pool.server.url} failed: {cause}")
+        if error.code in _LOST:
+            pool.close()  # Its other connections may be as dead, and each would cost a timeout.
+            if self.pool is pool:
+                self.pool = self._pools[(self._pools.index(pool) + 1) % len(self._pools)]
+        return error
+
+    def close(self) -> None:
+        """Closes the idle connections."""
+        for pool in self._pools:
+            pool.close()
+
+
+def checked(pool: Pool, response: Response) -> Response:
+    """Raises the error of a complete response. Redirects are errors: they can drop a POST."""
+    status, content_type = response.status, response.content_type
+    is_data = content_type in (b"application/json", b"application/octet-stream")
+    if status == 204 or (status < 300 and is_data):
+        return response
+    if content_type == b"application/problem+json":
+        raise problem_of(response.body)
+    raise BatonError(
+        _CODE_BY_PROXY_STATUS.get(status, "unavailable" if status >= 500 else "route_not_found"),
+        f"{pool.server.url} answered with the status {status}, but not as Baton does; "
+        "check the url and your proxy",
+        {"status": status},
+    )
+
+
+def problem_of(text: bytes | bytearray) -> BatonError:
+    """Reads a problem document (RFC 9457)."""
+    try:
+        problem = json.loads(text)
+        return BatonError(problem["code"], problem["detail"], problem.get("details") or {})
+    except (ValueError, LookupError, TypeError):
+        return BatonError("connection_failed", f"expected an error of Baton, got {text[:200]!r}")
+
+
+def in_doubt(error: BatonError) -> BatonError:
+    """Returns the error of a change that may have been committed."""
+    return BatonError(error.code, error.message, {**error.details, "mayHaveHappened": True})
+
+
+def backoff_seconds(failures: int) -> float:
+    """Exponential with jitter, so that clients do not all return at once after a restart."""
+    return min(0.05 * 2.0 ** min(failures, 10), 2) * _random.uniform(0.5, 1)

@@ -1,0 +1,114 @@
+"""The operations on jobs."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
+from itertools import islice
+from typing import Any
+
+from ..duration import Duration
+from ..errors import BatonError, refuse
+from ..json_text import to_json
+from ..tasks import Call, Task
+from .api import Api, body_of, defining, new_id, segment, wait_of
+from .http.transport import Request
+from .remote import FINAL_STATES, Remote
+from .submissions import job_of, job_of_call
+from .views import Job, JobFailedError, view_of
+
+_BULK_JOBS_MAX = 10_000
+_BULK_BYTES_MAX = 64 * 1024 * 1024
+
+
+class RemoteJob(Remote):
+    collection = "jobs"
+
+    async def get(self) -> Job:
+        return view_of(Job, await self.api.get(self.path))
+
+    async def result(self, timeout: Duration | None) -> Any:
+        wait = wait_of(timeout, f"job {self.id} has not ended", {"jobId": self.id})
+        while True:
+            job = await self.api.poll(
+                lambda ms: Request("GET", f"{self.path}/result?waitMs={ms}"), wait
+            )
+            if job["state"] in ("dead", "cancelled"):
+                # A redrive can come between the two reads.
+                job = await self.api.poll(lambda _: Request("GET", self.path), wait)
+            if job["state"] == "succeeded":
+                return self._rebuilt(job["result"])
+            if job["state"] in FINAL_STATES:
+                raise JobFailedError(view_of(Job, job))
+            wait.check()
+
+
+async def enqueue(
+    api: Api, task: Task[..., Any] | str, input: Any, options: Mapping[str, Any]
+) -> RemoteJob:
+    job = job_of(task, input, options)
+    [sealed] = await api.seal(job.input)
+    body = body_of({"task": job.name, **job.options, "requestId": new_id()}, input=sealed)
+    request = Request("POST", "/jobs", body)
+    submitted = await defining(lambda: api.call(request), lambda: define_tasks(api, [task]))
+    return _accepted(api, task, submitted)
+
+
+async def enqueue_many(api: Api, given: Iterable[Call[Any]]) -> list[RemoteJob]:
+    calls = list(islice(given, _BULK_JOBS_MAX + 1))
+    if len(calls) > _BULK_JOBS_MAX:
+        refuse(f"enqueue_many takes at most {_BULK_JOBS_MAX} jobs; split them into several calls")
+    if not calls:
+        return []
+    jobs = [job_of_call(call) for call in calls]
+    items = b",".join(
+        body_of({"task": job.name, **job.options}, input=sealed)
+        for job, sealed in zip(jobs, await api.seal(*(job.input for job in jobs)), strict=True)
+    )
+    body = body_of({"requestId": new_id()}, jobs=b"[%b]" % items)
+    if len(body) > _BULK_BYTES_MAX:
+        message = f"the jobs of one call must be at most {_BULK_BYTES_MAX} bytes, got {len(body)}"
+        raise BatonError("payload_too_large", message)
+    request, tasks = Request("POST", "/jobs/bulk", body), [call.task for call in calls]
+    answer = await defining(lambda: api.call(request), lambda: define_tasks(api, tasks))
+    return [_accepted(api, *pair) for pair in zip(tasks, answer["jobs"], strict=True)]
+
+
+async def define_tasks(api: Api, tasks: Sequence[Task[..., Any] | str]) -> bool:
+    """Defines those that the server lacks. Returns whether any was more than a name."""
+    by_name = {task.name: task for task in tasks if isinstance(task, Task)}
+    for name, task in by_name.items():
+        path = f"/tasks/{segment('task', name)}"
+        # A producer with older code must not replace the definition of a worker.
+        if len(tasks) == 1 or not await _exists(api, path):
+            await api.call(Request("PUT", path, to_json("definition", _rest_definition(task))))
+    return bool(by_name)
+
+
+def _rest_definition(task: Task[..., Any]) -> dict[str, Any]:
+    definition = task.definition()
+    for limit in definition.get("limits", ()):
+        limit.update({name: str(limit[name]) for name in limit.keys() & {"permits", "weight"}})
+    return {**definition, "description": definition["description"] or None}
+
+
+async def _exists(api: Api, path: str) -> bool:
+    try:
+        await api.get(path)
+    except BatonError as error:
+        if error.code not in ("task_not_found", "namespace_not_found"):
+            raise
+        return False
+    return True
+
+
+def _accepted(api: Api, task: Task[..., Any] | str, submitted: Any) -> RemoteJob:
+    if submitted.get("warning"):
+        _warn_once(submitted["warning"])
+    signature = None if isinstance(task, str) else task.signature
+    return RemoteJob(api, submitted["id"], signature, submitted["isDuplicate"])
+
+
+@lru_cache(maxsize=1_000)
+def _warn_once(warning: str) -> None:
+    import logging
+
+    logging.getLogger("batonq.client").warning(warning)

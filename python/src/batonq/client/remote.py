@@ -1,0 +1,101 @@
+"""The operations that jobs and runs have in common."""
+
+import json
+import math
+from collections.abc import AsyncGenerator, Mapping
+from contextlib import aclosing
+from typing import Any, ClassVar
+from urllib.parse import urlencode
+
+from ..errors import BatonError
+from ..signature import Signature
+from .api import Api, body_of, segment
+from .http.transport import Request
+from .http.waits import Wait, events
+from .views import LogLine, StreamChunk, StreamEnd, StreamEvent, StreamReset, view_of
+
+FINAL_STATES = ("succeeded", "dead", "failed", "cancelled")
+
+
+class Remote:
+    """A job or run on the server. With a `signature`, its result is rebuilt from JSON."""
+
+    collection: ClassVar[str]
+
+    def __init__(
+        self, api: Api, id: str, signature: Signature | None = None, is_duplicate: bool = False
+    ) -> None:
+        self.api = api
+        self.id = id
+        self.is_duplicate = is_duplicate
+        self.path = f"/{self.collection}/{segment('id', id)}"
+        self._signature = signature
+
+    async def logs(self) -> AsyncGenerator[LogLine, None]:
+        query = ""
+        while True:
+            page = await self.api.get(f"{self.path}/logs{query}")
+            for line in page["items"]:
+                yield view_of(LogLine, line)
+            if page["nextCursor"] is None:
+                return
+            query = "?" + urlencode({"cursor": page["nextCursor"]})
+
+    async def stream(
+        self, name: str, after: int, follow: bool
+    ) -> AsyncGenerator[StreamEvent, None]:
+        def path() -> str:
+            query = urlencode({"after": after, "follow": json.dumps(follow)})
+            return f"{self.path}/streams/{segment('stream', name)}?{query}"
+
+        last = math.inf
+        if not follow:
+            # A stopping server also ends the response, so that does not say that all was read.
+            streams = (await self.api.get(f"{self.path}/streams"))["items"]
+            last = next((one["position"] for one in streams if one["name"] == name), 0)
+        texts = events(self.api.transport, path, Wait(), lambda: after >= last)
+        async with aclosing(texts):
+            async for text in texts:
+                event = await self.api.parse(text)
+                if event["kind"] == "end":
+                    yield StreamEnd(event["state"])
+                    return
+                after = event["position"]
+                if event["kind"] == "reset":
+                    yield StreamReset(after, event["source"], event["from"])
+                elif event["kind"] == "chunk":
+                    yield view_of(StreamChunk, event)
+
+    async def cancel(self, fields: Mapping[str, Any]) -> None:
+        try:
+            await self.api.transport.send(Request("POST", f"{self.path}/cancel", body_of(fields)))
+        except BatonError as error:
+            # The refusal of a repeat may only say that the first try has succeeded.
+            is_repeat = error.details.get("mayHaveHappened") and error.code.endswith("_finished")
+            if not is_repeat or (await self.api.get(self.path))["state"] != "cancelled":
+                raise
+
+    async def changes(self, view: type[Any]) -> AsyncGenerator[Any, None]:
+        """Yields the whole job or run now, and after each change until its end."""
+        texts = events(self.api.transport, lambda: f"{self.path}/events", Wait())
+        async with aclosing(texts):
+            async for text in texts:
+                changed = view_of(view, await self.api.parse(text))
+                yield changed
+                if changed.state in FINAL_STATES:
+                    return
+
+    def _rebuilt(self, result: Any) -> Any:
+        return result if self._signature is None else self._signature.result_of(result)
+
+
+class Handle:
+    """What all handles have."""
+
+    def __init__(self, remote: Remote) -> None:
+        self.id: str = remote.id
+        self.is_duplicate: bool = remote.is_duplicate
+        """A key has matched an earlier job or run, and this is its handle."""
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.id}>"

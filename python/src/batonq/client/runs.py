@@ -1,0 +1,159 @@
+"""The operations on runs, and their messages."""
+
+import json
+from collections.abc import Mapping
+from contextlib import aclosing
+from typing import TYPE_CHECKING, Any, NamedTuple
+from urllib.parse import urlencode
+
+from ..duration import Duration
+from ..errors import BatonError, refuse, shown
+from ..json_text import to_json
+from ..values import escape
+from .api import Api, Payload, body_of, defining, new_id, segment, wait_of
+from .http.transport import Request
+from .http.waits import Wait, events
+from .remote import Remote
+from .submissions import Key, run_of, start_of, workflow_name
+from .views import Run, RunFailedError, SentMessage, view_of
+
+if TYPE_CHECKING:
+    from .. import Workflow
+
+
+class Message(NamedTuple):
+    name: str
+    payload: Any
+    id: str | None
+
+    def encoded(self) -> Payload:
+        return Payload("payload", to_json("payload", self.payload), self.id is not None)
+
+
+class RemoteRun(Remote):
+    collection = "runs"
+
+    async def get(self) -> Run:
+        return view_of(Run, await self.api.get(self.path))
+
+    async def result(self, timeout: Duration | None) -> Any:
+        wait = wait_of(timeout, f"run {self.id} has not ended", {"runId": self.id})
+        while True:
+            run = await self._ended(wait)
+            if run["state"] != "succeeded":
+                # For its steps. A repair can come between the two reads.
+                run = await self.api.poll(lambda _: Request("GET", self.path), wait)
+            if run["state"] == "succeeded":
+                return self._rebuilt(run["output"])
+            if run["state"] != "running":
+                raise RunFailedError(view_of(Run, run))
+
+    async def signal(self, message: Message) -> None:
+        [payload] = await self.api.seal(message.encoded())
+        await self._signal(message.name, payload, {"id": message.id})
+
+    async def decide(
+        self, step: str, is_approved: bool, comment: str, execution: int | None
+    ) -> None:
+        # As a signal it has a receipt, so a repeat cannot decide the step's next execution.
+        decision = to_json("comment", {"isApproved": is_approved, "comment": comment})
+        await self._signal(f"approval:{step}", decision, {"execution": execution})
+
+    async def _signal(self, name: str, payload: bytes, fields: Mapping[str, Any]) -> None:
+        body = body_of({**fields, "requestId": new_id()}, payload=payload)
+        await self.api.call(Request("POST", f"{self.path}/signals/{segment('name', name)}", body))
+
+    async def _ended(self, wait: Wait) -> Any:
+        texts = events(self.api.transport, lambda: f"{self.path}/events?stepLimit=0", wait)
+        async with aclosing(texts):
+            async for text in texts:
+                # Only the last event is opened: each refers to the input, which may be large.
+                if json.loads(text)["state"] != "running":
+                    return await self.api.parse(text)
+
+
+async def start(
+    api: Api, workflow: "Workflow[..., Any] | str", input: Any, options: Mapping[str, Any]
+) -> RemoteRun:
+    run = run_of(workflow, input, options)
+    [sealed] = await api.seal(run.input)
+    body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
+    request = Request("POST", "/runs", body)
+    started = await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
+    signature = None if isinstance(workflow, str) else workflow.signature
+    return RemoteRun(api, started["runId"], signature, started["isDuplicate"])
+
+
+async def send(api: Api, to: Key | str, message: Message) -> SentMessage:
+    fields, texts = await _addressed(api, to, message)
+    request = Request("POST", "/messages", body_of(fields, **texts))
+    sent = await defining(lambda: api.call(request), lambda: _define_started(api, to))
+    return view_of(SentMessage, sent)
+
+
+async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | None) -> Any:
+    fields, texts = await _addressed(api, to, message)
+    missing = f'the run has not replied to "{message.name}" with the id {fields["id"]}'
+    wait = wait_of(timeout, missing, {"messageId": fields["id"]})
+
+    def request(wait_ms: int) -> Request:
+        return Request("POST", "/messages/ask", body_of({**fields, "waitMs": wait_ms}, **texts))
+
+    # The first call does not wait, so it fails like `send` if no server takes the message.
+    answer = await defining(lambda: api.call(request(0)), lambda: _define_started(api, to))
+    try:
+        while not answer["isReplied"]:
+            wait.check()
+            answer = await api.poll(request, wait)
+    except BatonError as error:
+        error.details["messageId"] = fields["id"]
+        if error.code != "no_reply":
+            error.details["mayHaveHappened"] = True
+        raise
+    return answer["reply"]
+
+
+async def state(api: Api, to: Key | str, name: str) -> Any:
+    address = {"runId": to} if isinstance(to, str) else key_fields(to)
+    answer = await api.get("/state?" + urlencode({**address, "name": name}))
+    return answer["values"].get(name)
+
+
+async def define_workflow(api: Api, workflow: "Workflow[..., Any] | str") -> bool:
+    """Stores it unless the server has one of that name. Returns whether it was more than a name."""
+    if isinstance(workflow, str):
+        return False
+    path = f"/workflows/{segment('workflow', workflow.name)}"
+    body = escape(to_json("definition", workflow.definition()))
+    try:
+        await api.call(Request("PUT", path, body, headers="if-none-match: *\r\n"))
+    except BatonError as error:
+        if error.code != "precondition_failed":
+            raise
+    return True
+
+
+def key_fields(to: object) -> dict[str, Any]:
+    if not isinstance(to, Key):
+        refuse(f"expected the id of a run or a Key, got {shown(to)}")
+    return {"workflow": workflow_name(to.workflow), "key": to.key}
+
+
+async def _define_started(api: Api, to: Key | str) -> bool:
+    return isinstance(to, Key) and to.start is not False and await define_workflow(api, to.workflow)
+
+
+async def _addressed(
+    api: Api, to: Key | str, message: Message
+) -> tuple[dict[str, Any], dict[str, bytes]]:
+    """The members of a message's body: its values, and its JSON texts."""
+    fields = {"name": message.name, "id": new_id() if message.id is None else message.id}
+    [payload] = await api.seal(message.encoded())
+    if isinstance(to, str):
+        return {**fields, "to": to}, {"payload": payload}
+    key, run = key_fields(to), start_of(to)
+    if run is None:
+        return {**fields, "to": key}, {"payload": payload}
+    [sealed] = await api.seal(run.input)
+    address = body_of(key, start=body_of(run.options, input=sealed))
+    return fields, {"payload": payload, "to": address}

@@ -1,0 +1,53 @@
+"""The operations on schedules that a program makes while it runs."""
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, TypeAlias
+
+from ..errors import BatonError
+from ..json_text import to_json
+from ..schedule import read_schedule
+from ..tasks import Task
+from ..values import escape
+from .api import Api, defining, segment
+from .http.transport import Request
+from .jobs import define_tasks
+from .runs import define_workflow
+from .submissions import workflow_name
+from .views import Schedule, view_of
+
+if TYPE_CHECKING:
+    from .. import Workflow
+
+Target: TypeAlias = "Task[..., Any] | Workflow[..., Any] | str"
+
+
+async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -> Schedule:
+    async def define() -> bool:
+        if isinstance(target, Task):
+            return await define_tasks(api, [target])
+        return await define_workflow(api, target)
+
+    if isinstance(target, str):
+        schedule = read_schedule(target, options)
+    else:
+        task = target.name if isinstance(target, Task) else f"workflow:{workflow_name(target)}"
+        schedule = read_schedule(task, {**target.options, **options})
+    request = Request("PUT", _path(name), escape(to_json("input", schedule)))
+    return view_of(Schedule, await defining(lambda: api.call(request), define))
+
+
+async def get(api: Api, name: str) -> Schedule:
+    return view_of(Schedule, await api.get(_path(name)))
+
+
+async def delete(api: Api, name: str) -> None:
+    try:
+        await api.call(Request("DELETE", _path(name)))
+    except BatonError as error:
+        # A repeat does not find what the first try has deleted.
+        if error.code != "schedule_not_found" or not error.details.get("mayHaveHappened"):
+            raise
+
+
+def _path(name: str) -> str:
+    return f"/schedules/{segment('name', name)}"

@@ -1,0 +1,89 @@
+"""The options of a client, and their defaults from the environment."""
+
+import os
+import re
+from typing import NamedTuple
+
+from ..duration import Duration
+from ..endpoint import CallerOptions, read_credential, read_namespace, read_tls_files
+from ..errors import milliseconds, refuse
+from ..values import VALUES_HEADER, Codec, read_codec
+from .tls import Tls
+
+_URL = (
+    r"(?:(?P<scheme>https?)://)?"
+    r"(?P<authority>(?P<host>(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?|\[[\da-fA-F:.]+\])"
+    r"(?::(?P<port>\d{1,5}))?)(?P<prefix>(?:/[\w.~%-]+)*)/?"
+)
+
+
+class ClientOptions(CallerOptions, total=False):
+    """Options of `Client`, `AsyncClient` and `configure`. None means absent."""
+
+    url: str | None
+    """Of a server's HTTP port, or several with commas. Default: `BATON_URL`, or localhost:8080."""
+    codec: Codec | str | None
+    """Encrypts payloads. Default: `BATON_CODEC_KEYS`."""
+    timeout: Duration | None
+    """Of one call, retries included. Default: 30 s."""
+    connect_timeout: Duration | None
+    """How long to retry while no server can be reached. Default: 10 s, enough for a restart."""
+
+
+class Server(NamedTuple):
+    url: str
+    authority: str
+    host: str
+    port: int
+    prefix: str
+    tls: Tls | None
+
+
+class Settings:
+    """Checked options. Raises `invalid_argument`."""
+
+    def __init__(self, options: ClientOptions) -> None:
+        names = ClientOptions.__annotations__
+        for name in options.keys() - names.keys():
+            refuse(f'unknown option "{name}"; the options of a client are {", ".join(names)}')
+        urls = options.get("url") or os.environ.get("BATON_URL") or _default_url()
+        files = read_tls_files(options.get("tls"))
+        tls = None if files is None else Tls(files)
+        self.servers = [_server_of(url.strip(), tls) for url in str(urls).split(",")]
+        self.codec = read_codec(options.get("codec"))
+        self.timeout_seconds = _seconds("timeout", options.get("timeout"), default=30, ms_min=1)
+        self.connect_timeout_seconds = _seconds(
+            "connect_timeout", options.get("connect_timeout"), default=10, ms_min=0
+        )
+        self.namespace = read_namespace(options)
+        self.credential = read_credential(options)
+        self.headers = f"baton-namespace: {self.namespace}\r\n{': '.join(VALUES_HEADER)}\r\n"
+
+
+def _default_url() -> str:
+    addresses = (os.environ.get("BATON_ADDRESS") or "localhost:9000").split(",")
+    hosts = [address.strip().rpartition(":") for address in addresses]
+    if any(port != "9000" for _, _, port in hosts):
+        # A guess could send jobs to another installation than the workers use.
+        refuse(
+            "clients use HTTP, and its port does not follow from BATON_ADDRESS; "
+            "set BATON_URL or the option url, such as http://localhost:8080"
+        )
+    return ",".join(f"{host}:8080" for host, _, _ in hosts)
+
+
+def _server_of(url: str, tls: Tls | None) -> Server:
+    parts = re.fullmatch(_URL, url, re.ASCII)
+    if parts is None or int(parts["port"] or 0) > 65_535:
+        # It is not quoted, because it may have a password.
+        refuse("url must be an address such as https://baton.example.com, without user or query")
+    if parts["scheme"] == "http" and tls is not None:
+        refuse(f"TLS is configured, but the url is {url}; use https, or pass tls=False")
+    if parts["scheme"] == "https":
+        tls = tls or Tls({})
+    port = int(parts["port"] or (443 if tls else 80))
+    return Server(url, parts["authority"], parts["host"].strip("[]"), port, parts["prefix"], tls)
+
+
+def _seconds(name: str, given: Duration | None, *, default: float, ms_min: int) -> float:
+    return default if given is None else milliseconds(name, given, ms_min) / 1_000

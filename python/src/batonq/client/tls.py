@@ -1,0 +1,36 @@
+"""TLS of a client, from files that may be renewed while the process runs."""
+
+import ssl
+import time
+from contextlib import suppress
+
+from ..errors import refuse
+
+_RELOAD_SECONDS = 30
+
+
+class Tls:
+    """Raises `invalid_argument` if the files cannot be used."""
+
+    def __init__(self, options: dict[str, str]) -> None:
+        self._options = options
+        self.server_name = options.get("server_name")
+        self._loaded_at = time.monotonic()
+        try:
+            self._context = self._load()
+        except OSError as error:
+            refuse(f"tls: the certificate files cannot be used: {error}")
+
+    def context(self) -> ssl.SSLContext:
+        """Returns the context for a new connection."""
+        if time.monotonic() - self._loaded_at > _RELOAD_SECONDS:
+            self._loaded_at = time.monotonic()
+            with suppress(OSError):  # Half-written files: the old ones count until the next look.
+                self._context = self._load()
+        return self._context
+
+    def _load(self) -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self._options.get("ca_file"))
+        if cert_file := self._options.get("cert_file"):
+            context.load_cert_chain(cert_file, self._options.get("key_file"))
+        return context

@@ -1,0 +1,37 @@
+"""The fixture `baton`. pytest loads this module in every run, so it imports the SDK late."""
+
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from .testing import Baton, TemporaryServer
+
+
+@pytest.fixture
+def baton(_baton_server: "Callable[[], TemporaryServer]") -> "Iterator[Baton]":
+    """A namespace on a real server, to which `task.enqueue()` and new workers connect."""
+    from .testing import Baton
+
+    with closing(Baton(_baton_server())) as own:
+        yield own
+
+
+@pytest.fixture(scope="session")
+def _baton_server() -> "Iterator[Callable[[], TemporaryServer]]":
+    from .testing import TemporaryServer
+
+    server = TemporaryServer()
+
+    def with_true_clock() -> TemporaryServer:
+        nonlocal server
+        # A clock cannot go back, and a later test may compare it with its own.
+        if server.has_skipped_time:
+            server.stop()
+            server = TemporaryServer()
+        return server
+
+    yield with_true_clock
+    server.stop()
