@@ -195,10 +195,11 @@ export class FakeConnection {
     return all;
   }
 
-  /** Answers every heartbeat that comes from here on. */
-  answerHeartbeats(leaseMs = WELCOME.leaseMs): void {
+  /** Answers every heartbeat that comes from here on, unless the function gives null. */
+  answerHeartbeats(lease: number | (() => number | null) = WELCOME.leaseMs): void {
     this.#stream.on("data", ({ message }: WorkerMessage) => {
-      if (message?.$case === "heartbeat") this.answerHeartbeat(message.value.sequence, leaseMs);
+      const leaseMs = typeof lease === "number" ? lease : lease();
+      if (message?.$case === "heartbeat" && leaseMs !== null) this.answerHeartbeat(message.value.sequence, leaseMs);
     });
   }
 

@@ -41,7 +41,8 @@ def read_options(table: Any, given: Mapping[str, Any], path: str = "") -> dict[s
 @cache
 def _rows(table: Any) -> dict[str, tuple[str, Any, list[int]]]:
     rows = {}
-    for name, hint in get_type_hints(table, include_extras=True).items():
+    hints: dict[str, Any] = get_type_hints(table, include_extras=True)
+    for name, hint in hints.items():
         hint = get_args(hint)[0] if get_origin(hint) is Required else hint
         kind, *bounds = get_args(hint) if get_origin(hint) is Annotated else (hint,)
         field = re.sub("_(.)", lambda match: match[1].upper(), name)

@@ -94,6 +94,22 @@ def _shape_of(annotation: Any) -> Shape:
         return Shape()
 
 
+def check_fields(name: str, sent: Any, read: Any) -> None:
+    """Refuses a model whose field would come back as its default, as one with `exclude` does."""
+    if isinstance(sent, dict) and isinstance(read, dict):
+        sent, read = list(sent.values()), [read.get(key) for key in sent]
+    elif type(sent) is type(read) and hasattr(sent, "model_fields_set"):
+        for field in sent.model_fields_set - read.model_fields_set:
+            if getattr(sent, field) != getattr(read, field, None):
+                place = f"{type(sent).__name__}.{field}"
+                raise not_json(name, f"{place} would be lost; check its aliases and `exclude`")
+        check_fields(name, vars(sent), vars(read))
+    if isinstance(sent, list | tuple) and isinstance(read, list | tuple):
+        for one, other in zip(sent, read, strict=False):
+            if not isinstance(one, str | int | float):
+                check_fields(name, one, other)
+
+
 def _invalid(name: str, error: "ValidationError") -> BatonError:
     issues = error.errors()[:_ISSUES_SHOWN_MAX]
     texts = [

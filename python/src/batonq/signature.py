@@ -9,14 +9,14 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from inspect import Parameter
-from types import SimpleNamespace
+from types import GenericAlias, SimpleNamespace
 from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 from typing_extensions import NotRequired, TypedDict
 
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
-from .shape import CONFIG, Shape, shape_of
+from .shape import CONFIG, Shape, check_fields, shape_of
 
 
 class Signature:
@@ -39,10 +39,14 @@ class Signature:
                 json.dumps(given[name])
             except (TypeError, ValueError, RecursionError) as error:
                 raise not_json(f"input.{name}", f"{error}; annotate the parameter") from None
-        if self._whole is None:
-            given.update(given.pop(self._name_of(Parameter.VAR_KEYWORD), {}))
-        text = self._input.dump("input", given.get(self._whole.name) if self._whole else given)
-        self.arguments_of(text)
+        if self._whole and not given:
+            return None
+        if self._rest and self._rest.name in given:
+            rest = self._rest_shape.dump("input", given.pop(self._rest.name))
+            given.update(json.loads(rest))
+        sent = given[self._whole.name] if self._whole else given
+        text = self._input.dump("input", sent)
+        check_fields("input", sent, self._input.load("input", text))
         return json.loads(text)
 
     def arguments_of(self, text: bytes) -> tuple[list[Any], dict[str, Any]]:
@@ -53,6 +57,10 @@ class Signature:
                 return [], {}
             return [self._input.load("input", text or b"null")], {}
         kwargs = self._input.load("input", b"{}" if is_absent else text)
+        if self._rest:
+            named = {one.name for one in self._parameters if one is not self._rest}
+            rest = {name: value for name, value in kwargs.items() if name not in named}
+            kwargs.update(self._rest_shape.load("input", to_json("input", rest)))
         args: list[Any] = []
         for parameter in self._positional:
             if parameter.kind is Parameter.VAR_POSITIONAL:
@@ -128,7 +136,7 @@ class Signature:
             if isinstance(one.default, FieldInfo):
                 refuse(f"{self._name}(): write {one.name}: Annotated[..., Field(...)]")
             if one.kind is Parameter.VAR_POSITIONAL:
-                fields[one.name] = NotRequired[tuple.__class_getitem__((one.annotation, ...))]
+                fields[one.name] = NotRequired[GenericAlias(tuple, (one.annotation, ...))]
             elif one.kind is not Parameter.VAR_KEYWORD:
                 is_required = one.default is Parameter.empty
                 kind = one.annotation | None if one.default is None else one.annotation
@@ -136,7 +144,7 @@ class Signature:
         make: Any = TypedDict
         arguments = make("Arguments", fields)
         # A worker that ignored a new argument, such as `dry_run`, would do the wrong work.
-        extra = "allow" if self._name_of(Parameter.VAR_KEYWORD) else "forbid"
+        extra = "allow" if self._rest else "forbid"
         arguments.__pydantic_config__ = {**CONFIG, "extra": extra}
         try:
             # Only an adapter's own configuration decides how bytes are written.
@@ -145,8 +153,14 @@ class Signature:
             reason = str(error).partition(". ")[0]
         refuse(f"the parameters of {self._name}() must have a JSON form, such as an id: {reason}")
 
-    def _name_of(self, kind: object) -> str:
-        return next((one.name for one in self._parameters if one.kind is kind), "")
+    @cached_property
+    def _rest(self) -> Parameter | None:
+        """Its `**kwargs`."""
+        return next((one for one in self._parameters if one.kind is Parameter.VAR_KEYWORD), None)
+
+    @cached_property
+    def _rest_shape(self) -> Shape:
+        return shape_of(GenericAlias(dict, (str, self._rest and self._rest.annotation)))
 
     def _resolve(self, annotation: Any) -> Any:
         if annotation is Parameter.empty:

@@ -1,13 +1,17 @@
 """The clients that `task.enqueue()` and `task.aenqueue()` use."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import cache
+from typing import Any
 
 from typing_extensions import Unpack
 
+from ..errors import refuse
 from .asynchronous import AsyncClient
 from .blocking import Client
-from .settings import ClientOptions
+from .settings import ClientOptions, default_url
 
 
 class _Defaults:
@@ -20,6 +24,7 @@ class _Defaults:
 
 
 _defaults = _Defaults({})
+_current: ContextVar[Callable[[], _Defaults]] = ContextVar("clients", default=lambda: _defaults)
 
 
 def configure(**options: Unpack[ClientOptions]) -> None:
@@ -42,15 +47,47 @@ def configured(**options: Unpack[ClientOptions]) -> Iterator[None]:
         _defaults = before
 
 
+def worker_options(own: Mapping[str, Any]) -> Any:
+    """The options of `configure`, with those of a worker on top."""
+    has_credential = own.keys() & {"api_key", "token"}
+    return {
+        **_defaults.options,
+        **({"api_key": None, "token": None} if has_credential else {}),
+        **own,
+    }
+
+
+def follow_worker(own: Mapping[str, Any] | None) -> None:
+    """In this context, jobs go to the server and namespace of a worker with these own options.
+
+    None: an isolated process, to which they cannot be copied.
+    """
+
+    @cache
+    def defaults() -> _Defaults:
+        if own is None:
+            refuse(
+                "a token function or codec object cannot reach an isolated task; "
+                "pass it to configure() in the task's module, not to Worker"
+            )
+        options = worker_options(own)
+        address = options.pop("address", None)
+        options["url"] = options.get("url") or default_url(address)
+        return _Defaults(options)
+
+    if own != {}:
+        _current.set(defaults)
+
+
 def default_client() -> Client:
     """Returns the blocking client of this process."""
-    defaults = _defaults
+    defaults = _current.get()()
     defaults.client = defaults.client or Client(**defaults.options)
     return defaults.client
 
 
 def default_async_client() -> AsyncClient:
     """Returns the asyncio client of this process."""
-    defaults = _defaults
+    defaults = _current.get()()
     defaults.async_client = defaults.async_client or AsyncClient(**defaults.options)
     return defaults.async_client

@@ -35,7 +35,7 @@ class RemoteJob(Remote):
                 # A redrive can come between the two reads.
                 job = await self.api.poll(lambda _: Request("GET", self.path), wait)
             if job["state"] == "succeeded":
-                return self._rebuilt(job["result"])
+                return self._rebuilt(job.get("result"))
             if job["state"] in FINAL_STATES:
                 raise JobFailedError(view_of(Job, job))
             wait.check()

@@ -46,7 +46,7 @@ class Settings:
         names = ClientOptions.__annotations__
         for name in options.keys() - names.keys():
             refuse(f'unknown option "{name}"; the options of a client are {", ".join(names)}')
-        urls = options.get("url") or os.environ.get("BATON_URL") or _default_url()
+        urls = options.get("url") or default_url()
         files = read_tls_files(options.get("tls"))
         tls = None if files is None else Tls(files)
         self.servers = [_server_of(url.strip(), tls) for url in str(urls).split(",")]
@@ -60,8 +60,11 @@ class Settings:
         self.headers = f"baton-namespace: {self.namespace}\r\n{': '.join(VALUES_HEADER)}\r\n"
 
 
-def _default_url() -> str:
-    addresses = (os.environ.get("BATON_ADDRESS") or "localhost:9000").split(",")
+def default_url(address: str | None = None) -> str:
+    """`address` is that of the same servers' gRPC."""
+    if url := os.environ.get("BATON_URL"):
+        return url
+    addresses = (address or os.environ.get("BATON_ADDRESS") or "localhost:9000").split(",")
     hosts = [address.strip().rpartition(":") for address in addresses]
     if any(port != "9000" for _, _, port in hosts):
         # A guess could send jobs to another installation than the workers use.

@@ -9,6 +9,7 @@ import logging
 import math
 import random
 from functools import partial
+from typing import Any
 
 import grpc
 
@@ -36,7 +37,7 @@ class Link:
         self._outgoing = Outgoing()
         self._attempts = Attempts(pipe, self._outgoing, hello)
         self._session = Session(self._outgoing, self._receive, self._extend_lease)
-        self._channel: grpc.aio.Channel | None = None
+        self._channel: Any = None
         self._calls: set[asyncio.Task[None]] = set()
         self._welcomed_at: float | None = None
         self._stopped_at = math.inf

@@ -196,8 +196,8 @@ class Attempt:
                 await self.chunks.finish()
             outcome = wire.Outcome(kind="succeeded", result=result)
         except BaseException as raised:
-            if self.is_over or isinstance(raised, GeneratorExit):
-                raise asyncio.CancelledError from None
+            if self.is_over:
+                return outcome_of_stop(*self.stop_order)
             if self.stop_reason is None:
                 outcome = outcome_of_error(raised)
             else:

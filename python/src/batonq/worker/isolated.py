@@ -14,6 +14,7 @@ from pkgutil import resolve_name
 from queue import SimpleQueue
 from typing import Any
 
+from ..client.defaults import follow_worker
 from ..gen import wire
 from ..tasks import Task
 from .attempt import Attempt
@@ -48,6 +49,7 @@ class _IsolatedHost(Host):
         self._tasks: dict[str, Task[..., Any]] = {}
         self._is_set_up = False
         self.namespace = setup["namespace"]
+        follow_worker(setup["connection"])
         sys.argv = setup["argv"]
         faulthandler.enable(setup["crash_fd"])
 

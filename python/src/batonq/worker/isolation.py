@@ -36,7 +36,9 @@ def module_of(task: Task[..., Any]) -> str:
     refuse(f'the isolated task "{task.name}" must be defined at the top level of a module')
 
 
-def setup_of(modules: Iterable[str], around: Around | None) -> dict[str, Any]:
+def setup_of(
+    modules: Iterable[str], around: Around | None, connection: dict[str, object]
+) -> dict[str, Any]:
     """What a new process needs to find the user's code."""
     path = around and f"{around.__module__}:{getattr(around, '__qualname__', '<unnamed>')}"
     if path and "<" in path:
@@ -48,7 +50,11 @@ def setup_of(modules: Iterable[str], around: Around | None) -> dict[str, Any]:
             main = {"init_main_from_name": program.__spec__.name}
         else:
             main = {"init_main_from_path": os.path.abspath(program.__file__ or "")}
-    return {"around": path, "main": main, "argv": sys.argv}
+    try:
+        copied = json.loads(json.dumps(connection, default=os.fspath))
+    except TypeError:
+        copied = None
+    return {"connection": copied, "around": path, "main": main, "argv": sys.argv}
 
 
 class Processes:

@@ -66,7 +66,7 @@ class RecordValues:
         return is_call and (self._is_repaired or record.compensates != "")
 
     async def _repeated_call(self, record: wire.StepRecord, request: bytes) -> bytes | None:
-        """A child keeps its steps only for the same input, which encryption hides from the server."""
+        """A child keeps its steps only for the same input, which the server may not see."""
         if not self._may_continue_child(record):
             return None
         job, values = self._job, self._values

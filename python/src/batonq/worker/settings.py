@@ -10,6 +10,7 @@ from typing import Annotated, Any
 from typing_extensions import TypedDict
 
 from .. import __version__
+from ..client.defaults import worker_options
 from ..duration import Duration
 from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse, shown
@@ -47,6 +48,10 @@ class _PlainOptions(TypedDict, total=False):
 
 
 class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
+    """Those that clients have too default to what `configure` has set."""
+
+    url: str | None
+    """For the jobs that handlers enqueue. Default: as for `Client`."""
     codec: Codec | str | None
     """Encrypts payloads. Default: `BATON_CODEC_KEYS`."""
     around: Around | None
@@ -61,12 +66,14 @@ class Settings:
             refuse("a worker needs Linux or macOS; on Windows, use WSL or a container")
         if f"{__package__}.isolated" in sys.modules:
             refuse(
-                'isolated tasks import this program; start its worker under `if __name__ == "__main__":`'
+                'isolated tasks import this file; put its worker under `if __name__ == "__main__":`'
             )
         others = WorkerOptions.__annotations__.keys() - _PlainOptions.__annotations__.keys()
         plain = read_options(_PlainOptions, {k: v for k, v in options.items() if k not in others})
-        self.endpoint = read_endpoint(options)
-        self.codec = read_codec(options.get("codec"))
+        self.connection = {k: v for k in others - {"around"} if (v := options.get(k)) is not None}
+        connection = worker_options(self.connection)
+        self.endpoint = read_endpoint(connection)
+        self.codec = read_codec(connection.get("codec"))
         self.around = options.get("around")
         self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
         self.jobs_per_process: int = plain.get("jobsPerProcess", 1_000)
@@ -77,7 +84,7 @@ class Settings:
         self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
         self.isolation = {"namespace": self.endpoint.namespace, "setup": plain.get("setup")}
         if self.modules:
-            self.isolation.update(setup_of(self.modules.values(), self.around))
+            self.isolation.update(setup_of(self.modules.values(), self.around, self.connection))
         self.schedules = wire.ApplySchedulesRequest(
             source=plain.get("source", "worker"),
             version=plain.get("version"),

@@ -13,6 +13,7 @@ from typing import Any
 
 from typing_extensions import Self, Unpack
 
+from ..client.defaults import follow_worker
 from ..errors import BatonError, refuse
 from ..tasks import Task
 from .activation import Function
@@ -48,7 +49,7 @@ class Worker:
             self._run_loop(Future())
 
     def drain(self) -> None:
-        """Begins a graceful shutdown: running jobs finish, and the others return to their queues."""
+        """Begins a graceful shutdown: running jobs finish, and the others are returned."""
         self._is_ending = True
         if self._runner is not None:
             with suppress(RuntimeError):
@@ -110,12 +111,17 @@ class Worker:
             loop.close()
 
     async def _serve(self, started: Future[None]) -> None:
+        def on_ready() -> None:
+            if not started.done():
+                started.set_result(None)
+
         if self._is_started:
             refuse("a worker can be started only once")
         self._is_started = True
         capture_logs()
+        follow_worker(self._settings.connection)
         while not self._is_ending:
-            runner = Runner(self._settings, lambda: started.done() or started.set_result(None))
+            runner = Runner(self._settings, on_ready)
             await runner.start()
             self._runner = runner
             if self._is_ending:
@@ -128,8 +134,7 @@ class Worker:
                 raise BatonError("internal", problem)
             _logger.error("%s; its jobs will run again, and a new one starts", problem)
             await asyncio.sleep(1)
-        if not started.done():
-            started.set_result(None)
+        on_ready()
 
     def _shut_down(self, runner: Runner) -> None:
         if not runner.is_draining:

@@ -1,0 +1,117 @@
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import worker_tasks as tasks
+from worker_tasks import is_alive, until
+
+from batonq import Client, JobFailedError
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+
+COMMAND = [sys.executable, "-m", "batonq", "worker"]
+HERE = Path(__file__).parent
+
+
+@pytest.fixture
+def worker(baton):
+    with subprocess.Popen([*COMMAND, "worker_tasks.py"], cwd=HERE) as process:
+        yield process
+        process.kill()
+
+
+def test_a_handler_that_holds_the_gil_keeps_its_lease(worker):
+    seconds = 60 if os.environ.get("BATON_TEST_SIZE") == "full" else 12
+
+    assert tasks.hold_gil.enqueue(seconds).result(120) == 1
+
+
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
+def test_the_link_does_not_keep_the_jobs_of_a_process_that_cannot_run(baton, worker, number):
+    job = tasks.hang_once.enqueue()
+    until(lambda: job.get().progress)
+
+    worker.send_signal(number)
+    baton.worker([tasks.hang_once])
+
+    assert job.result(60) >= 2
+    assert job.get().failure_count == 0
+
+
+def test_a_killed_link_is_replaced(worker):
+    job = tasks.hang_once.enqueue()
+    until(lambda: job.get().progress)
+
+    os.kill(int(subprocess.check_output(["pgrep", "-P", str(worker.pid)])), signal.SIGKILL)
+
+    assert job.result(60) == 2
+
+
+def test_a_handler_can_fork(worker):
+    assert [tasks.fork_pool.enqueue().result(60) for _ in range(3)] == [[1, 2]] * 3
+    assert worker.poll() is None
+
+
+def test_isolated_processes_are_reused_and_recycled(baton):
+    baton.worker([tasks], jobs_per_process=2)
+
+    pids = [(job := tasks.own_pid.enqueue()).result(60) for _ in range(3)]
+
+    assert os.getpid() != pids[0] == pids[1] != pids[2]
+    assert not is_alive(pids[0])
+    assert [line.message for line in until(lambda: list(job.logs()))] == ["from a process"]
+
+
+def test_a_segmentation_fault_fails_one_job_and_shows_its_line(baton):
+    baton.worker([tasks])
+
+    with pytest.raises(JobFailedError) as failure:
+        tasks.crash.enqueue().result(60)
+
+    assert failure.value.error.code == "process_crashed"
+    assert "worker_tasks.py" in failure.value.error.stack
+    assert tasks.own_pid.enqueue().result(60)
+
+
+@pytest.mark.parametrize("end", ["cancel", "kill"])
+def test_an_isolated_attempt_leaves_no_process(worker, end):
+    job = tasks.stubborn.enqueue()
+    pids = until(lambda: job.get().progress)
+    assert all(map(is_alive, pids))
+
+    job.cancel() if end == "cancel" else worker.kill()
+
+    until(lambda: not any(map(is_alive, pids)))
+
+
+@pytest.mark.parametrize("parent", [tasks.enqueue_next, tasks.enqueue_isolated])
+def test_a_handler_enqueues_in_the_namespace_of_its_worker(baton, parent):
+    client = Client(namespace=f"{baton.namespace}-other")
+    baton.worker([tasks], namespace=client.namespace)
+
+    next_id = client.enqueue(parent).result(60)
+
+    assert client.job(next_id).result(60) == 1
+
+
+@pytest.mark.parametrize(
+    ("arguments", "said"),
+    [
+        ("missing", 'cannot find the module "missing"'),
+        ("json", "has found none"),
+        ("worker_tasks --slots 0", "slots must be 1 to 10000, got 0"),
+        ("worker_tasks --address http://127.0.0.1:1", "address must be host:port"),
+        ("worker_tasks --queues é", "invalid_argument"),
+    ],
+)
+def test_the_command_explains_a_mistake(baton, arguments, said):
+    command = [*COMMAND, *arguments.split()]
+
+    ended = subprocess.run(command, cwd=HERE, capture_output=True, text=True, timeout=60)
+
+    assert ended.returncode == 1
+    assert said in ended.stderr
+    assert "Traceback" not in ended.stderr

@@ -1,0 +1,258 @@
+# What every worker must do on the wire: the checklist of docs/protocol.md. README.md explains the steps.
+- name: reports how each handler has ended
+  steps:
+    - hello:
+        { connection: 1, slots: 10, queues: [default], held: [], automaticPrefetch: { lost: [] } }
+    - welcome: {}
+    - jobs:
+        [
+          { jobId: a, input: { result: { text: "é😀\0", list: [1.5, null] } } },
+          { jobId: b, input: { error: error } },
+        ]
+    - outcomes:
+        - { jobId: a, attempt: 1, kind: succeeded, result: { text: "é😀\0", list: [1.5, null] } }
+        - { jobId: b, kind: retry, error: { message: boom } }
+    - jobs: [{ jobId: c, input: { error: fatal } }, { jobId: d, input: { error: retry_after } }]
+    - outcomes:
+        [
+          { kind: failed, error: { code: declined } },
+          { kind: retry, delayMs: 2000, error: { code: RetryAfter } },
+        ]
+    - jobs: [{ jobId: e, input: { error: snooze } }, { jobId: f, input: { error: rate_limited } }]
+    - outcomes:
+        [
+          { kind: snoozed, delayMs: 3000, closesLimits: false },
+          { kind: snoozed, delayMs: 4000, closesLimits: true },
+        ]
+    - jobs: [{ jobId: g, input: { error: cancelled } }, { jobId: h, input: { size: 1100000 } }]
+    - outcomes: [{ kind: cancelled }, { kind: failed, error: { code: payload_too_large } }]
+    - jobs:
+        [{ jobId: i, input: { size: many } }, { jobId: j, text: "{" }, { jobId: k, task: other }]
+    - outcomes:
+        - { kind: failed, error: { code: invalid_input } }
+        - { kind: failed, error: { code: invalid_input } }
+        - { kind: failed, error: { code: task_not_found } }
+  starts: [a 1, b 1, c 1, d 1, e 1, f 1, g 1, h 1]
+
+- name: sends logs and progress before the outcome
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, attempt: 2, input: { log: half } }]
+    - outcomes: [{ kind: succeeded }]
+    - before:
+        {
+          logs:
+            {
+              entries:
+                [{ jobId: a, attempt: 2, level: warn, message: half, fields: { attempt: 2 } }],
+            },
+        }
+    - before: { progress: { reports: [{ jobId: a, attempt: 2, value: half }] } }
+  starts: [a 2]
+
+- name: counts connections, keeps handlers running, and resends only unacknowledged outcomes
+  steps:
+    - hello: { connection: 1 }
+    - cut: true
+    - hello: { connection: 2 }
+    - welcome: {}
+    - jobs: [{ jobId: a }]
+    - outcomes: [{ jobId: a }]
+    - jobs: [{ jobId: b, input: { result: 7 } }, { jobId: c, input: { wait: obey } }]
+    - unacknowledged: [{ jobId: b }]
+    - started: c 1
+    - send: { goodbye: { reason: shutting_down } }
+    - cut: true
+    - hello:
+        { connection: 3, held: [{ jobId: b, isRunning: false }, { jobId: c, isRunning: true }] }
+    - welcome: {}
+    - outcomes: [{ jobId: b, result: 7, sequence: 1 }]
+    - release: c
+    - outcomes: [{ jobId: c, kind: succeeded, sequence: 2 }]
+  starts: [a 1, b 1, c 1]
+
+- name: takes one acknowledgement for several messages
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a }]
+    - unacknowledged: [{ sequence: 1 }]
+    - jobs: [{ jobId: b }]
+    - unacknowledged: [{ sequence: 2 }]
+    - send: { outcomesAck: { sequence: 2, earlierCount: 1 } }
+  starts: [a 1, b 1]
+
+- name: abandons stale attempts without an outcome
+  worker: { slots: 1, prefetch: 1 }
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a }]
+    - unacknowledged: [{ jobId: a }]
+    - jobs: [{ jobId: b, input: { wait: finish } }, { jobId: c }]
+    - started: b 1
+    - cut: true
+    - welcome:
+        { stale: [{ jobId: a, attempt: 1 }, { jobId: b, attempt: 1 }, { jobId: c, attempt: 1 }] }
+    - jobs: [{ jobId: d, input: { wait: finish } }, { jobId: e, input: { wait: ignore } }]
+    - started: d 1
+    - stop: { jobId: d, reason: stale_lease }
+    - started: e 1
+    - stop: { jobId: e, reason: of_a_newer_server }
+  starts: [a 1, b 1, d 1, e 1]
+
+- name: runs a repeated attempt once, and replaces it by a newer one
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, attempt: 2, input: { wait: finish } }]
+    - started: a 2
+    - jobs: [{ jobId: a, attempt: 2 }, { jobId: a, attempt: 1 }, { jobId: a, attempt: 3 }]
+    - unacknowledged: [{ attempt: 3, kind: succeeded }]
+    - jobs: [{ jobId: a, attempt: 3 }]
+    - send: { outcomesAck: { sequence: 1 } }
+  starts: [a 2, a 3]
+
+- name: stops handlers, and frees the slot of one that does not end
+  worker: { slots: 1, prefetch: 4 }
+  steps:
+    - welcome: {}
+    - jobs:
+        - { jobId: a, input: { wait: obey } }
+        - { jobId: b, input: { wait: finish, result: 1 } }
+        - { jobId: c, input: { wait: ignore } }
+        - { jobId: d, input: { wait: obey } }
+        - { jobId: e }
+        - { jobId: f }
+    - outcomes: [{ jobId: f, kind: snoozed, delayMs: 0 }]
+    - stop: { jobId: e, reason: cancelled }
+    - outcomes: [{ jobId: e, kind: cancelled, durationMs: 0 }]
+    - started: a 1
+    - stop: { jobId: a, attempt: 2, reason: timed_out }
+    - stop: { jobId: a, reason: cancelled }
+    - outcomes: [{ jobId: a, kind: cancelled }]
+    - started: b 1
+    - stop: { jobId: b, reason: cancelled }
+    - outcomes: [{ jobId: b, kind: succeeded, result: 1 }]
+    - started: c 1
+    - stop: { jobId: c, reason: timed_out, graceMs: 100 }
+    - stop: { jobId: c, reason: cancelled }
+    - outcomes: [{ jobId: c, kind: timed_out }]
+    - started: d 1
+    - stop: { jobId: d, reason: deadline_exceeded }
+    - outcomes: [{ jobId: d, kind: timed_out, error: { code: deadline_exceeded } }]
+  starts: [a 1, b 1, c 1, d 1]
+
+- name: stops its own work when the lease expires
+  worker: { slots: 1, prefetch: 1 }
+  steps:
+    - welcome: { leaseMs: 7000, heartbeatIntervalMs: 1750 }
+    - jobs: [{ jobId: a }]
+    - unacknowledged: [{ jobId: a }]
+    - jobs: [{ jobId: b, input: { wait: finish } }, { jobId: c }]
+    - started: b 1
+    - grant: 0
+    - hello: { held: [{ jobId: a }] }
+    - welcome: {}
+    - unacknowledged:
+        [{ jobId: a, kind: succeeded }, { jobId: b, kind: lost, error: { code: lease_lost } }]
+    - jobs: [{ jobId: b }]
+    - send: { outcomesAck: { sequence: 1, stale: [{ jobId: b, attempt: 1 }] } }
+    - outcomes: [{ jobId: b, kind: snoozed, delayMs: 0 }]
+  starts: [a 1, b 1]
+
+- name: counts the time in which it was suspended
+  steps:
+    - welcome: { leaseMs: 7000, heartbeatIntervalMs: 1750 }
+    - jobs: [{ jobId: a, input: { wait: obey } }]
+    - started: a 1
+    - suspend: 7500
+    - hello: { held: [], automaticPrefetch: { lost: [{ jobId: a }] } }
+    - welcome: {}
+    - outcomes: [{ jobId: a, kind: lost }]
+  starts: [a 1]
+
+- name: starts nothing without a lease
+  steps:
+    - welcome: { leaseMs: 0, heartbeatIntervalMs: 1750 }
+    - jobs: [{ jobId: a }, { jobId: b }]
+    - next: { heartbeat: {} }
+    - next: { heartbeat: {} }
+    - stop: { jobId: a, reason: stale_lease }
+    - grant: 600000
+    - outcomes: [{ jobId: b, kind: succeeded }]
+  starts: [b 1]
+
+- name: reconnects when heartbeats are not answered
+  steps:
+    - welcome: { heartbeatIntervalMs: 100 }
+    - grant: null
+    - hello: { connection: 2 }
+    - welcome: {}
+  starts: []
+
+- name: drains across a reconnect
+  worker: { slots: 1, prefetch: 1 }
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, input: { wait: obey } }, { jobId: b }]
+    - started: a 1
+    - signal: SIGTERM
+    - outcomes: [{ jobId: b, kind: snoozed, delayMs: 0, isUnstarted: true }]
+    - before: { drain: {} }
+    - cut: true
+    - welcome: {}
+    - next: { drain: {} }
+    - jobs: [{ jobId: c }]
+    - outcomes: [{ jobId: c, kind: snoozed, isUnstarted: true }]
+    - release: a
+    - unacknowledged: [{ jobId: a, kind: succeeded }]
+    - cut: true
+    - welcome: {}
+    - outcomes: [{ jobId: a, kind: succeeded }]
+  starts: [a 1]
+
+- name: gives its jobs up at a second signal
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, input: { wait: obey } }, { jobId: b, input: { wait: ignore } }]
+    - started: a 1
+    - started: b 1
+    - signal: SIGINT
+    - next: { drain: {} }
+    - signal: SIGINT
+    - outcomes:
+        [
+          { kind: lost, error: { code: worker_stopped } },
+          { kind: lost, error: { code: worker_stopped } },
+        ]
+  starts: [a 1, b 1]
+
+- name: commits chunks before the outcome, and does not succeed without them
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, input: { chunks: [one] } }]
+    - next: { streamAppends: { appends: [{ jobId: a, sequence: 1, stream: out, chunks: [one] }] } }
+    - cut: true
+    - welcome: {}
+    - append: [{ jobId: a, sequence: 1, chunks: [one] }, {}]
+    - outcomes: [{ jobId: a, kind: succeeded }]
+    - jobs: [{ jobId: b, attempt: 2, hasStreams: true }]
+    - append: [{ jobId: b, sequence: 1, chunks: [] }, {}]
+    - outcomes: [{ jobId: b, kind: succeeded }]
+    - jobs: [{ jobId: c, input: { chunks: [two] } }]
+    - append: [{ jobId: c }, { refusal: { code: resource_exhausted } }]
+    - outcomes: [{ jobId: c, kind: retry, error: { code: resource_exhausted } }]
+  starts: [a 1, b 2, c 1]
+
+- name: gives up a result that no stream carries
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, input: { size: 200000 } }]
+    - repeat: [5, [{ unacknowledged: [{ kind: succeeded }] }, { cut: true }, { welcome: {} }]]
+    - outcomes: [{ kind: failed, error: { code: result_undeliverable } }]
+  starts: [a 1]
+
+- name: exits when its first Hello is refused
+  steps:
+    - hello: {}
+    - refuse: { status: 16, code: unauthenticated }
+  starts: []
+  exitCode: 1
