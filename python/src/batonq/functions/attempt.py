@@ -147,6 +147,9 @@ class Attempt:
             [result] = await self._activation.call(lambda: [run(*args)])
             if not inspect.isawaitable(result):
                 return result
+        return await self._activation.call(self._await, result)
+
+    async def _await(self, result: Any) -> Any:
         if self.stop_reason and inspect.iscoroutine(result):
             result.close()
             raise self.stop_reason

@@ -7,11 +7,11 @@ import math
 import random
 import re
 import time
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from functools import cached_property
-from inspect import isawaitable
+from inspect import isawaitable, iscoroutinefunction
 from typing import Any, Generic, NamedTuple, NoReturn, overload
 from uuid import UUID, uuid4
 
@@ -31,7 +31,7 @@ from .history import Recorded
 from .race import RaceResult, clean_up, race
 from .replay import Replay
 from .results import result_type, result_type_of
-from .specs import ApprovalOptions, Compensation, StepOptions, WorkflowName, checked_name
+from .specs import ApprovalOptions, Compensation, StepOptions, UndoByKey, WorkflowName, checked_name
 from .step import CLEANUP, Request, Spec, StepFuture, Value
 from .workflow import RunCall, Workflow
 
@@ -136,6 +136,33 @@ class WorkflowContext:
         result = result_type_of(code) if returns is None else result_type(returns)
         undo = None if compensate is None else specs.undo_of(compensate, work)
         return self._create(name, Spec("step", work, result, undo))
+
+    def transaction(
+        self,
+        name: str,
+        begin: Callable[[], Any],
+        code: Callable[[Any, Unpack[Args]], Coroutine[Any, Any, R] | R],
+        /,
+        *args: Unpack[Args],
+        returns: Any = None,
+        compensate: Callable[[Any, R], object] | None = None,
+        **options: Unpack[StepOptions],
+    ) -> StepFuture[R]:
+        """A step whose writes commit with its result in your PostgreSQL, so they happen once.
+
+        It runs `code(tx, *args)` in `with begin() as tx`, and likewise `compensate(tx, result)`.
+        """
+        from .transaction import Database
+
+        if not all(map(callable, (begin, code, compensate or code))):
+            refuse(f"transaction {name} needs functions, such as engine.begin and its code")
+        result = result_type_of(code) if returns is None else result_type(returns)
+        database = Database(begin, result, is_async=iscoroutinefunction(code))
+        work = specs.code_of(database.as_code(database.run, code), args, options)
+        spec = Spec("step", work, result)
+        if compensate:
+            spec.undo = specs.undo_of(UndoByKey(database.as_code(database.undo, compensate)), work)
+        return self._create(name, spec)
 
     def call(
         self,

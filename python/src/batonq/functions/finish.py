@@ -98,7 +98,7 @@ def _is_unused(replay: Replay, step: Step) -> bool:
 
 
 def _cut_off(replay: Replay, causes: set[str]) -> list[str]:
-    """Further steps that a retry must discard, because it discards why asyncio cancelled them.
+    """Further steps that a retry must discard, because it discards why they were cancelled.
 
     A `TaskGroup` cancels its tasks before the function fails, so no `(unwind)` tells the server.
     """
@@ -110,7 +110,7 @@ def _cut_off(replay: Replay, causes: set[str]) -> list[str]:
     for step in sorted(replay.history.steps.values(), key=lambda step: step.number):
         if is_marker(step.name) or step.first.compensates:
             continue
-        is_cut_off = replay.abandoned.get(step.name) in discarded
+        is_cut_off = replay.cut_off.get(step.name) in discarded
         is_undone = step.first.is_undoable and step.state == "succeeded"
         if is_undone:
             first_undone = min(first_undone, step.number)

@@ -149,7 +149,10 @@ def _drop(replay: Replay, loser: _Runner) -> list[Step]:
         for step in loser.branch.steps:
             step.loss = "lost"
             replay.cancel(step, "race")
-        return [step for step in loser.branch.steps if step.name in replay.open]
+        cancelled = [step for step in loser.branch.steps if step.name in replay.open]
+        for step in cancelled:
+            replay.cut_off.setdefault(step.name, replay.after)
+        return cancelled
     futures = [loser.future]
     for future in futures:
         if isinstance(future, BranchTask):

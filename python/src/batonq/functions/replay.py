@@ -104,8 +104,8 @@ class Replay:
         #: The latest wait for each signal, and earlier ones that nothing had awaited by then.
         self.listeners: dict[str, Step] = {}
         self.superseded: list[Step] = []
-        #: Steps that asyncio has cancelled, and in reaction to which record.
-        self.abandoned: dict[str, int] = {}
+        #: Steps that were cancelled with their task or branch, and in reaction to which record.
+        self.cut_off: dict[str, int] = {}
         self._hidden = hidden
         self._is_strict = body.is_strict
         #: A heap of the stops, and of the final records of open steps.
@@ -185,8 +185,8 @@ class Replay:
         """Cancels a step for asyncio. Returns False if no record will end it."""
         if self.loop.is_dropped or self.open.get(step.name) is not step:
             return False
-        self.abandoned.setdefault(step.name, self.after)
-        step.loss = "lost"
+        self.cut_off.setdefault(step.name, self.after)
+        step.is_abandoned, step.loss = True, "lost"
         self.cancel(step, "race")
         return True
 
@@ -439,7 +439,7 @@ class Replay:
         self.loop.failed.append(step.future)
 
     def _reject_cancelled(self, step: Step) -> None:
-        if step.name in self.abandoned or step.future.done():
+        if step.is_abandoned or step.future.done():
             step.future.cancel()
         elif step.cancellation == "replaced":
             self._replaced.append(step)

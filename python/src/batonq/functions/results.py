@@ -1,13 +1,17 @@
 """Results of steps as JSON. The function always gets one that is rebuilt from its record."""
 
 import inspect
+import json
 from collections.abc import Awaitable, Callable, Coroutine
 from functools import lru_cache, partial
 from types import SimpleNamespace
 from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
 from ..errors import refuse
+from ..json_text import not_json
 from ..shape import Shape, shape_of
+
+_SCALARS = (type(None), int, float, str)
 
 
 class ResultType(NamedTuple):
@@ -20,6 +24,12 @@ class ResultType(NamedTuple):
         text = None if value is None else self.shape.dump("result", value)
         if self is not UNTYPED:
             self.decode(text)
+        elif not isinstance(value, _SCALARS):
+            # A Decimal would come back as a string, and the function would compute with that.
+            try:
+                json.dumps(value)
+            except TypeError as error:
+                raise not_json("result", f"{error}; annotate it, or pass returns=") from None
         return text
 
     def decode(self, text: bytes | None) -> Any:

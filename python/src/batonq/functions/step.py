@@ -122,6 +122,8 @@ class Step:
     #: How often the function has awaited it or read its result.
     observers = 0
     is_added = False
+    #: asyncio has cancelled it, so it ends with `CancelledError`.
+    is_abandoned = False
     #: It was added to the past of a stopped run, and does not run.
     is_passed_over = False
     #: `asyncio.wait` has returned without it.

@@ -1,0 +1,111 @@
+"""`ctx.transaction`: commits the writes of a step with its result, in the user's PostgreSQL."""
+
+import inspect
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import AsyncExitStack
+from typing import Any
+
+from ..client.http.driver import block
+from ..errors import BatonError, Fatal
+from ..outbox.transaction import Transaction
+from .attempt import current_step
+from .results import ResultType
+
+_CHECK = """select cast(pg_current_xact_id() as text)
+             where to_regclass('baton_outbox.step_result') is not null"""
+_CLAIM = """insert into baton_outbox.step_result (key)
+            select cast(%(key)s as text) where cast(pg_current_xact_id() as text) = %(id)s
+                on conflict do nothing returning key"""
+_READ = "select result from baton_outbox.step_result where key = %(key)s"
+_WRITE = """update baton_outbox.step_result set result = %(result)s
+             where key = %(key)s and cast(pg_current_xact_id() as text) = %(id)s returning result"""
+_STATUS = "select pg_xact_status(cast(cast(%(id)s as text) as xid8))"
+_SAME_KIND = "needs def with a blocking database, and async def with an asynchronous one"
+
+
+class Database:
+    """`begin` opens a transaction. Unless `is_async`, its coroutines never suspend."""
+
+    def __init__(self, begin: Callable[[], Any], result: ResultType, *, is_async: bool) -> None:
+        self._begin = begin
+        self._result = result
+        self._is_async = is_async
+
+    def as_code(self, method: Callable[..., Awaitable[Any]], *bound: Any) -> Callable[..., Any]:
+        """Makes the code of a step of `run` or `undo`."""
+
+        async def code(*args: Any) -> Any:
+            return await method(*bound, *args)
+
+        return code if self._is_async else lambda *args: block(code(*args))
+
+    async def run(self, code: Callable[..., Any], *args: Any) -> Any:
+        """Runs `code(tx, *args)`, unless its step has committed before."""
+
+        async def work(tx: Any, _id: str) -> str:
+            value = await self._call(code, tx, *args)
+            try:
+                return (self._result.encode(value) or b"").decode()
+            except BatonError as error:
+                raise Fatal(error.message, code="invalid_argument") from None
+
+        return self._result.decode((await self._once(work)).encode())
+
+    async def undo(self, code: Callable[..., Any], key: str) -> None:
+        """Runs `code(tx, result)` if the key has committed, and else bars a late attempt."""
+
+        async def work(tx: Any, id: str) -> str:
+            await self._value(tx, _CLAIM, key=key, id=id)
+            if (text := await self._value(tx, _READ, key=key)) is not None:
+                await self._call(code, tx, self._result.decode(text.encode()))
+            return ""
+
+        await self._once(work)
+
+    async def _once(self, work: Callable[[Any, str], Awaitable[str]]) -> str:
+        """The row is claimed first, so an overlapping attempt waits, and then reads the result."""
+        step, text = current_step(), None
+        key = step.idempotency_key
+        async with AsyncExitStack() as stack:
+            tx = await self._enter(stack)
+            if (id := await self._value(tx, _CHECK)) is None:
+                raise _misuse("needs the table baton_outbox.step_result; run baton outbox install")
+            if await self._value(tx, _CLAIM, key=key, id=id) is None:
+                text = await self._value(tx, _READ, key=key)
+            else:
+                result = await work(tx, id)
+                step.raise_if_stopped()
+                text = await self._value(tx, _WRITE, key=key, id=id, result=result)
+        if text is None:
+            raise _misuse("needs one transaction that stays open while its code runs")
+        # `engine.connect` and `Session` look like `engine.begin`, but roll back without an error.
+        async with AsyncExitStack() as stack:
+            if await self._value(await self._enter(stack), _STATUS, id=id) != "committed":
+                raise _misuse("needs a context manager that commits, such as engine.begin")
+        return text
+
+    async def _enter(self, stack: AsyncExitStack) -> Any:
+        manager = self._begin()
+        if self._is_async and inspect.iscoroutine(manager):
+            manager = await manager
+        if not hasattr(manager, "__aenter__" if self._is_async else "__enter__"):
+            raise _misuse(_SAME_KIND)
+        if self._is_async:
+            return await stack.enter_async_context(manager)
+        return stack.enter_context(manager)
+
+    async def _call(self, code: Callable[..., Any], *args: Any) -> Any:
+        value = code(*args)
+        if not inspect.isawaitable(value):
+            return value
+        if not self._is_async:
+            raise _misuse(_SAME_KIND)
+        return await value
+
+    async def _value(self, tx: Any, sql: str, **values: str) -> str | None:
+        row = await Transaction(tx, is_async=self._is_async).first_row(sql, values)
+        return next(iter(row.values() if isinstance(row, Mapping) else row or ()), None)
+
+
+def _misuse(problem: str) -> Fatal:
+    return Fatal(f"ctx.transaction {problem}", code="invalid_argument")
