@@ -4,7 +4,7 @@ import * as plans from "../../src/torture/effects/order-plan.ts";
 import { approvalSignal } from "../../src/workflows/domain/approvals/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
 import type { MemoryRun } from "./memory-server.ts";
-import { MemorySite, type Sdks } from "./memory-site.ts";
+import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";
 
 const TURNS_MAX = 20_000;
 const RETRIES_MAX = 4;
@@ -21,12 +21,17 @@ export class Story {
   #isHarmful = false;
   #isEnding = false;
 
-  constructor(draw: plans.Draw, plan = plans.generatePlan(draw, draw(2) === 1), sdks?: Sdks) {
+  constructor(
+    draw: plans.Draw,
+    plan = plans.generatePlan(draw, draw(2) === 1),
+    sdks?: Sdks,
+    foreign?: Foreign,
+  ) {
     this.#draw = draw;
     // Another SDK is change enough.
     this.#isEdited = sdks !== undefined;
     this.#plan = plan;
-    this.site = new MemorySite(plan, draw, sdks);
+    this.site = new MemorySite(plan, draw, sdks, foreign);
   }
 
   async play(): Promise<this> {

@@ -8,6 +8,7 @@ import {
   workflow,
   type HandlerContext,
   type PlainFunctionOptions,
+  type Task,
   type Workflow,
 } from "@baton/sdk";
 
@@ -26,6 +27,8 @@ const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
 type Define = (options: PlainFunctionOptions<order.OrderInput, unknown>) => Workflow;
 export type Sdks = readonly [Define, Define];
+/** Gives a new worker the function of another language; undefined leaves it with TypeScript. */
+export type Foreign = (plan: OrderPlan, teller: order.Teller) => Pick<Task, "run"> | undefined;
 
 export class MemorySite implements World {
   readonly runs: MemoryRun[] = [];
@@ -39,12 +42,14 @@ export class MemorySite implements World {
   plan: OrderPlan;
   readonly #draw: Draw;
   readonly #define: Sdks[1];
+  readonly #foreign: Foreign | undefined;
   #idCount = 0;
   #agenda: { readonly act: () => void; readonly dueMs: number }[] = [];
   #worker;
 
   /** @param sdks `workflow` of the first worker, and of all later ones */
-  constructor(plan: OrderPlan, draw: Draw, sdks: Sdks = [workflow, workflow]) {
+  constructor(plan: OrderPlan, draw: Draw, sdks: Sdks = [workflow, workflow], foreign?: Foreign) {
+    this.#foreign = foreign;
     this.plan = plan;
     this.#draw = draw;
     this.#define = sdks[1];
@@ -173,10 +178,11 @@ export class MemorySite implements World {
       run: (input: order.OrderInput, ctx) =>
         order.runOrder(
           ctx.run.id === this.root.id ? { ...input, plan } : input,
-          this.streams.writing(ctx, life),
+          this.#foreign ? ctx : this.streams.writing(ctx, life),
           teller,
         ),
     });
-    return Object.assign(life, { teller, task: extrasOf(made).function?.task });
+    const task = this.#foreign?.(plan, teller) ?? extrasOf(made).function?.task;
+    return Object.assign(life, { teller, task });
   }
 }

@@ -1,0 +1,11 @@
+/** The module of a real TypeScript worker of the bank. */
+import {
+  orderFunction,
+  transferTask,
+} from "../../packages/server/src/torture/effects/bank-files.ts";
+
+const directory = process.env["BANK_DIRECTORY"] ?? "";
+
+export const transfer = transferTask(directory);
+export const order = orderFunction(directory, false);
+export const strictOrder = orderFunction(directory, true);

@@ -1,0 +1,63 @@
+/** Generated functions on a real server, under cancels and retries, while workers of one SDK are killed and those of the other take over. */
+import assert from "node:assert/strict";
+import { spawn, type ChildProcess } from "node:child_process";
+import path from "node:path";
+import { describe, it } from "node:test";
+
+import { driveOrders } from "../../packages/server/src/torture/effects/order-runs.ts";
+import { Failures } from "../../packages/server/src/torture/failures.ts";
+import { aDirectory } from "../../packages/server/test/a-directory.ts";
+import { startCli } from "../../packages/server/test/cli.ts";
+import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { SEED, sized } from "../../packages/server/test/seed.ts";
+import { lacksPython, pythonEnvironment } from "../python-environment.ts";
+
+const CONCURRENCY = 20;
+/** A worker is killed when this many runs have ended since its start. */
+const RUNS_PER_WORKER = 20;
+const KILLS = sized({ usual: 2, full: 6 });
+/** Several times what all runs take on a busy machine. */
+const STUCK_MS = 120_000 * KILLS;
+
+describe("generated functions in real workers of both SDKs", { skip: lacksPython() }, () => {
+  const baton = new TestedBaton();
+
+  it("keep the bank's books right", { timeout: 2 * STUCK_MS }, async (t) => {
+    const [directory, python] = [aDirectory(t), pythonEnvironment()];
+    const { address } = baton.server;
+    const env = { BANK_DIRECTORY: directory };
+    const file = (name: string) => path.join(import.meta.dirname, name);
+    const flags = [
+      "--address",
+      address,
+      "--no-built-in",
+      "--slots",
+      "100",
+      "--metrics-port",
+      "off",
+    ];
+    const start = (number: number): ChildProcess =>
+      number % 2 === 0
+        ? spawn(python, ["-B", file("bank_worker.py"), address], {
+            env,
+            stdio: ["pipe", "ignore", "inherit"],
+          })
+        : startCli(t, ["worker", "--tasks", file("bank-program.ts"), ...flags], { env }).child;
+    let [worker, killCount] = [start(0), 0];
+    t.after(() => worker.kill("SIGKILL"));
+
+    const { violations } = await driveOrders({
+      ...{ client: baton.client, failures: new Failures(), directory, seed: SEED, tag: "both" },
+      ...{ concurrency: CONCURRENCY, signal: AbortSignal.timeout(STUCK_MS) },
+      hasMore(number) {
+        if (number === CONCURRENCY + RUNS_PER_WORKER * (killCount + 1)) {
+          worker.kill("SIGKILL");
+          worker = start((killCount += 1));
+        }
+        return killCount < KILLS;
+      },
+    });
+
+    assert.deepEqual({ violations, killCount }, { violations: [], killCount: KILLS });
+  });
+});
