@@ -19,6 +19,7 @@ import { MEMORY_OF_SERVER } from "./memory.ts";
 import { OPEN_TRANSACTION } from "./open-transaction.ts";
 import { PAYLOAD } from "./payload.ts";
 import { PROFILE } from "./profile.ts";
+import { PYTHON } from "./python.ts";
 import { RETRY_STORM } from "./retry-storm.ts";
 import { SCHEDULES_SCENARIO } from "./schedules.ts";
 import { SEARCH } from "./search.ts";
@@ -34,6 +35,7 @@ import { WORKFLOW_SHAPES, WORKFLOWS } from "./workflows.ts";
 export const SCENARIOS: readonly Scenario[] = [
   DEFAULTS,
   WORKFLOWS,
+  PYTHON,
   END_TO_END,
   BURN_DOWN,
   LIMIT,

@@ -48,17 +48,18 @@ async function installedVersion(): Promise<string | undefined> {
   return /v=([\d.]+)/.exec(output?.stdout ?? "")?.[1];
 }
 
-/** Starts Redis with an append-only file and without snapshots. Disposing of it removes the directory. */
+/** Starts Redis without snapshots, and with an append-only file if `appendFsync` is given. Disposing of it removes the directory. */
 export async function startRedis(
   directory: string,
-  appendFsync: AppendFsync,
+  appendFsync?: AppendFsync,
 ): Promise<RedisServer> {
   const port = await freePort();
   const child = spawn(
     "redis-server",
     [
       ...["--bind", "127.0.0.1", "--port", String(port), "--dir", directory],
-      ...["--appendonly", "yes", "--appendfsync", appendFsync, "--save", ""],
+      ...(appendFsync ? ["--appendonly", "yes", "--appendfsync", appendFsync] : []),
+      ...["--save", ""],
       // BullMQ demands it.
       ...["--maxmemory-policy", "noeviction", "--daemonize", "no"],
     ],
