@@ -11,6 +11,9 @@ export const WorkflowBody = closed({
   inputSchema: Type.Optional(Type.Unknown({ description: "JSON Schema of the input." })),
   variables: Type.Optional(Type.Unknown({ description: "Initial values, by name." })),
   steps: Type.Unknown({ description: "By name. See docs/workflows.md." }),
+  function: Type.Optional(
+    Type.Unknown({ description: "Set by SDKs: the job that runs a durable function." }),
+  ),
   finally: Type.Optional(
     Type.Unknown({
       description: "Cleanup steps that run last, also after a failure or cancellation.",

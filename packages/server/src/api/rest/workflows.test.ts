@@ -27,6 +27,12 @@ it("stores a definition with the name of the path, or with none", async () => {
   }
 });
 
+it("stores the definition of a durable function", async () => {
+  const definition = { name: "order", steps: {}, function: { task: "function:order" } };
+
+  assert.deepEqual((await put(definition)).json().definition, definition);
+});
+
 it("refuses a definition with another name than the path", async () => {
   const answer = await put({ name: "sale", steps });
 
