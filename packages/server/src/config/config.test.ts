@@ -216,6 +216,7 @@ describe("readConfig", () => {
 
   for (const [name, value] of [
     ["BATON_ADDRESS", "localhost:9000"],
+    ["BATON_URL", "http://localhost:8080"],
     ["BATON_CODEC_KEYS", "first:c2VjcmV0"],
     ["BATON_TASKS_FILES_DIRECTORY", "/srv/files"],
     ["BATON_SERVICE_HOST", "10.0.0.1"],
