@@ -6,7 +6,7 @@ from pathlib import Path
 
 _ROOT = Path(__file__).parents[2]
 
-os.environ["BATON_COMMAND"] = shlex.join(
+os.environ["BATON_TEST_COMMAND"] = shlex.join(
     [
         str(_ROOT / "node_modules/.bin/node"),
         "--conditions=source",

@@ -13,6 +13,9 @@ const METHODS = [
   "WorkflowService.Put",
   "ScheduleService.Apply",
   "ValueService",
+  // For the relay of the outbox.
+  ...["JobService.Recover", "JobService.ReleaseReceipts"],
+  ...["RunService.StartUnique", "RunService.Signal", "RunService.Send"],
 ];
 
 const image = execFileSync(process.execPath, [

@@ -26,7 +26,7 @@ from .settings import ClientOptions, Settings
 
 T = TypeVar("T")
 
-_LIMITS_CACHE_SECONDS = 10
+_CACHE_SECONDS = 10
 
 
 class Payload(NamedTuple):
@@ -45,6 +45,7 @@ class Api:
         self.settings = Settings(options)
         self.transport = Transport(self.settings, driver)
         self._store = _HttpStore(Transport(self.settings, BlockingDriver()))
+        self._reads_payloads_until = 0.0
 
     async def call(self, request: Request, deadline: float = math.inf) -> Any:
         """Returns the JSON value of the response."""
@@ -85,6 +86,15 @@ class Api:
             return [one.json for one in payloads]
         return await self.transport.driver.offload(lambda: self._seal(payloads))
 
+    async def require_payloads(self) -> None:
+        """Without the permission, the server omits results. That must not pass for None."""
+        if time.monotonic() < self._reads_payloads_until:
+            return
+        if "payloads:read" not in (await self.get("/whoami"))["permissions"]:
+            message = "reading a result needs the permission payloads:read"
+            raise BatonError("permission_denied", message, {"permission": "payloads:read"})
+        self._reads_payloads_until = time.monotonic() + _CACHE_SECONDS
+
     def close(self) -> None:
         self.transport.close()
         self._store.transport.close()
@@ -106,7 +116,7 @@ class _HttpStore:
         self._asked_at = 0.0
 
     def limits(self) -> ValueLimits:
-        if self._limits is None or time.monotonic() - self._asked_at > _LIMITS_CACHE_SECONDS:
+        if self._limits is None or time.monotonic() - self._asked_at > _CACHE_SECONDS:
             told = json.loads(self._send(Request("GET", "/values/limits")))
             limits = told["payloadBytesMax"], told["valueBytesMax"], told["isSupported"]
             self._limits, self._asked_at = ValueLimits(*limits), time.monotonic()

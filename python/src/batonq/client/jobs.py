@@ -12,7 +12,7 @@ from ..tasks import Call, Task
 from .api import Api, body_of, defining, new_id, segment, wait_of
 from .http.transport import Request
 from .remote import FINAL_STATES, Remote
-from .submissions import job_of, job_of_call
+from .submissions import announce, job_of, job_of_call
 from .views import Job, JobFailedError, view_of
 
 _BULK_JOBS_MAX = 10_000
@@ -35,7 +35,7 @@ class RemoteJob(Remote):
                 # A redrive can come between the two reads.
                 job = await self.api.poll(lambda _: Request("GET", self.path), wait)
             if job["state"] == "succeeded":
-                return self._rebuilt(job.get("result"))
+                return await self._rebuilt(job.get("result"))
             if job["state"] in FINAL_STATES:
                 raise JobFailedError(view_of(Job, job))
             wait.check()
@@ -45,6 +45,7 @@ async def enqueue(
     api: Api, task: Task[..., Any] | str, input: Any, options: Mapping[str, Any]
 ) -> RemoteJob:
     job = job_of(task, input, options)
+    announce(job.name)
     [sealed] = await api.seal(job.input)
     body = body_of({"task": job.name, **job.options, "requestId": new_id()}, input=sealed)
     request = Request("POST", "/jobs", body)
@@ -59,6 +60,7 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]]) -> list[RemoteJob]:
     if not calls:
         return []
     jobs = [job_of_call(call) for call in calls]
+    announce(jobs[0].name)
     items = b",".join(
         body_of({"task": job.name, **job.options}, input=sealed)
         for job, sealed in zip(jobs, await api.seal(*(job.input for job in jobs)), strict=True)

@@ -2,12 +2,13 @@
 
 import json
 import math
+import re
 from collections.abc import AsyncGenerator, Mapping
 from contextlib import aclosing
 from typing import Any, ClassVar
 from urllib.parse import urlencode
 
-from ..errors import BatonError
+from ..errors import BatonError, refuse, shown
 from ..signature import Signature
 from .api import Api, body_of, segment
 from .http.transport import Request
@@ -15,6 +16,7 @@ from .http.waits import Wait, events
 from .views import LogLine, StreamChunk, StreamEnd, StreamEvent, StreamReset, view_of
 
 FINAL_STATES = ("succeeded", "dead", "failed", "cancelled")
+_ID = re.compile(r"[0-9a-fA-F-]{36}")
 
 
 class Remote:
@@ -25,10 +27,13 @@ class Remote:
     def __init__(
         self, api: Api, id: str, signature: Signature | None = None, is_duplicate: bool = False
     ) -> None:
+        # Another word could name another route, such as /jobs/count.
+        if not isinstance(id, str) or not _ID.fullmatch(id):
+            refuse(f"id must be a UUID as a string, got {shown(id)}")
         self.api = api
         self.id = id
         self.is_duplicate = is_duplicate
-        self.path = f"/{self.collection}/{segment('id', id)}"
+        self.path = f"/{self.collection}/{id}"
         self._signature = signature
 
     async def logs(self) -> AsyncGenerator[LogLine, None]:
@@ -85,7 +90,9 @@ class Remote:
                 if changed.state in FINAL_STATES:
                     return
 
-    def _rebuilt(self, result: Any) -> Any:
+    async def _rebuilt(self, result: Any) -> Any:
+        if result is None:
+            await self.api.require_payloads()
         return result if self._signature is None else self._signature.result_of(result)
 
 

@@ -14,7 +14,7 @@ from .api import Api, Payload, body_of, defining, new_id, segment, wait_of
 from .http.transport import Request
 from .http.waits import Wait, events
 from .remote import Remote
-from .submissions import Key, run_of, start_of, workflow_name
+from .submissions import Key, announce, run_of, start_of, workflow_name
 from .views import Run, RunFailedError, SentMessage, view_of
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ class RemoteRun(Remote):
                 # For its steps. A repair can come between the two reads.
                 run = await self.api.poll(lambda _: Request("GET", self.path), wait)
             if run["state"] == "succeeded":
-                return self._rebuilt(run["output"])
+                return await self._rebuilt(run.get("output"))
             if run["state"] != "running":
                 raise RunFailedError(view_of(Run, run))
 
@@ -76,6 +76,7 @@ async def start(
     api: Api, workflow: "Workflow[..., Any] | str", input: Any, options: Mapping[str, Any]
 ) -> RemoteRun:
     run = run_of(workflow, input, options)
+    announce(run.name)
     [sealed] = await api.seal(run.input)
     body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
     request = Request("POST", "/runs", body)
@@ -110,7 +111,7 @@ async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | Non
         if error.code != "no_reply":
             error.details["mayHaveHappened"] = True
         raise
-    return answer["reply"]
+    return answer.get("reply")
 
 
 async def state(api: Api, to: Key | str, name: str) -> Any:

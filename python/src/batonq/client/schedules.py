@@ -8,10 +8,8 @@ from ..json_text import to_json
 from ..schedule import read_schedule
 from ..tasks import Task
 from ..values import escape
-from .api import Api, defining, segment
+from .api import Api, segment
 from .http.transport import Request
-from .jobs import define_tasks
-from .runs import define_workflow
 from .submissions import workflow_name
 from .views import Schedule, view_of
 
@@ -22,18 +20,13 @@ Target: TypeAlias = "Task[..., Any] | Workflow[..., Any] | str"
 
 
 async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -> Schedule:
-    async def define() -> bool:
-        if isinstance(target, Task):
-            return await define_tasks(api, [target])
-        return await define_workflow(api, target)
-
     if isinstance(target, str):
         schedule = read_schedule(target, options)
     else:
         task = target.name if isinstance(target, Task) else f"workflow:{workflow_name(target)}"
         schedule = read_schedule(task, {**target.options, **options})
     request = Request("PUT", _path(name), escape(to_json("input", schedule)))
-    return view_of(Schedule, await defining(lambda: api.call(request), define))
+    return view_of(Schedule, await api.call(request))
 
 
 async def get(api: Api, name: str) -> Schedule:

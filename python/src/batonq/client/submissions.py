@@ -1,7 +1,7 @@
 """Checks and encodes what a caller submits, for clients and for the outbox."""
 
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import refuse, shown
@@ -13,6 +13,9 @@ from .api import Payload
 
 if TYPE_CHECKING:
     from .. import Workflow
+
+OBSERVERS: set[Callable[[str], None]] = set()
+"""Of frameworks. Each gets the name of a job or run that is sent without an outbox."""
 
 
 class Submission(NamedTuple):
@@ -32,6 +35,11 @@ class Key(NamedTuple):
     """True or options: a message starts the run if there is none."""
     input: Any = None
     """The JSON input of that run."""
+
+
+def announce(name: str) -> None:
+    for observer in OBSERVERS:
+        observer(name)
 
 
 def job_of(task: Task[..., Any] | str, input: Any, given: Mapping[str, Any]) -> Submission:

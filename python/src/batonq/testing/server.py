@@ -77,13 +77,13 @@ class TemporaryServer:
 
 
 def baton_command() -> list[str]:
-    """Finds Baton's command: in `BATON_COMMAND`, in a project's node_modules, or on the PATH."""
-    if command := os.environ.get("BATON_COMMAND"):
+    """Finds Baton's command: in `BATON_TEST_COMMAND`, in node_modules, or on the PATH."""
+    if command := os.environ.get("BATON_TEST_COMMAND"):
         return shlex.split(command)
     nearby = [str(folder / "node_modules" / ".bin") for folder in [Path.cwd(), *Path.cwd().parents]]
     if program := shutil.which("baton", path=os.pathsep.join([*nearby, *os.get_exec_path()])):
         return [program]
     raise RuntimeError(
         "Cannot start a test server: the command baton is not on the PATH or in node_modules. "
-        "Install it with npm (docs/install.md), or set BATON_COMMAND to a command that runs it."
+        "Install it with npm (docs/install.md), or set BATON_TEST_COMMAND to its command."
     )

@@ -1,0 +1,78 @@
+"""The backend of `django.tasks`."""
+
+from typing import Any
+
+from django.apps import apps
+from django.core import checks
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.exceptions import InvalidTask
+from django.tasks.signals import task_enqueued
+from django.utils import timezone
+from django.utils.json import normalize_json
+
+from ..client import default_client
+from ..gen.options import JobOptions
+from ..outbox.entries import job_entry
+from ..tasks import Task
+from . import outbox
+from .handlers import handler_of
+from .results import OUTBOX_PREFIX, new_result, read_result
+
+# Django has no registry of tasks, and makes a backend for each thread.
+TASKS: dict[str, Task[..., Any]] = {}
+"""Baton's task for each task of Django that was imported, by its dotted path."""
+
+
+class BatonBackend(BaseTaskBackend):
+    """Inside `atomic()`, a task is enqueued if and only if the transaction commits.
+
+    `OPTIONS` has options of `batonq.task` by the dotted path of a task, or by `*` for all.
+    """
+
+    supports_defer = True
+    supports_async_task = True
+    supports_get_result = True
+    supports_priority = True
+
+    def validate_task(self, task: Any) -> None:
+        """Django calls it for each task that is defined or changed."""
+        super().validate_task(task)
+        if task.module_path not in TASKS:
+            options: Any = {
+                **self.options.get("*", {}),
+                **self.options.get(task.module_path, {}),
+                "name": task.module_path,
+                "queue": task.queue_name,
+            }
+            if options.get("isolate"):
+                raise InvalidTask("isolate needs a task that is defined with batonq.task.")
+            TASKS[task.module_path] = Task(handler_of(task), options)
+
+    def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
+        """Raises `BatonError` outside of a transaction, if Baton does not take the job."""
+        self.validate_task(task)
+        client, own = default_client(), TASKS[task.module_path]
+        call = normalize_json({"args": args, "kwargs": kwargs})
+        options: JobOptions = {"queue": task.queue_name, "priority": int(task.priority)}
+        if at := task.run_after:
+            options["run_at"] = at if timezone.is_aware(at) else timezone.make_aware(at)
+        if outbox.is_in_transaction():
+            entry = job_entry(client._api.settings, own, call, options)
+            result_id = OUTBOX_PREFIX + entry.id
+            outbox.insert(entry._replace(options={**entry.options, "tags": [result_id]}))
+        else:
+            result_id = client.enqueue(own, call, **options).id
+        result = new_result(task, result_id, call, enqueued_at=timezone.now())
+        # Robust: an error here would make the caller enqueue the job again.
+        task_enqueued.send_robust(type(self), task_result=result)
+        return result
+
+    def get_result(self, result_id: str) -> Any:
+        """Raises `TaskResultDoesNotExist`, also after a rollback or the job's retention."""
+        return read_result(self.alias, result_id)
+
+    def check(self, **kwargs: Any) -> list[checks.CheckMessage]:
+        """Without the app there is no outbox and no worker command."""
+        if apps.is_installed("batonq.django"):
+            return []
+        return [checks.Error('Add "batonq.django" to INSTALLED_APPS.', id="baton.E001")]

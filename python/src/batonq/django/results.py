@@ -1,0 +1,151 @@
+"""Django's `TaskResult`, from a job or from an entry of the outbox.
+
+The id of a result is that of its job. In a transaction there is no job yet, so it is `outbox-` and
+the id of the entry, and the job gets it as a tag.
+"""
+
+import builtins
+import json
+import re
+from datetime import datetime, timedelta, timezone
+from typing import Any
+from urllib.parse import urlencode
+
+from django.tasks.base import Task, TaskError, TaskResult, TaskResultStatus
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.utils.module_loading import import_string
+
+from ..client import default_client
+from ..client.http.driver import block
+from ..client.views import Failure, Job
+from ..errors import BatonError
+from . import outbox
+
+OUTBOX_PREFIX = "outbox-"
+
+_ID = rf"({OUTBOX_PREFIX})?(0[\da-f]{{7}}(?:-[\da-f]{{4}}){{3}}-[\da-f]{{12}})"
+_CLOCK_SKEW_MAX = timedelta(days=1)
+_OWN_ERROR = "batonq.BatonError"
+_STATUSES = {
+    "running": TaskResultStatus.RUNNING,
+    "succeeded": TaskResultStatus.SUCCESSFUL,
+    "dead": TaskResultStatus.FAILED,
+    "cancelled": TaskResultStatus.FAILED,
+}
+
+
+def new_result(task: Any, id: str, call: Any, **facts: Any) -> Any:
+    """`call` is the job's input. Schedules and other languages may omit its members."""
+    result: Any = TaskResult(
+        task=task,
+        id=id,
+        status=TaskResultStatus.READY,
+        enqueued_at=None,
+        started_at=None,
+        last_attempted_at=None,
+        finished_at=None,
+        args=(call or {}).get("args", []),
+        kwargs=(call or {}).get("kwargs", {}),
+        backend=task.backend,
+        errors=[],
+        worker_ids=[],
+    )
+    update(result, **facts)
+    return result
+
+
+def update(result: Any, **facts: Any) -> None:
+    """Results are frozen for users. Django's own backends change them in this way."""
+    for name, value in facts.items():
+        object.__setattr__(result, name, value)
+
+
+def read_result(alias: str, result_id: str) -> Any:
+    parts = re.fullmatch(_ID, str(result_id))
+    if parts is None:
+        raise TaskResultDoesNotExist(result_id)
+    # In this order: an entry is deleted only after its job exists.
+    if parts[1] and (entry := outbox.find(parts[2])):
+        return _of_entry(alias, result_id, entry)
+    try:
+        job = default_client().job(_tagged_job(result_id) if parts[1] else parts[2]).get()
+    except BatonError as error:
+        if error.code in ("job_not_found", "namespace_not_found"):
+            raise TaskResultDoesNotExist(result_id) from None
+        raise
+    if job.input is None:
+        block(default_client()._api.require_payloads())
+    return _of_job(alias, result_id, job)
+
+
+def _of_entry(alias: str, result_id: str, entry: outbox.Undelivered) -> Any:
+    options = json.loads(entry.options)
+    task = _task(entry.name, alias, options.get("priority"), options.get("queue"))
+    call = block(default_client()._api.parse(entry.input.encode()))
+    result = new_result(task, result_id, call, enqueued_at=_written_at(result_id))
+    if entry.is_quarantined:
+        error = TaskError(exception_class_path=_OWN_ERROR, traceback=entry.error or "")
+        update(result, status=TaskResultStatus.FAILED, errors=[error])
+    return result
+
+
+def _of_job(alias: str, result_id: str, job: Job) -> Any:
+    starts = [attempt.started_at for attempt in job.attempts if attempt.started_at]
+    failures = [attempt.error for attempt in job.attempts if attempt.error]
+    if job.state == "cancelled":
+        failures.append(Failure("cancelled", job.cancel_reason or "the job was cancelled", None))
+    elif job.error and job.error.code not in [failure.code for failure in failures[-1:]]:
+        failures.append(job.error)
+    return new_result(
+        _task(job.task, alias, job.priority, job.queue),
+        result_id,
+        job.input,
+        status=_STATUSES.get(job.state, TaskResultStatus.READY),
+        enqueued_at=job.created_at,
+        started_at=min(starts, default=job.started_at),
+        last_attempted_at=job.started_at or max(starts, default=None),
+        finished_at=job.finished_at,
+        errors=[_error(failure) for failure in failures],
+        worker_ids=[attempt.worker or "" for attempt in job.attempts],
+        _return_value=job.result,
+    )
+
+
+def _task(name: str, alias: str, priority: int | None, queue: str | None) -> Any:
+    try:
+        task = import_string(name)
+    except ImportError:
+        task = None
+    if not isinstance(task, Task):
+        raise TaskResultDoesNotExist(f"{name} is not a task of django.tasks")
+    return task.using(backend=alias, priority=priority, queue_name=queue)
+
+
+def _error(failure: Failure) -> TaskError:
+    # The code is the name of the class, and the traceback has its module.
+    paths = re.findall(rf"^([\w.]+\.{re.escape(failure.code)})(?::|$)", failure.stack or "", re.M)
+    fallback = f"builtins.{failure.code}" if hasattr(builtins, failure.code) else _OWN_ERROR
+    return TaskError(
+        exception_class_path=paths[-1] if paths else fallback,
+        traceback=failure.stack or f"{failure.code}: {failure.message}",
+    )
+
+
+def _tagged_job(result_id: str) -> str:
+    query = {
+        "tag": result_id,
+        "createdAfter": (_written_at(result_id) - _CLOCK_SKEW_MAX).isoformat(),
+    }
+    while True:
+        page = block(default_client()._api.get("/jobs?" + urlencode(query)))
+        if page["items"]:
+            return str(page["items"][0]["id"])
+        if page["nextCursor"] is None:
+            raise TaskResultDoesNotExist(result_id)
+        query["cursor"] = page["nextCursor"]
+
+
+def _written_at(result_id: str) -> datetime:
+    """A UUIDv7 begins with its time."""
+    ms = int(result_id.removeprefix(OUTBOX_PREFIX).replace("-", "")[:12], 16)
+    return datetime.fromtimestamp(ms / 1_000, timezone.utc)

@@ -1,0 +1,36 @@
+"""The setting `BATON`. What it omits comes from the environment."""
+
+import os
+from typing import Any
+
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.db import DEFAULT_DB_ALIAS
+
+from ..client.settings import ClientOptions
+
+_OF_WORKERS = ("address", "namespace", "api_key", "token", "tls", "codec")
+_NAMES = {*ClientOptions.__annotations__, *_OF_WORKERS, "database"}
+
+
+def client_options() -> dict[str, Any]:
+    return {name: value for name, value in _read().items() if name in ClientOptions.__annotations__}
+
+
+def worker_options() -> dict[str, Any]:
+    """Of the worker and its relay."""
+    return {name: value for name, value in _read().items() if name in _OF_WORKERS}
+
+
+def outbox_database() -> str:
+    return str(_read().get("database", DEFAULT_DB_ALIAS))
+
+
+def _read() -> dict[str, Any]:
+    given: dict[str, Any] = getattr(settings, "BATON", {})
+    for name in given.keys() - _NAMES:
+        known = ", ".join(sorted(_NAMES))
+        raise ImproperlyConfigured(f'BATON has the unknown key "{name}"; its keys are {known}')
+    if given.get("address") and not (given.get("url") or os.environ.get("BATON_URL")):
+        raise ImproperlyConfigured('BATON has an "address" for workers, but no "url" for clients')
+    return given

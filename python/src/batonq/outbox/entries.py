@@ -1,0 +1,95 @@
+"""From what a caller submits to rows of the outbox. No server is needed."""
+
+from base64 import b64encode
+from collections.abc import Mapping
+from typing import Any, Literal, NamedTuple
+
+from ..client.api import Payload, new_id
+from ..client.runs import Message, key_fields
+from ..client.settings import Settings
+from ..client.submissions import Key, Submission, job_of, run_of, start_of
+from ..errors import BatonError, refuse, shown
+from ..tasks import Call, Task
+from ..values.opaque import Opaque
+from ..values.sealing import without_secret_escapes
+
+_INPUT_BYTES_MAX = 32 * 1024 * 1024
+
+
+class NewEntry(NamedTuple):
+    id: str
+    namespace: str
+    kind: str
+    name: str
+    input: str
+    options: dict[str, Any]
+
+
+def job_entry(
+    settings: Settings,
+    task: Call[Any] | Task[..., Any] | str,
+    input: Any,
+    options: Mapping[str, Any],
+) -> NewEntry:
+    if isinstance(task, Call):
+        if input is not None:
+            refuse("a prepared call has its input already")
+        input, options, task = task.input, {**task.options, **options}, task.task
+    return entry_of(settings, "job", job_of(task, input, options))
+
+
+def run_entry(
+    settings: Settings, workflow: Any, input: Any, options: Mapping[str, Any]
+) -> NewEntry:
+    # A `RunCall`. Producers that only name workflows do not import its module.
+    if hasattr(workflow, "workflow"):
+        if input is not None:
+            refuse("a prepared call has its input already")
+        input, options = workflow.input, {**workflow.options, **options}
+        workflow = workflow.workflow
+    return entry_of(settings, "run", run_of(workflow, input, options))
+
+
+def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEntry:
+    """A signal with the option `to`."""
+    if isinstance(to, str):
+        return signal_entry(settings, to, message, to=to)
+    key, run = key_fields(to), start_of(to)
+    name = f"{key['workflow']} {to.key}"
+    if run is None:
+        return signal_entry(settings, name, message, to=key)
+    address = {**key, "start": run.options}
+    return signal_entry(settings, name, message, to=address, startInput=_text(settings, run.input))
+
+
+def signal_entry(settings: Settings, target: str, message: Message, **more: Any) -> NewEntry:
+    options = {"name": message.name, "id": new_id() if message.id is None else message.id}
+    for field, text in {"the id of the run": target, **options}.items():
+        if not isinstance(text, str) or not text:
+            refuse(f"{field} must be a string that is not empty, got {shown(text)}")
+    # Entries with one name and debounce key are relayed in order.
+    signal = Submission(target, message.encoded(), {**options, **more, "debounce": {"key": ""}})
+    return entry_of(settings, "signal", signal)
+
+
+def entry_of(
+    settings: Settings, kind: Literal["job", "run", "signal"], one: Submission
+) -> NewEntry:
+    text = _text(settings, one.input)
+    is_json = one.options.get("inputContentType", "").lower() in ("", "application/json")
+    if not is_json and text.startswith("{"):
+        text = f'"{b64encode(text.encode()).decode()}"'  # Bytes are base64, also encrypted ones.
+    return NewEntry(new_id(), settings.namespace, kind, one.name, text, one.options)
+
+
+def _text(settings: Settings, payload: Payload) -> str:
+    codec, text = settings.codec, payload.json
+    if codec is not None and codec.key_id is not None:
+        text = without_secret_escapes(text) if payload.names_secrets else text
+        fingerprint = codec.fingerprint(text)[:32].hex() if payload.is_compared else ""
+        text = Opaque(None, codec.key_id, fingerprint, b64encode(codec.encode(text))).text()
+    if len(text) > _INPUT_BYTES_MAX:
+        # The table's own check would abort the caller's transaction.
+        limit = f"at most {_INPUT_BYTES_MAX} bytes in the outbox, got {len(text)}"
+        raise BatonError("payload_too_large", f"{payload.field} must be {limit}")
+    return text.decode()

@@ -1,0 +1,79 @@
+"""The relay's statements on PostgreSQL."""
+
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from ..errors import BatonError
+from .store import CLAIM_BYTES_MAX, CLAIM_ENTRIES_MAX, LEASE_SECONDS, Entry, Refusal, Store
+
+OUTBOX_SQL: str = Path(__file__).with_name("schema.sql").read_text("utf-8")
+"""Creates the outbox in your database, as `baton outbox install` does. Safe to run again."""
+
+# `isfinite` keeps the planner from reading the index `entry_due` whole for each entry.
+_SAME_DEBOUNCE = """
+    select other.id from baton_outbox.entry as other
+     where other.debounce_id = entry.debounce_id and isfinite(other.due_at) is not null
+     order by other.position"""
+_CLAIM = f"""
+    with due as materialized (
+      select id, sum(bytes) over (order by due_at, id) - bytes as earlier_bytes
+        from (values (false), (true)) as line(is_retry)
+       cross join lateral (
+              select id, due_at, octet_length(input) as bytes
+                from baton_outbox.entry
+               where namespace = %s and (attempts > 0) = line.is_retry and due_at <= now()
+                 and (debounce_id is null or id = ({_SAME_DEBOUNCE} limit 1))
+               order by due_at
+               limit {CLAIM_ENTRIES_MAX}
+                 for update skip locked) as entry
+    )
+    update baton_outbox.entry
+       set attempts = attempts + 1, due_at = now() + interval '{LEASE_SECONDS} s'
+     where id = any(array(select id from due where earlier_bytes < {CLAIM_BYTES_MAX}))
+    returning id::text, kind, name, input, options::text, request_id::text, attempts,
+              case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
+                   else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
+              end::bigint as waited_ms"""
+_DURABLY = """
+    with changed as ({})
+    select set_config('synchronous_commit',
+                      replace(current_setting('synchronous_commit'), 'off', 'on'), true)"""
+_DELETE = _DURABLY.format("delete from baton_outbox.entry where id = any(%s::uuid[])")
+_FAIL = _DURABLY.format("""
+    update baton_outbox.entry
+       set error_code = %s, error = %s, due_at = now() + %s::float8 * interval '1 s',
+           request_id = %s::uuid
+     where id = %s::uuid and request_id = %s::uuid""")
+# Without these, a database that vanishes stalls the relay for hours.
+_TIMEOUTS = {
+    "connect_timeout": 10,
+    "keepalives_idle": 10,
+    "keepalives_interval": 5,
+    "tcp_user_timeout": 30_000,
+}
+
+
+class PostgresStore(Store):
+    def claim(self, namespace: str) -> list[Entry]:
+        rows = self._run(_CLAIM, namespace)
+        return [Entry(**row) if isinstance(row, Mapping) else Entry(*row) for row in rows]
+
+    def delete(self, ids: Sequence[str]) -> None:
+        self._run(_DELETE, list(ids))
+
+    def fail(self, entry: Entry, refusal: Refusal) -> None:
+        self._run(_FAIL, *refusal, entry.id, entry.request_id)
+
+
+def connector_of(url: str) -> Callable[[], Any]:
+    """Connects with psycopg. Raises `invalid_argument` without quoting the string."""
+    import psycopg
+
+    try:
+        options: dict[str, Any] = {**_TIMEOUTS, **psycopg.conninfo.conninfo_to_dict(url)}
+    except psycopg.ProgrammingError:
+        message = "database must be a string such as postgresql://app@host/app"
+        raise BatonError("invalid_argument", message) from None
+    # Prepared statements do not pass older versions of PgBouncer.
+    return lambda: psycopg.connect(autocommit=True, prepare_threshold=None, **options)

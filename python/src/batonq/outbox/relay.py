@@ -1,0 +1,125 @@
+"""The loop that moves committed entries to Baton."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable
+from concurrent.futures import Executor, ThreadPoolExecutor
+from contextlib import closing
+from itertools import cycle
+from threading import Event, Thread
+from typing import TYPE_CHECKING, Any
+
+from typing_extensions import Self, Unpack
+
+from ..endpoint import EndpointOptions, read_endpoint
+from ..errors import refuse
+from ..values import Codec, read_codec
+from .postgres import PostgresStore, connector_of
+from .store import Store
+
+if TYPE_CHECKING:
+    from .delivery import Sender
+
+_POLL_SECONDS = 0.1
+_OUTAGE_PAUSE_SECONDS = 1
+_CONCURRENT_CALLS_MAX = 32
+
+_log = logging.getLogger("batonq.outbox")
+
+
+class Relay:
+    """Delivers the entries of one namespace, each exactly once. Several can run at a time.
+
+    `database` is a connection string for psycopg, or a function that returns a new connection,
+    such as SQLAlchemy's `engine.raw_connection`. The options are those of a worker. It uses gRPC,
+    so do not start it before a `fork`. `with relay:` runs it in a thread.
+    """
+
+    def __init__(
+        self,
+        database: str | Callable[[], Any] | Store,
+        *,
+        codec: Codec | str | None = None,
+        **options: Unpack[EndpointOptions],
+    ) -> None:
+        if isinstance(database, str):
+            database = connector_of(database)
+        if callable(database):
+            database = PostgresStore(database)
+        if not isinstance(database, Store):
+            refuse(f"database must be a string or a function, got {type(database).__name__}")
+        self._store = database
+        for name in options.keys() - EndpointOptions.__annotations__.keys():
+            refuse(f'unknown option "{name}" of a relay')
+        self._endpoint = read_endpoint(options)
+        self._codec = read_codec(codec)
+        self._stopping = Event()
+        self._thread = Thread(target=self.run, name="baton-relay", daemon=True)
+        self._unreleased: list[str] = []
+        self._outage: str | None = None
+
+    def run(self) -> None:
+        """Blocks until `stop()`, and waits out outages of the database and of Baton."""
+        from .delivery import Sender  # Producers import this package, but must not load gRPC.
+
+        addresses = cycle(self._endpoint.addresses)
+        with ThreadPoolExecutor(_CONCURRENT_CALLS_MAX, "baton-relay") as threads:
+            while not self._stopping.is_set():
+                try:
+                    sender = Sender(self._endpoint, next(addresses), self._codec)
+                    with closing(sender), closing(self._store):
+                        self._serve(sender, threads)
+                except Exception as error:
+                    # Further lines of a database's error can quote a row.
+                    reason = f"{type(error).__name__}: {error}".partition("\n")[0]
+                    if reason != self._outage:
+                        _log.warning("outbox relay interrupted; retrying: %s", reason)
+                    self._outage = reason
+                    self._stopping.wait(_OUTAGE_PAUSE_SECONDS)
+
+    def stop(self) -> None:
+        """Makes `run()` return after the entries in flight."""
+        self._stopping.set()
+
+    def __enter__(self) -> Self:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+        self._thread.join()
+
+    def _serve(self, sender: Sender, threads: Executor) -> None:
+        # Even an empty release shows that Baton is there: until then, no claim delays an entry.
+        sender.release(self._unreleased)
+        while not self._stopping.is_set():
+            self._unreleased = []
+            if self._relay_once(sender, threads):
+                sender.release(self._unreleased)
+            else:
+                self._stopping.wait(_POLL_SECONDS)
+            if self._outage is not None:
+                _log.info("outbox relay resumed")
+            self._outage = None
+
+    def _relay_once(self, sender: Sender, threads: Executor) -> bool:
+        """Returns whether any entry was due."""
+        claimed_at = time.time()
+        entries = self._store.claim(self._endpoint.namespace)
+        refusals = threads.map(lambda entry: sender.deliver(entry, claimed_at), entries)
+        outcomes = list(zip(entries, refusals, strict=True))
+        if accepted := [entry for entry, refusal in outcomes if refusal is None]:
+            self._store.delete([entry.id for entry in accepted])
+            self._unreleased = [entry.request_id for entry in accepted]
+        for entry, refusal in outcomes:
+            if refusal is None:
+                continue
+            self._store.fail(entry, refusal)
+            facts = entry.id, entry.name, refusal.code  # The message can quote the input.
+            if refusal.retry_seconds is None:
+                _log.error("outbox entry %s (%s) quarantined: %s", *facts)
+            elif entry.attempts == 1:
+                _log.warning("outbox entry %s (%s) not accepted; retrying: %s", *facts)
+        return bool(entries)

@@ -1,0 +1,146 @@
+"""From entries to gRPC requests. Any SDK or the SQL function may have written their options."""
+
+import json
+import math
+import re
+from base64 import b64decode
+from collections.abc import Callable, Mapping
+from datetime import datetime, timezone
+from email.utils import parsedate_to_datetime
+from typing import Any, NamedTuple
+
+from google.protobuf.json_format import ParseDict, ParseError
+from google.protobuf.message import Message
+
+from ..client.api import Payload
+from ..errors import milliseconds, refuse, shown
+from ..gen import wire
+from ..values.opaque import as_opaque, escape
+from .store import Entry
+
+Seal = Callable[[Payload], bytes]
+
+_WANTS = ("requires", "prefers", "slots")
+_NOT_OPTIONS = {"task", "workflow", "definition", "input", "wants", "waitedMs"}
+_RFC_3339 = (
+    r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?"
+    r"(?:Z|UTC|GMT|(?:UTC|GMT)?([-+]\d\d):?(\d\d)?)"
+)
+
+
+class Rpc(NamedTuple):
+    method: str
+    request: Message
+
+
+def rpc_of(entry: Entry, seal: Seal) -> Rpc:
+    """Raises `invalid_argument`, and the errors of `seal`."""
+    try:
+        options = json.loads(entry.options)
+        if entry.kind == "job":
+            return Rpc("JobService/Submit", _job(entry, options, seal))
+        if entry.kind == "signal":
+            return _signal(entry, options, seal)
+        run = _run(entry, options, seal)
+    except (
+        ParseError,
+        ValueError,
+        TypeError,
+        AttributeError,
+        OverflowError,
+        RecursionError,
+    ) as error:
+        refuse(f"the entry is invalid: {error}")
+    # Older servers lack this method, where they would ignore the key in `Start`.
+    if run.HasField("unique_key"):
+        return Rpc("RunService/StartUnique", wire.StartRunsRequest(runs=[run]))
+    return Rpc("RunService/Start", run)
+
+
+def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
+    job = wire.JobSpec(task=entry.name, waited_ms=entry.waited_ms)
+    if wants := {name: options.pop(name) for name in _WANTS if name in options}:
+        _fill(job.wants, wants)
+    _fill(job, options)
+    text, is_compared = entry.input.encode(), bool(job.idempotency_key)
+    if job.input_content_type.lower() in ("", "application/json"):
+        job.input = seal(Payload("input", text, is_compared, names_secrets=True))
+        return job
+    # PostgreSQL's `encode` breaks lines.
+    base64 = json.loads(text).replace("\n", "").encode()
+    content = b64decode(base64, validate=True)
+    if (encoded := as_opaque(content)) and not encoded.stored:
+        job.input = seal(Payload("input", content))
+    else:
+        sealed = seal(Payload("input", b'"%b"' % base64, is_compared))
+        looks_opaque = as_opaque(content.replace(b"~", b""))
+        job.input = sealed if as_opaque(sealed) else escape(content) if looks_opaque else content
+    return job
+
+
+def _run(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.StartRunRequest:
+    run = wire.StartRunRequest(workflow=entry.name, waited_ms=entry.waited_ms)
+    _fill(run, options)
+    run.input = seal(Payload("input", entry.input.encode(), bool(run.idempotency_key))).decode()
+    return run
+
+
+def _signal(entry: Entry, options: Mapping[str, Any], seal: Seal) -> Rpc:
+    _check_names(options, {"name", "id", "to", "startInput", "debounce"})
+    name, id, to = options.get("name", ""), options.get("id", entry.id), options.get("to")
+    payload = entry.input.encode()
+    if not name.startswith("approval:"):  # The server reads decisions.
+        payload = seal(Payload("payload", payload, is_compared=True))
+    if to is None:
+        signal = wire.SignalRunRequest(
+            run_id=entry.name, name=name, payload=payload.decode(), signal_id=id
+        )
+        return Rpc("RunService/Signal", signal)
+    if isinstance(to, str):
+        address = wire.RunAddress(run_id=to)
+    else:
+        _check_names(to, {"workflow", "key", "start"})
+        address = wire.RunAddress(workflow=to.get("workflow"), key=to.get("key"))
+        if "start" in to:
+            start = entry._replace(name=address.workflow, input=options.get("startInput", "null"))
+            address.start.CopyFrom(_run(start, to["start"], seal))
+    message = wire.SendMessageRequest(to=address, name=name, payload=payload, id=id)
+    return Rpc("RunService/Send", message)
+
+
+def _check_names(options: Mapping[str, Any], names: set[str]) -> None:
+    for name in options.keys() - names:
+        refuse(f"unknown option {shown(name)}")
+
+
+def _fill(message: Any, options: Mapping[str, Any]) -> None:
+    """Options have the JSON names of their fields. A duration may be text, without its `Ms`."""
+    names = {field.json_name for field in message.DESCRIPTOR.fields} - _NOT_OPTIONS
+    _check_names(options, names | {name.removesuffix("Ms") for name in names})
+    for name, value in options.items():
+        if name not in names:
+            if f"{name}Ms" in options or not (isinstance(value, str) or value == 0):
+                refuse(f'give option {name} once: as text such as "5m", or as {name}Ms')
+            name += "Ms"
+        if name.endswith("Ms"):
+            ms = milliseconds(name, value) if isinstance(value, str) else math.ceil(value)
+            ParseDict({name: ms}, message)
+        elif name == "runAt":
+            since = _instant(value) - datetime(1970, 1, 1, tzinfo=timezone.utc)
+            message.run_at.seconds = since.days * 86_400 + since.seconds
+            message.run_at.nanos = since.microseconds * 1_000
+        elif name in ("retry", "debounce"):
+            getattr(message, name).SetInParent()
+            _fill(getattr(message, name), value)
+        else:
+            ParseDict({name: value}, message)
+
+
+def _instant(text: str) -> datetime:
+    if parts := re.fullmatch(_RFC_3339, text.strip(), re.I):
+        day, time, second, fraction, _, minutes = parts.groups("00")
+        offset = f"{parts[5] or '+00'}:{minutes}"
+        return datetime.fromisoformat(f"{day}T{time}:{second}.{fraction[:3]:0<3}{offset}")
+    if not re.search(r" (GMT|UTC|[-+]\d{4})$", text):
+        refuse(f"option runAt must be a time such as 2026-11-22T14:00:00Z, got {shown(text)}")
+    return parsedate_to_datetime(text)

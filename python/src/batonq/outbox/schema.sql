@@ -1,0 +1,60 @@
+create schema if not exists baton_outbox;
+
+create table if not exists baton_outbox.entry (
+  id          uuid        primary key,
+  position    bigint      not null generated always as identity,
+  created_at  timestamptz not null default clock_timestamp(),
+  namespace   text        not null,
+  kind        text        not null,
+  -- Of the task or the workflow; for a signal, the id of its run.
+  name        text        not null,
+  -- JSON as it was written, so that numbers keep all digits.
+  input       text        not null constraint input_is_at_most_32_mib check (octet_length(input) <= 33554432),
+  options     jsonb       not null constraint options_are_an_object check (jsonb_typeof(options) = 'object'),
+  -- Baton accepts this id once. The prefix makes Baton keep its receipt until the relay releases it.
+  request_id  uuid        not null default overlay(gen_random_uuid()::text placing 'ffffffff' from 1)::uuid,
+  attempts    integer     not null default 0,
+  -- When a relay may take the entry. Null: it is set aside.
+  due_at      timestamptz default clock_timestamp(),
+  error_code  text,
+  error       text,
+  debounce_id text generated always as (namespace || ' ' || kind || ' ' || name || ' ' || (options #>> '{debounce,key}')) stored
+);
+
+do $$
+begin
+  if not exists (select from pg_constraint where conrelid = 'baton_outbox.entry'::regclass and conname = 'kind_is_known') then
+    alter table baton_outbox.entry
+      drop constraint if exists kind_is_job_or_run,
+      add constraint kind_is_known check (kind in ('job', 'run', 'signal'));
+  end if;
+end $$;
+
+create index if not exists entry_due on baton_outbox.entry (namespace, (attempts > 0), due_at)
+  where due_at is not null;
+
+create index if not exists entry_debounced on baton_outbox.entry (debounce_id, position)
+  where debounce_id is not null;
+
+-- The results of ctx.transaction, by the idempotency keys of their steps.
+create table if not exists baton_outbox.step_result (
+  key        text        primary key,
+  created_at timestamptz not null default clock_timestamp(),
+  -- JSON, or empty for none. Null: a compensation has blocked the key.
+  result     text
+);
+
+create or replace function baton_outbox.enqueue(
+  kind text, name text, input anycompatible default null::text, options jsonb default '{}', namespace text default 'default'
+) returns uuid language plpgsql as $$
+declare
+  entry_id uuid := gen_random_uuid();
+begin
+  -- Entries with one debounce_id are relayed in order.
+  if kind = 'signal' then
+    options := coalesce(options, '{}') || '{"debounce": {"key": ""}}';
+  end if;
+  insert into baton_outbox.entry (id, namespace, kind, name, input, options)
+  values (entry_id, namespace, kind, name, coalesce(input::text, 'null')::json::text, jsonb_strip_nulls(coalesce(options, '{}')));
+  return entry_id;
+end $$;

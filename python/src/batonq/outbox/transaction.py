@@ -1,0 +1,61 @@
+"""Writes entries in a transaction of psycopg or SQLAlchemy."""
+
+import json
+import re
+from collections.abc import Mapping, Sequence
+from inspect import iscoroutinefunction
+from typing import Any
+
+from ..errors import refuse
+from .entries import NewEntry
+
+# Both statements see one id only inside a transaction, whatever the driver and its settings.
+_TRANSACTION_ID = "select cast(pg_current_xact_id() as text)"
+_INSERT = """
+    insert into baton_outbox.entry (id, namespace, kind, name, input, options)
+    select id, namespace, kind, name, input, options
+      from json_to_recordset(cast(cast(%(entries)s as text) as json))
+           as entry(id uuid, namespace text, kind text, name text, input text, options jsonb)
+     where cast(pg_current_xact_id() as text) = %(transaction)s
+    returning 1"""
+
+
+class Transaction:
+    """For a blocking connection, `insert` never suspends."""
+
+    def __init__(self, tx: Any, *, is_async: bool) -> None:
+        packages = {kind.__module__.partition(".")[0] for kind in type(tx).__mro__}
+        self._is_sqlalchemy = "sqlalchemy" in packages
+        if not hasattr(tx, "commit") or not (self._is_sqlalchemy or hasattr(tx, "cursor")):
+            # Only the type: the text of a pool or a connection string can have a password.
+            refuse(
+                "the outbox needs a connection of psycopg, or a Session or Connection of "
+                f"SQLAlchemy, got {type(tx).__name__}"
+            )
+        if iscoroutinefunction(tx.commit) != is_async:
+            refuse(f"use {'Outbox' if is_async else 'AsyncOutbox'} with {type(tx).__name__}")
+        self._tx = tx
+        self._is_async = is_async
+
+    async def insert(self, entries: Sequence[NewEntry]) -> list[str]:
+        """Returns their ids."""
+        if not entries:
+            return []
+        text = json.dumps([entry._asdict() for entry in entries])
+        row = await self.first_row(_TRANSACTION_ID, {})
+        [transaction] = row.values() if isinstance(row, Mapping) else row
+        if await self.first_row(_INSERT, {"entries": text, "transaction": transaction}) is None:
+            refuse("the outbox needs an open transaction, got a connection in autocommit mode")
+        return [entry.id for entry in entries]
+
+    async def first_row(self, sql: str, values: dict[str, str]) -> Any:
+        if self._is_sqlalchemy:
+            from sqlalchemy import text
+
+            result = self._tx.execute(text(re.sub(r"%\((\w+)\)s", r":\1", sql)), values)
+            return (await result if self._is_async else result).first()
+        if self._is_async:
+            return await (await self._tx.execute(sql, values)).fetchone()
+        with self._tx.cursor() as cursor:
+            cursor.execute(sql, values)
+            return cursor.fetchone()

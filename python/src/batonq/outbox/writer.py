@@ -1,0 +1,111 @@
+"""The producer's side of the outbox."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, Any
+
+from typing_extensions import Unpack
+
+from ..client import AsyncClient, Client, default_client
+from ..client.http.driver import block
+from ..client.runs import Message
+from ..client.submissions import Key, job_of_call
+from .entries import NewEntry, entry_of, job_entry, message_entry, run_entry, signal_entry
+from .transaction import Transaction
+
+if TYPE_CHECKING:
+    from .. import Call, JobOptions, RunOptions, Task, Workflow
+    from ..functions.workflow import RunCall
+
+
+class Outbox:
+    """Writes in the transaction of a psycopg connection, or a SQLAlchemy Session or Connection.
+
+    `client` gives the namespace and the codec. Methods return ids of entries: a job has no id
+    until a relay has delivered it.
+    """
+
+    def __init__(self, tx: Any, client: Client | AsyncClient | None = None) -> None:
+        self._transaction = Transaction(tx, is_async=False)
+        self._settings = (client or default_client())._api.settings
+
+    def enqueue(
+        self,
+        task: Call[Any] | Task[..., Any] | str,
+        input: Any = None,
+        **options: Unpack[JobOptions],
+    ) -> str:
+        """Submits `task.prepare(...)`, or a task with its JSON input."""
+        return self._insert([job_entry(self._settings, task, input, options)])[0]
+
+    def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[str]:
+        """Submits prepared calls. Baton accepts or refuses each by itself."""
+        return self._insert([entry_of(self._settings, "job", job_of_call(call)) for call in calls])
+
+    def start(
+        self,
+        workflow: RunCall[Any] | Workflow[..., Any] | str,
+        input: Any = None,
+        **options: Unpack[RunOptions],
+    ) -> str:
+        """Starts `workflow.prepare(...)`, or a workflow with its JSON input."""
+        return self._insert([run_entry(self._settings, workflow, input, options)])[0]
+
+    def signal(self, run_id: str, name: str, payload: Any = None, *, id: str | None = None) -> str:
+        """Sends a signal. Those of one run keep their order."""
+        return self._insert([signal_entry(self._settings, run_id, Message(name, payload, id))])[0]
+
+    def send(self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None) -> str:
+        """Sends a message. Those to one address keep their order."""
+        return self._insert([message_entry(self._settings, to, Message(name, payload, id))])[0]
+
+    def _insert(self, entries: Sequence[NewEntry]) -> list[str]:
+        return block(self._transaction.insert(entries))
+
+
+class AsyncOutbox:
+    """`Outbox` for an AsyncConnection of psycopg or SQLAlchemy, or an AsyncSession."""
+
+    def __init__(self, tx: Any, client: Client | AsyncClient | None = None) -> None:
+        self._transaction = Transaction(tx, is_async=True)
+        self._settings = (client or default_client())._api.settings
+
+    async def enqueue(
+        self,
+        task: Call[Any] | Task[..., Any] | str,
+        input: Any = None,
+        **options: Unpack[JobOptions],
+    ) -> str:
+        """Submits `task.prepare(...)`, or a task with its JSON input."""
+        entry = job_entry(self._settings, task, input, options)
+        return (await self._transaction.insert([entry]))[0]
+
+    async def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[str]:
+        """Submits prepared calls. Baton accepts or refuses each by itself."""
+        entries = [entry_of(self._settings, "job", job_of_call(call)) for call in calls]
+        return await self._transaction.insert(entries)
+
+    async def start(
+        self,
+        workflow: RunCall[Any] | Workflow[..., Any] | str,
+        input: Any = None,
+        **options: Unpack[RunOptions],
+    ) -> str:
+        """Starts `workflow.prepare(...)`, or a workflow with its JSON input."""
+        entry = run_entry(self._settings, workflow, input, options)
+        return (await self._transaction.insert([entry]))[0]
+
+    async def signal(
+        self, run_id: str, name: str, payload: Any = None, *, id: str | None = None
+    ) -> str:
+        """Sends a signal. Those of one run keep their order."""
+        entry = signal_entry(self._settings, run_id, Message(name, payload, id))
+        return (await self._transaction.insert([entry]))[0]
+
+    async def send(
+        self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None
+    ) -> str:
+        """Sends a message. Those to one address keep their order."""
+        entry = message_entry(self._settings, to, Message(name, payload, id))
+        return (await self._transaction.insert([entry]))[0]
