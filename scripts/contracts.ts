@@ -12,6 +12,7 @@ import { jsonOutputSurface, unsampledCommands } from "./contracts/json-output.ts
 import { migrationSurface, misnumberedMigrations } from "./contracts/migrations.ts";
 import { openApiSurface } from "./contracts/openapi.ts";
 import { protoChanges } from "./contracts/proto.ts";
+import { pythonSurface } from "./contracts/python.ts";
 import { startSampleSite } from "./contracts/sample-site.ts";
 import { settingSurface } from "./contracts/settings.ts";
 import {
@@ -52,10 +53,11 @@ async function readSurfaces() {
   const cli = await commandSurface(root);
   const settings = await settingSurface(root);
   const sdk = declarationSurface(root);
+  const python = pythonSurface(root);
   await using site = await startSampleSite(root);
   const openapi = await openApiSurface(site.origin);
   const json = await jsonOutputSurface(root, site);
-  return { cli, json, migrations: migrationSurface(root), openapi, sdk, settings };
+  return { cli, json, migrations: migrationSurface(root), openapi, python, sdk, settings };
 }
 
 async function compare(): Promise<void> {

@@ -4,6 +4,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } 
 import { dirname, join, relative } from "node:path";
 import { after, before, describe, it } from "node:test";
 
+import { lacksPython } from "../test/python-environment.ts";
 import { GATES, runGate, type Gate } from "./gates/gates.ts";
 import { runTool, type ToolResult } from "./gates/run-tool.ts";
 import { git, missingHistory, RELEASES } from "./revisions.ts";
@@ -12,6 +13,7 @@ import { copyWorkingTree } from "./working-copy.ts";
 const REPOSITORY = dirname(import.meta.dirname);
 
 const noHistory = await missingHistory(REPOSITORY, RELEASES[0].commit);
+const noPython = lacksPython();
 /** The copy has no history of its own. */
 const gitDirectory =
   noHistory === false ? await git(REPOSITORY, "rev-parse", "--absolute-git-dir") : "";
@@ -64,6 +66,7 @@ interface Fault {
 }
 
 interface Proof {
+  readonly skip?: string | false;
   /** Further changes: harmless ones, or ones that spare the gate the files without a fault. */
   readonly files?: Planted;
   /** The gate gets the planted files as arguments. */
@@ -74,7 +77,7 @@ interface Proof {
 
 /** Plants all faults together, runs the gate once, and has one test for each fault. */
 function proves(gate: Gate, faults: Readonly<Record<string, Fault>>, proof: Proof = {}): void {
-  describe(`the gate "${gate.name}"`, () => {
+  describe(`the gate "${gate.name}"`, { skip: proof.skip }, () => {
     let result: ToolResult;
     before(async () => {
       const files = Object.values(faults).map((fault) => fault.files);
@@ -392,6 +395,11 @@ proves(
       files: replaced("readonly analysis?: AnalysisOptions", "readonly analysis?: string"),
       says: /@baton\/tasks > BuiltInTasksOptions > analysis lost: AnalysisOptions/,
     },
+    "a removed name of the Python SDK": {
+      files: { "contracts/python.txt": (text) => `${text}batonq\n  Client\n    zz\n` },
+      says: /python > batonq > Client > zz was removed/,
+      skip: noPython,
+    },
     "a removed test helper": {
       files: replaced("export function standIns", "function standIns"),
       says: /@baton\/server\/testing > standIns was removed/,
@@ -510,6 +518,11 @@ proves(
       fenced("bash", "ls"),
       /zz-alias\.md:4: .*expected ts, js or sh/,
     ),
+    "Python without a word": document(
+      "python",
+      fenced("python", "1"),
+      /zz-python\.md:4: .*must say/,
+    ),
     "JSON that is none": document("json", fenced("json", "{,}"), /zz-json\.md:4: .*is no JSON/),
     "a shell block that calls no script": document(
       "script",
@@ -565,6 +578,27 @@ proves(
     },
   },
   { files: withoutExamples },
+);
+
+for (const name of ["python lint (ruff)", "python format (ruff)"] as const) {
+  const fault = { files: { "bench/zz.py": "import  os\n" }, says: /bench\/zz\.py/ };
+  proves(theGate(name), { "untidy code outside the SDK": fault }, { skip: noPython });
+}
+
+proves(
+  theGate("python types (mypy)"),
+  {
+    "a function without annotations": {
+      files: { "python/src/batonq/zz.py": "def a(b): ...\n" },
+      says: /zz\.py:1: .*no-untyped-def/,
+    },
+    "a code block that misuses the SDK": document(
+      "mypy",
+      fenced("python check", "import batonq\nbatonq.Client(uri='a')"),
+      /docs\/zz-mypy\.md:6: .*"uri"/,
+    ),
+  },
+  { files: withoutExamples, skip: noPython },
 );
 
 proves(theGate("house rules"), {

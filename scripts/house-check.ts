@@ -5,9 +5,9 @@
 import { globSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
-const TEXT = /\.(ts|tsx|mjs|js|json|md|sql|proto|ya?ml|sh)$|^\.ci\/run$/;
+const TEXT = /\.(ts|tsx|mjs|js|json|md|sql|proto|ya?ml|sh|py|toml)$|^\.ci\/run$/;
 const CODE = /\.(ts|tsx|mjs|js)$/;
-const EXCLUDED = /^(node_modules|dist|gen|coverage|\.git|\.baton)$/;
+const EXCLUDED = /^(node_modules|dist|gen|coverage|venv|\.git|\.baton)$/;
 /** Names that say nothing, so everything ends up in them. */
 const EMPTY_NAMES =
   /^(utils?|helpers?|common|lib|misc|shared|types|interfaces|constants)\.(ts|tsx|mjs|js)$/;

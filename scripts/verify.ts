@@ -69,6 +69,7 @@ async function runGates(waiting: Gate[]): Promise<readonly string[]> {
       const { isOk, output } = await runGate(root, gate);
       const seconds = ((performance.now() - startedAtMs) / 1_000).toFixed(1);
       console.log(`${isOk ? "✔" : "✖"} ${gate.name} (${seconds} s)`);
+      for (const line of output.match(/^Skipped .*/gm) ?? []) console.log(`  ${line}`);
       if (!isOk) failures.push({ name: gate.name, output });
     }
   };

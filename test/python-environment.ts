@@ -36,7 +36,8 @@ if not (shared / "installed").exists():
     (shared / "installed").touch()
 if not (own / "installed").exists():
     venv.create(own, clear=True, symlinks=True)
-    (own / site / "baton.pth").write_text(f"{source}\\n{shared / site}\\n")
+    # Packages are compiled on first use. With PYTHONDONTWRITEBYTECODE, each start would take seconds.
+    (own / site / "baton.pth").write_text(f"{source}\\n{shared / site}\\nimport sys; sys.dont_write_bytecode = False\\n")
     (own / "installed").touch()
 `;
 
@@ -54,7 +55,7 @@ export function pythonEnvironment({ version = "newest", packages }: PythonWanted
   assert.ok(python !== undefined, `This ${lacksPython()}`);
   const wanted = packages ? [...pinnedDependencies(), ...packages] : pins();
   const shared = path.join(CACHE, nameOf(python, ...wanted));
-  const own = path.join(shared, "working-copies", nameOf(ROOT));
+  const own = path.join(shared, "working-copies", nameOf(ROOT, MAKE_ENVIRONMENT));
   if (!existsSync(path.join(own, "installed"))) {
     mkdirSync(CACHE, { recursive: true });
     const source = path.join(ROOT, "python", "src");
@@ -68,7 +69,8 @@ export function pythonEnvironment({ version = "newest", packages }: PythonWanted
   return path.join(own, "bin", "python");
 }
 
-function findPython(version: "newest" | "oldest"): string | undefined {
+/** An installed interpreter, without packages. */
+export function findPython(version: "newest" | "oldest"): string | undefined {
   const pyenv = process.env["PYENV_ROOT"] ?? path.join(homedir(), ".pyenv");
   for (const number of version === "oldest" ? VERSIONS : VERSIONS.toReversed()) {
     const ofPyenv = globSync(path.join(pyenv, "versions", `${number}.*`, "bin", "python"));

@@ -12,6 +12,8 @@ export interface Gate {
   readonly isForCi?: boolean;
 }
 
+const PYTHON = ["node", "scripts/python-check.ts"] as const;
+
 /** The gates of `npm run verify`, slow ones first. gates.slow.test.ts breaks each of them once. */
 export const GATES = [
   {
@@ -29,6 +31,7 @@ export const GATES = [
     name: "contracts",
     command: ["node", "--conditions=source", "scripts/contracts.ts", "--check"],
   },
+  { name: "python types (mypy)", command: [...PYTHON, "mypy"] },
   { name: "unused code", command: ["knip", "--no-progress"] },
   { name: "lint", command: ["oxlint"] },
   { name: "schema", command: ["node", "--conditions=source", "scripts/schema-dump.ts", "--check"] },
@@ -39,6 +42,8 @@ export const GATES = [
   { name: "house rules", command: ["node", "scripts/house-check.ts"] },
   { name: "lock file", command: ["node", "scripts/lock.ts", "--check"] },
   { name: "format", command: ["oxfmt", "--check", "."] },
+  { name: "python lint (ruff)", command: [...PYTHON, "ruff", "check"] },
+  { name: "python format (ruff)", command: [...PYTHON, "ruff", "format", "--check"] },
   { name: "proto style", command: ["buf", "lint"], directory: "proto" },
 ] as const satisfies readonly Gate[];
 

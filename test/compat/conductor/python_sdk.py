@@ -1,4 +1,4 @@
-"""Runs a workflow with Conductor's official SDK for Python, and prints its status and output as JSON."""
+"""Runs a workflow with Conductor's SDK for Python, and prints its status and output as JSON."""
 
 import json
 import sys
@@ -6,8 +6,8 @@ import sys
 from conductor.client.automator.task_handler import TaskHandler
 from conductor.client.configuration.configuration import Configuration
 from conductor.client.orkes_clients import OrkesClients
-from conductor.client.workflow.conductor_workflow import ConductorWorkflow
 from conductor.client.worker.worker_task import worker_task
+from conductor.client.workflow.conductor_workflow import ConductorWorkflow
 
 
 @worker_task(task_definition_name="greet")

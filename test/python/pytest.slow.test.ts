@@ -1,0 +1,24 @@
+/** Runs python/tests. Django 6 needs a new Python, and the SDK promises an old one. */
+import assert from "node:assert/strict";
+import path from "node:path";
+import { describe, it } from "node:test";
+
+import { runTool } from "../../scripts/gates/run-tool.ts";
+import { lacksPython, pythonEnvironment } from "../python-environment.ts";
+
+const ROOT = path.join(import.meta.dirname, "../..");
+
+describe("pytest", { skip: lacksPython() }, () => {
+  for (const version of ["newest", "oldest"] as const) {
+    it(`passes on the ${version} Python`, async (t) => {
+      const python = pythonEnvironment({ version });
+
+      const { isOk, output } = await runTool(ROOT, [python, "-m", "pytest", "-rap", "--tb=short"]);
+
+      assert.ok(isOk, output);
+      // So that the report counts them, and shows what was skipped.
+      for (const [, outcome, name] of output.matchAll(/^(PASSED|SKIPPED) (.*)/gm))
+        await t.test(name, { skip: outcome === "SKIPPED" }, () => undefined);
+    });
+  }
+});
