@@ -58,6 +58,16 @@ describe("the entrance", () => {
     assert.equal((await names()).includes("misspelt"), false);
   });
 
+  it("lets a connection go on in the namespace that it has created", async () => {
+    const operations = await enter("created-meanwhile");
+    await operations.taskPut({ name: "t" });
+
+    await operations.submit([{ task: "t", input: "1" }]);
+
+    const { items } = await (await enter("created-meanwhile")).jobList({});
+    assert.equal(items.length, 1);
+  });
+
   const firsts: Readonly<Record<string, (namespace: string) => Promise<unknown>>> = {
     "its first task": async (namespace) => (await enter(namespace)).taskPut({ name: "t" }),
     "its first queue": async (namespace) => (await enter(namespace)).queuePause("q", undefined),

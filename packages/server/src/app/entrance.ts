@@ -51,12 +51,19 @@ export function createEntrance({ db, provided, identify, audit }: EntranceParts)
 
   const replicated = (): Promise<void> => withRetry(db, () => requireReplicated(db));
   const bind = (scope: Scope, namespace: Place["namespace"]): Operations => {
+    const places: { context: Scope; namespace: Place["namespace"] }[] = [];
     const pipelines = provided.flatMap(({ declarations, parts }) => {
       const create = async (): Promise<Scope> => {
         const namespaceId = await withRetry(db, () => makeNamespace(db, scope.namespace));
-        return { ...parts, ...scope, namespaceId };
+        // A worker's stream keeps these operations for its checkpoints and chunks.
+        for (const one of places) {
+          one.context = { ...one.context, namespaceId };
+          one.namespace = "existing";
+        }
+        return place.context;
       };
       const place = { context: { ...parts, ...scope }, namespace, create, replicated, audit };
+      places.push(place);
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `operation` and `provide` have checked the types
       const named = Object.entries(declarations as Record<string, AnyDeclaration>);
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);

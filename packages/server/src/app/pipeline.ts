@@ -84,7 +84,7 @@ export class Pipeline {
 
   async #answer(asked: Given): Promise<unknown> {
     const { run, alsoNeeds, namespace, audited } = this.#declared;
-    const { context, audit } = this.#place;
+    const { context, audit, namespace: found } = this.#place;
     const isRecorded = audit !== undefined && isChange(this.#declared);
     if (isRecorded) audit.requireRoom();
     try {
@@ -93,7 +93,7 @@ export class Pipeline {
       if (alsoNeeds && !hasEverything(this.#caller)) {
         requireAll(this.#caller, await alsoNeeds(context, given[0]));
       }
-      const isFirst = namespace === "created" && this.#place.namespace === "absent";
+      const isFirst = namespace === "created" && found === "absent";
       const answer = await run(isFirst ? await this.#place.create() : context, ...given);
       if (isRecorded) this.record("ok", { object: this.#objectOf(asked), ...audited?.(answer) });
       return this.#shown(answer);
