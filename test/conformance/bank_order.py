@@ -52,7 +52,7 @@ async def stubborn(work):
     """Goes on when it is cancelled, as a thread does."""
     task = asyncio.ensure_future(work)
     with suppress(asyncio.CancelledError):
-        return await asyncio.shield(task)
+        await asyncio.wait([task])
     return await task
 
 
