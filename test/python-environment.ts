@@ -36,8 +36,9 @@ if not (shared / "installed").exists():
     (shared / "installed").touch()
 if not (own / "installed").exists():
     venv.create(own, clear=True, symlinks=True)
-    # Packages are compiled on first use. With PYTHONDONTWRITEBYTECODE, each start would take seconds.
-    (own / site / "baton.pth").write_text(f"{source}\\n{shared / site}\\nimport sys; sys.dont_write_bytecode = False\\n")
+    # Without bytecode each start takes seconds. It stays out of the working tree, which other tests copy meanwhile.
+    caching = f"import sys; sys.dont_write_bytecode = False; sys.pycache_prefix = {str(shared / 'bytecode')!r}"
+    (own / site / "baton.pth").write_text(f"{source}\\n{shared / site}\\n{caching}\\n")
     (own / "installed").touch()
 `;
 

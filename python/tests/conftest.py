@@ -13,3 +13,5 @@ os.environ["BATON_TEST_COMMAND"] = shlex.join(
         str(_ROOT / "packages/server/src/cli/baton.ts"),
     ]
 )
+# Not in the working tree, which other tests copy meanwhile.
+os.environ["HYPOTHESIS_STORAGE_DIRECTORY"] = str(Path.home() / ".cache/baton-test/hypothesis")

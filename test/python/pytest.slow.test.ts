@@ -7,13 +7,16 @@ import { runTool } from "../../scripts/gates/run-tool.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 
 const ROOT = path.join(import.meta.dirname, "../..");
+/** One Python is enough for the tests that spend their time starting Node. */
+const SELECTED = { newest: "", oldest: "not (test_fixture or either_relay or typescript)" };
 
 describe("pytest", { skip: lacksPython() }, () => {
   for (const version of ["newest", "oldest"] as const) {
     it(`passes on the ${version} Python`, async (t) => {
       const python = pythonEnvironment({ version });
+      const flags = ["-rap", "--tb=short", "-p", "no:cacheprovider", "-k", SELECTED[version]];
 
-      const { isOk, output } = await runTool(ROOT, [python, "-m", "pytest", "-rap", "--tb=short"]);
+      const { isOk, output } = await runTool(ROOT, [python, "-m", "pytest", ...flags]);
 
       assert.ok(isOk, output);
       // So that the report counts them, and shows what was skipped.
