@@ -215,7 +215,7 @@ def test_what_cannot_work_fails_the_run_with_advice(baton, runs):
 
 
 def test_a_suspended_function_is_dropped_without_effects_or_noise(runs, monkeypatch, caplog):
-    effects, noise = [], []
+    effects, noise, unwound = [], [], []
     gc.collect()
     monkeypatch.setattr(sys, "unraisablehook", noise.append)
 
@@ -224,6 +224,7 @@ def test_a_suspended_function_is_dropped_without_effects_or_noise(runs, monkeypa
             try:
                 yield
             finally:
+                unwound.append(name)
                 ctx.log.info(name)
                 await ctx.cleanup(lambda: ctx.step(name, effects.append, name))
 
@@ -234,6 +235,7 @@ def test_a_suspended_function_is_dropped_without_effects_or_noise(runs, monkeypa
 
     run = runs.start(order)
     runs.suspended(run, "signal:go")
+    assert sorted(unwound) == ["generator", "manager"]
     gc.collect()
     assert effects == noise == [one for one in caplog.records if one.name == "asyncio"] == []
     run.signal("go")

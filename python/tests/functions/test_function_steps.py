@@ -142,9 +142,11 @@ def test_a_new_attempt_voids_the_chunks_of_a_limited_step(runs):
 
 def test_more_waits_than_the_server_takes_at_once_and_large_results(runs):
     async def order(ctx):
+        sleeps = [ctx.sleep(f"sleep {number}", "1h") for number in range(1_000)]
+        queued = ctx.sleep("queued", "1ms")
         text = await ctx.step("large", lambda: "x" * 3_000_000)
-        for sleep in [ctx.sleep(f"sleep {number}", "1ms") for number in range(1_100)]:
-            await sleep
+        sleeps[0].cancel()
+        await queued
         return len(text)
 
     assert runs.start(order).result(120) == 3_000_000

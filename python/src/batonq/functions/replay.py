@@ -14,9 +14,10 @@ from typing import Any, Literal, NamedTuple
 
 from ..errors import BatonError, Cancelled, Fatal
 from ..gen.wire import StepRecord
-from .failures import LEFTOVER_CODES, StepFailed, is_stop
+from .failures import StepFailed, is_stop
 from .history import HALT, STOP, UNWIND, History, Recorded
 from .loop import BranchTask, ReplayLoop
+from .settlement import make_up, settle, settle_cancelled
 from .step import (
     OUTERMOST,
     POSTS,
@@ -26,7 +27,6 @@ from .step import (
     Spec,
     Step,
     StepFuture,
-    Value,
     current_scope,
 )
 from .trail import Trail
@@ -39,6 +39,8 @@ _REFUSALS_MAX = 10_000
 _STALLED = (
     "The function waits for a lock, event, queue or future that none of its steps can release."
 )
+
+EndingKind = Literal["returned", "continued", "raised"]
 
 
 class Body(NamedTuple):
@@ -54,7 +56,7 @@ class Body(NamedTuple):
 class Ending(NamedTuple):
     """How the code has ended, after which step, and whether it knew of a stop by then."""
 
-    kind: Literal["returned", "continued", "raised"]
+    kind: EndingKind
     json: bytes | None
     error: BaseException | None
     last: str
@@ -113,7 +115,7 @@ class Replay:
         #: Steps that are cancelled without a record.
         self._refused: list[Step] = []
         #: Waits whose names a later one has taken. Only a stop wakes those.
-        self._replaced: list[Step] = []
+        self.replaced: list[Step] = []
         if original:
             self.trail.markers.update(original.trail.markers)
             self._notice(self.history.steps)
@@ -190,9 +192,15 @@ class Replay:
         self.cancel(step, "race")
         return True
 
-    def end(self, kind: Literal["returned", "continued"], json: bytes | None) -> None:
-        """Ends the code with a value. The first ending counts."""
-        self._end(kind, json, None)
+    def end(self, kind: EndingKind, json: bytes | None, error: BaseException | None = None) -> None:
+        """Ends the code. The first ending counts."""
+        if self.ending or self.loop.is_dropped:
+            return
+        if self._stall:
+            kind, error = "raised", self._stall
+        last = self.delivered.name if self.delivered else ""
+        self.ending = Ending(kind, json, error, last, bool(self.stop_reason))
+        self._moved()
 
     def reject(self, mismatch: str) -> None:
         """Notes that the code does not fit the history."""
@@ -248,20 +256,10 @@ class Replay:
 
     def assume(self, steps: Sequence[Step], result: object) -> None:
         """Ends open steps of a fork with a made-up result."""
-
-        def settle() -> None:
-            for step in steps:
-                self._forget(step)
-                spec = step.spec
-                if step.cancellation:
-                    self._reject_cancelled(step)
-                elif isinstance(spec.work, Value) and spec.work.json:
-                    step.future.set_result(spec.result.decode(spec.work.json))
-                else:
-                    step.future.set_result(result)
-
         self.has_made_up_results = True
-        self._react(settle)
+        for step in steps:
+            self._forget(step)
+        self._react(make_up, self, steps, result)
 
     def _create_main(self) -> None:
         self._main = self.loop.create_task(self._run_body())
@@ -271,16 +269,7 @@ class Replay:
         try:
             self.end("returned", await self.body.run(self))
         except BaseException as error:
-            self._end("raised", None, error)
-
-    def _end(self, kind: Any, json: bytes | None, error: BaseException | None) -> None:
-        if self.ending or self.loop.is_dropped:
-            return
-        if self._stall:
-            kind, error = "raised", self._stall
-        last = self.delivered.name if self.delivered else ""
-        self.ending = Ending(kind, json, error, last, bool(self.stop_reason))
-        self._moved()
+            self.end("raised", None, error)
 
     def _react(self, action: Callable[..., object], *args: object) -> None:
         """Runs the function. Tasks that no step can wake are cancelled, so each `finally` runs."""
@@ -288,7 +277,7 @@ class Replay:
         if self.open or self._refused or self.is_closed or self.mismatch:
             return
         if self.ending is None and self._stall:
-            self._react(self._end, "raised", None, self._stall)
+            self._react(self.end, "raised", None, self._stall)
         elif self.ending is None:
             self._stall = self.hidden_failure() or (
                 Cancelled(self.stop_reason)
@@ -399,62 +388,14 @@ class Replay:
             or self._opened_count > step.opened_count
             or self.ending is not None
         )
-        state, why = recorded.state, step.cancellation
-        # A stopped run passes over added steps.
-        is_done = state in ("succeeded", "skipped") or (recorded.is_added and state == "cancelled")
-        if is_done and (why is None or (why == "race" and step.loss != "lost")):
-            self._resolve(step, recorded)
-            return
-        error = recorded.last.error
-        message = error.message if error.code else "It was cancelled."
-        failure = StepFailed(step.name, error.code or "cancelled", message, error.stack)
-        if why:
-            if recorded.kind == "workflow" and error.code in LEFTOVER_CODES:
-                self.leftover = self.leftover or failure
-            self._reject_cancelled(step)
-        elif step.spec.fallback and error.code == "signal_timed_out":
-            step.future.set_result(*step.spec.fallback)
-        elif recorded.kind in POSTS:
-            # Nothing awaits it, and a loop over messages would never notice.
-            self._end("raised", None, failure)
-        else:
-            self._fail(step, failure)
-
-    def _resolve(self, step: Step, recorded: Recorded) -> None:
-        spec, value = step.spec, None
-        try:
-            if recorded.state == "succeeded":
-                value = spec.result.decode(recorded.last.output)
-        except Exception as error:
-            if spec.kind == "signal" or self.is_closed:
-                self._fail(step, StepFailed(step.name, "invalid_result", str(error)))
-            else:
-                # The work is done, so the function must not take this for its failure.
-                self.reject(f"The recorded result of {step.name} does not fit its type: {error}")
-        else:
-            step.future.set_result(spec.wrap(recorded, value) if spec.wrap else value)
-
-    def _fail(self, step: Step, failure: StepFailed) -> None:
-        step.future.set_exception(failure)
-        self.loop.failed.append(step.future)
-
-    def _reject_cancelled(self, step: Step) -> None:
-        if step.is_abandoned or step.future.done():
-            step.future.cancel()
-        elif step.cancellation == "replaced":
-            self._replaced.append(step)
-        elif step.cancellation == "stop" and self.stop_reason:
-            step.future.set_exception(Cancelled(self.stop_reason))
-        else:
-            advice = 'To use a branch afterwards, pass keep=["its key"] to ctx.race.'
-            step.future.set_exception(Cancelled(f"Step {step.name} has lost its race. {advice}"))
+        settle(self, step, recorded)
 
     def _reject_refused(self) -> None:
         steps, self._refused = self._refused, []
         self._refusal_count += 1
         if self._refusal_count < _REFUSALS_MAX:
             for step in steps:
-                self._reject_cancelled(step)
+                settle_cancelled(self, step)
         elif self.stop_reason:
             self.end("returned", None)
 
@@ -474,6 +415,6 @@ class Replay:
             if is_lenient and is_reaction and step.is_work and not step.cancellation:
                 step.cleanup = "presumed"
             self.cancel(step, "stop")
-        for step in self._replaced:
+        for step in self.replaced:
             if not step.future.done():
                 step.future.set_exception(Cancelled(self.stop_reason))
