@@ -8,7 +8,7 @@ import { closeSync, openSync, readFileSync, readSync, writeFileSync } from "node
 import path from "node:path";
 import type { TestContext } from "node:test";
 
-import { Fatal, type HandlerContext, type Task } from "@baton/sdk";
+import { Fatal, type Task, type TaskContext } from "@baton/sdk";
 import { Checkpoint, CheckpointAck } from "@baton/sdk/contract";
 
 import { activationOf } from "../../packages/sdk/src/worker/checkpoints.ts";
@@ -62,7 +62,7 @@ export class PythonSimulator {
   /** Replaces its worker. @param code a `sample`, or a `plan` of the bank @param teller without one, no time passes */
   worker(code: object, teller?: Teller): Pick<Task, "run"> {
     const own = (this.#workerCount += 1);
-    const jobs: (PromiseWithResolvers<unknown> & { readonly context: HandlerContext })[] = [];
+    const jobs: (PromiseWithResolvers<unknown> & { readonly context: TaskContext })[] = [];
     let timer: NodeJS.Timeout | undefined;
     const tell = (event: object): void => {
       if (own !== this.#workerCount) return;

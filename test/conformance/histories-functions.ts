@@ -22,7 +22,7 @@ export const SAMPLES: readonly Workflow[] = [
       (await ctx.step("nothing", (): unknown => undefined)) ?? null,
       await ctx.step("größe 📦", () => ({ text: "é\n", numbers: [1, -0.5] })),
       await ctx.step("flaky", flaky, { maxAttempts: 4, retry: { jitter: "none" } }),
-      await ctx.step("limited", key, { limit: { key: 7, rate: { count: 2, per: "1s" } } }),
+      await ctx.step("limited", key, { limit: { key: 7, rate: { count: 2, perMs: 1_000 } } }),
       ctx.patched("patch") && (await ctx.step("new", key)),
       (await ctx.now()).getUTCFullYear(),
       (await ctx.random()) < 1,
