@@ -29,7 +29,7 @@ export function aDirectory(stage: Stage): string {
 export function aTasksWorker(stage: Stage, style: string, directory: string, options: object) {
   const [command = "", ...program] = style
     ? [(python ??= pythonEnvironment()), "tasks_worker.py"]
-    : [process.execPath, "--conditions=source", "tasks-worker.ts"];
+    : [process.execPath, "--conditions=source", "tasks-program.ts"];
   const child = spawn(command, [...program, directory, JSON.stringify(options), style], {
     cwd: import.meta.dirname,
     detached: true,

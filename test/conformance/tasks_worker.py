@@ -1,4 +1,4 @@
-"""The tasks of the conformance suite in Python. tasks-worker.ts has the same."""
+"""The tasks of the conformance suite in Python. tasks-program.ts has the same."""
 
 import asyncio
 import json

@@ -14,7 +14,7 @@ import { aStage } from "../stage.ts";
 import { until, within } from "../until.ts";
 import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
 
-type Data = ReturnType<typeof JSON.parse>;
+type Data = ReturnType<typeof parse>;
 
 const STEP_MS_MAX = 60_000;
 const SCENARIOS: Data[] = parse(

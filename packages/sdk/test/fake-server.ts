@@ -199,7 +199,8 @@ export class FakeConnection {
   answerHeartbeats(lease: number | (() => number | null) = WELCOME.leaseMs): void {
     this.#stream.on("data", ({ message }: WorkerMessage) => {
       const leaseMs = typeof lease === "number" ? lease : lease();
-      if (message?.$case === "heartbeat" && leaseMs !== null) this.answerHeartbeat(message.value.sequence, leaseMs);
+      if (message?.$case === "heartbeat" && leaseMs !== null)
+        this.answerHeartbeat(message.value.sequence, leaseMs);
     });
   }
 

@@ -28,6 +28,8 @@ class BatonError(_Error):
 class Fatal(_Error):
     """The job cannot succeed: it is dead at once, without further attempts."""
 
+    code = "Fatal"
+
     def __init__(self, message: str, *, code: str = "Fatal") -> None:
         super().__init__(message)
         self.code = code

@@ -12,7 +12,8 @@ _PACKAGE = os.path.dirname(__file__) + os.sep
 def error_of(raised: BaseException, code: str | None = None) -> JobError:
     """The default code is the name of the class. The traceback begins at the user's code."""
     if code is None:
-        code = raised.code if isinstance(raised, BatonError | Fatal) else type(raised).__name__
+        own = getattr(raised, "code", None) if isinstance(raised, BatonError | Fatal) else None
+        code = own or type(raised).__name__
     frames = raised.__traceback__
     while frames and frames.tb_frame.f_code.co_filename.startswith(_PACKAGE):
         frames = frames.tb_next

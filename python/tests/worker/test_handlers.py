@@ -10,7 +10,7 @@ from datetime import timedelta
 import pytest
 from worker_tasks import until
 
-from batonq import BatonError, JobFailedError, Worker, current_job, task
+from batonq import BatonError, Fatal, JobFailedError, Worker, current_job, task
 
 
 def failure_of(job):
@@ -69,6 +69,19 @@ def test_no_exception_ends_the_worker_or_strands_its_job(baton, is_async):
 
     for index, kind in enumerate(kinds):
         assert kind.__name__ in failure_of(fail.enqueue(index)).stack
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
+def test_fatal_in_a_task_group_is_not_retried(baton):
+    @task
+    async def charge() -> None:
+        async with asyncio.TaskGroup():
+            raise Fatal("no funds", code="declined")
+
+    baton.worker([charge])
+    job = charge.enqueue()
+
+    assert (failure_of(job).code, job.get().attempt) == ("declined", 1)
 
 
 def test_an_error_that_around_suppresses_is_no_success(baton):

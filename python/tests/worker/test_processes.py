@@ -8,7 +8,7 @@ import pytest
 import worker_tasks as tasks
 from worker_tasks import is_alive, until
 
-from batonq import Client, JobFailedError
+from batonq import Client, JobFailedError, task
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 
@@ -27,6 +27,26 @@ def test_a_handler_that_holds_the_gil_keeps_its_lease(worker):
     seconds = 60 if os.environ.get("BATON_TEST_SIZE") == "full" else 12
 
     assert tasks.hold_gil.enqueue(seconds).result(120) == 1
+
+
+def test_a_timeout_says_that_the_worker_is_blocked(worker):
+    job = tasks.hold_gil.using(attempt_timeout=6, cancel_grace=0, max_attempts=1).enqueue(600)
+
+    with pytest.raises(JobFailedError, match="a handler has blocked the worker"):
+        job.result(60)
+
+
+@pytest.mark.skipif(os.environ.get("BATON_TEST_SIZE") != "full", reason="takes 100 leases")
+def test_a_deadlocked_worker_loses_its_jobs(baton):
+    with subprocess.Popen([*COMMAND, "worker_tasks", "--lease=2s"], cwd=HERE) as process:
+        try:
+            job = tasks.hold_gil.enqueue(600)
+            until(lambda: job.get().started_at)
+            baton.worker([task(lambda seconds: 0, name="hold_gil")])
+
+            assert job.result(300) == 0
+        finally:
+            process.kill()
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
@@ -51,7 +71,8 @@ def test_a_killed_link_is_replaced(worker):
 
 
 def test_a_handler_can_fork(worker):
-    assert [tasks.fork_pool.enqueue().result(60) for _ in range(3)] == [[1, 2]] * 3
+    assert tasks.fork_pool.enqueue().result(60) == [1, 2]
+    assert tasks.fork_isolated.enqueue().result(60) == [1, 2]
     assert worker.poll() is None
 
 

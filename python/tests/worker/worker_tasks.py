@@ -4,6 +4,7 @@ import ctypes
 import logging
 import multiprocessing
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -28,12 +29,21 @@ def hang_once() -> int:
     return job.attempt
 
 
-@task
+@task(max_attempts=1)
 def fork_pool() -> list[int]:
     assert "grpc" not in sys.modules
-    # Its exit sends SIGTERM to the forks.
-    with multiprocessing.get_context("fork").Pool(2) as pool:
+    context = multiprocessing.get_context("fork")
+    for _ in range(30):
+        process = context.Process(target=time.sleep, args=[20])
+        process.start()
+        process.terminate()
+        process.join()
+        assert process.exitcode == -signal.SIGTERM
+    with context.Pool(2) as pool:
         return pool.map(abs, [-1, -2])
+
+
+fork_isolated = task(fork_pool.function, name="fork_isolated", isolate=True, max_attempts=1)
 
 
 @task(isolate=True)

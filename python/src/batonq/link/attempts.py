@@ -12,6 +12,7 @@ from ..pipe import Pipe, now
 from ..worker.outcome import TIMEOUTS, outcome_of_stop
 from .outcomes import Fence
 from .outgoing import Outgoing
+from .parent import Parent
 
 STOP_GRACE_S = 0.5
 TRANSFER_S_MAX = 300
@@ -37,12 +38,13 @@ class Held:
 
 
 class Attempts:
-    def __init__(self, pipe: Pipe, outgoing: Outgoing, hello: wire.Hello) -> None:
+    def __init__(self, pipe: Pipe, parent: Parent, outgoing: Outgoing, hello: wire.Hello) -> None:
         self.by_job: dict[str, Held] = {}
         self.running: dict[int, Held] = {}
         self.lease_ends_at = 0.0
         self.is_taking = True
         self._pipe = pipe
+        self._parent = parent
         self._outgoing = outgoing
         self._slots, self._places = hello.slots, hello.slots + hello.prefetch
         self._running_slots = self._waiting_slots = 0
@@ -147,6 +149,7 @@ class Attempts:
 
     def give_up(self, held: Held, reason: str, message: str) -> None:
         """Ends a running attempt in its handler's place."""
+        message += self._parent.blockage()
         self._abandon(held, message)
         self.report(held, outcome_of_stop(reason, message))
 

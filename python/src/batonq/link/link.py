@@ -29,13 +29,13 @@ _CRASHED = "the worker's process was killed, or has crashed"
 
 
 class Link:
-    def __init__(self, pipe: Pipe, parent: Parent, endpoint: Endpoint, hello: wire.Hello) -> None:
+    def __init__(self, pipe: Pipe, pid: int, endpoint: Endpoint, hello: wire.Hello) -> None:
         self._pipe = pipe
-        self._parent = parent
+        self._parent = Parent(pid, hello.lease_ms / 1_000)
         self._endpoint = endpoint
         self._hello = hello
         self._outgoing = Outgoing()
-        self._attempts = Attempts(pipe, self._outgoing, hello)
+        self._attempts = Attempts(pipe, self._parent, self._outgoing, hello)
         self._session = Session(self._outgoing, self._receive, self._extend_lease)
         self._channel: Any = None
         self._calls: set[asyncio.Task[None]] = set()
@@ -58,7 +58,7 @@ class Link:
 
     def _tick(self) -> None:
         if self._pipe.closed.is_set() or self._parent.is_gone():
-            self._parent.kill_children()
+            self._parent.clean_up()
             self.on_shut_down()
             for held in list(self._attempts.running.values()):
                 self._attempts.give_up(held, *(held.stop or ("worker_lost", _CRASHED)))
@@ -66,7 +66,7 @@ class Link:
         self._guard_lease()
         self._attempts.end_grace_periods()
         self._attempts.fill()
-        if not self._parent.is_suspended():
+        if not self._parent.cannot_run():
             self._session.tick()
 
     def _is_finished(self) -> bool:
@@ -87,7 +87,7 @@ class Link:
         addresses = random.sample(self._endpoint.addresses, len(self._endpoint.addresses))
         failure_count, said = 0, ""
         for address in itertools.cycle(addresses):
-            while self._parent.is_suspended():
+            while self._parent.cannot_run():
                 await asyncio.sleep(_TICK_S)
             before = self._welcomed_at
             error = await self._connect(address)
@@ -137,6 +137,7 @@ class Link:
         if self._session.is_open and ends_at > self._attempts.lease_ends_at:
             self._attempts.lease_ends_at = ends_at
             self._pipe.send("lease", ends_at)
+            self._parent.note_question()
             self._attempts.fill()
 
     def _receive(self, message: wire.ServerMessage) -> None:
@@ -220,6 +221,9 @@ class Link:
     def on_wake(self, data: bytes) -> None:
         self._outgoing.wake_ups.append(wire.WakeUp.FromString(data))
         self._outgoing.changed.set()
+
+    def on_alive(self) -> None:
+        self._parent.note_answer()
 
     def on_credential(self, credential: str | None) -> None:
         self._endpoint = self._endpoint._replace(credential=credential)

@@ -1,5 +1,6 @@
 """Watches the worker's process. Its jobs must not stay leased while it cannot run them."""
 
+import math
 import os
 import signal
 from contextlib import suppress
@@ -7,13 +8,17 @@ from contextlib import suppress
 from ..pipe import now
 
 _LOOK_INTERVAL_S = 0.5
+_BLOCKED_LEASES_MAX = 100
+"""Then it counts as deadlocked. No timeout would end the jobs of its durable functions."""
 
 
 class Parent:
-    def __init__(self, pid: int) -> None:
+    def __init__(self, pid: int, lease_s: float) -> None:
         self.children: list[int] = []
         """The process groups of its isolated tasks."""
         self._pid = pid
+        self._lease_s = lease_s
+        self._asked_at = math.inf
         self._looked_at = 0.0
         self._is_suspended = False
 
@@ -21,14 +26,29 @@ class Parent:
         """The pipe does not tell if a fork of the worker still has it open."""
         return os.getppid() != self._pid
 
-    def is_suspended(self) -> bool:
+    def note_question(self) -> None:
+        self._asked_at = min(self._asked_at, now())
+
+    def note_answer(self) -> None:
+        self._asked_at = math.inf
+
+    def blockage(self) -> str:
+        """For the end of an error message."""
+        if (seconds := now() - self._asked_at) < 1:
+            return ""
+        return f"; a handler has blocked the worker for {seconds:.0f} s, and needs isolate=True"
+
+    def cannot_run(self) -> bool:
+        """Whether it is suspended or deadlocked."""
         if now() >= self._looked_at + _LOOK_INTERVAL_S:
             self._looked_at, self._is_suspended = now(), False
             with suppress(OSError), open(f"/proc/{self._pid}/stat", "rb") as file:
                 self._is_suspended = file.read().rpartition(b") ")[2].startswith(b"T")
-        return self._is_suspended
+        return self._is_suspended or now() - self._asked_at > _BLOCKED_LEASES_MAX * self._lease_s
 
-    def kill_children(self) -> None:
+    def clean_up(self) -> None:
+        """Kills what it has left behind."""
+        self.note_answer()
         while self.children:
             with suppress(OSError):
                 os.killpg(self.children.pop(), signal.SIGKILL)

@@ -8,7 +8,6 @@ from typing import Any, NoReturn
 from ..endpoint import Endpoint
 from ..errors import BatonError
 from ..pipe import Pipe
-from .parent import Parent
 
 
 def main() -> None:
@@ -44,7 +43,7 @@ class _Program:
             finally:
                 self._pipe.close()
 
-        link = Link(self._pipe, Parent(pid), Endpoint(**endpoint), Hello.FromString(hello))
+        link = Link(self._pipe, pid, Endpoint(**endpoint), Hello.FromString(hello))
         self._pipe.receiver = link
         self._linked = asyncio.create_task(run())
 

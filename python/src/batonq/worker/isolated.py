@@ -21,13 +21,11 @@ from .attempt import Attempt
 from .handler import run_handler
 from .host import Host
 from .job_log import capture_logs
+from .signals import handling
 from .threads import Threads
 
 
 def main() -> None:
-    # A supervisor's SIGTERM drains the worker, and must not end its jobs.
-    signal.signal(signal.SIGTERM, lambda *_: None)
-    os.register_at_fork(after_in_child=lambda: signal.signal(signal.SIGTERM, signal.SIG_DFL))
     made: SimpleQueue[Threads] = SimpleQueue()
 
     async def listen() -> None:
@@ -39,8 +37,10 @@ def main() -> None:
         finally:
             os.killpg(0, signal.SIGKILL)
 
-    threading.Thread(target=asyncio.run, args=[listen()], daemon=True).start()
-    made.get().serve()
+    # A supervisor's SIGTERM drains the worker, and must not end its jobs.
+    with handling(lambda _: None, signal.SIGTERM):
+        threading.Thread(target=asyncio.run, args=[listen()], daemon=True).start()
+        made.get().serve()
 
 
 class _IsolatedHost(Host):

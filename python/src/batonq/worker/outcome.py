@@ -2,7 +2,7 @@
 
 from ..errors import Cancelled, Fatal, RateLimited, RetryAfter, Snooze
 from ..gen.wire import JobError, Outcome
-from ..job_error import error_of, job_error
+from ..job_error import error_of, job_error, message_of
 
 TIMEOUTS = ("timed_out", "heartbeat_timed_out", "deadline_exceeded")
 
@@ -20,6 +20,24 @@ def failed(error: JobError) -> Ended:
 
 
 def outcome_of_error(raised: BaseException) -> Outcome:
+    try:
+        return _outcome_of(_unwrapped(raised))
+    except Exception as error:
+        # Such as a subclass that has skipped its constructor. The job must end all the same.
+        return Outcome(kind="retry", error=job_error(type(raised).__name__, message_of(error)))
+
+
+def _unwrapped(raised: BaseException) -> BaseException:
+    """A `TaskGroup` wraps what its tasks raise, but `Fatal` must still prevent a retry."""
+    if type(raised).__name__ != "ExceptionGroup":
+        return raised
+    members = [_unwrapped(one) for one in getattr(raised, "exceptions", ())]
+    fatal = [one for one in members if isinstance(one, Fatal)]
+    steer = all(isinstance(one, RetryAfter | Snooze | RateLimited | Cancelled) for one in members)
+    return fatal[0] if fatal else members[0] if steer else raised
+
+
+def _outcome_of(raised: BaseException) -> Outcome:
     match raised:
         case Ended():
             return raised.outcome

@@ -106,6 +106,7 @@ class Runner(Host):
 
     def on_lease(self, ends_at: float) -> None:
         self._lease_ends_at = ends_at
+        self.pipe.send("alive")
 
     def on_draining(self) -> None:
         self.is_draining = True

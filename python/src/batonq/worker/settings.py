@@ -112,7 +112,7 @@ class Settings:
             labels={**version, **plain.get("labels", {})},
             host=host,
             sdk=f"batonq/{__version__}",
-            lease_ms=plain.get("leaseMs"),
+            lease_ms=plain.get("leaseMs", 7_000),
         )
 
 

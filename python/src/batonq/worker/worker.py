@@ -5,9 +5,9 @@ import logging
 import os
 import signal
 import threading
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from concurrent.futures import Future
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from types import ModuleType
 from typing import Any
 
@@ -20,6 +20,7 @@ from .activation import Function
 from .job_log import capture_logs
 from .runner import Runner
 from .settings import Settings, WorkerOptions
+from .signals import handling
 
 _logger = logging.getLogger("batonq.worker")
 
@@ -45,7 +46,7 @@ class Worker:
 
         Raises `BatonError` if the server refuses the worker.
         """
-        with self._signals():
+        with handling(self._on_signal, signal.SIGINT, signal.SIGTERM):
             self._run_loop(Future())
 
     def drain(self) -> None:
@@ -144,24 +145,11 @@ class Worker:
         runner.is_draining = True
         runner.pipe.send("shut_down", self._is_forced)
 
-    @contextmanager
-    def _signals(self) -> Iterator[None]:
-        # Not `add_signal_handler`, through which a signal to a fork would reach this process.
-        def handle(number: int, _: object) -> None:
-            if self._is_forced or os.getpid() != pid:
-                signal.signal(number, signal.SIG_DFL)
-                os.kill(os.getpid(), number)
-            elif self._is_ending:
-                self.stop()
-            else:
-                self.drain()
-
-        pid = os.getpid()
-        is_main = threading.current_thread() is threading.main_thread()
-        numbers = (signal.SIGINT, signal.SIGTERM) if is_main else ()
-        earlier = {number: signal.signal(number, handle) for number in numbers}
-        try:
-            yield
-        finally:
-            for number, handler in earlier.items():
-                signal.signal(number, handler)
+    def _on_signal(self, number: int) -> None:
+        if self._is_forced:
+            # A handler blocks the loop. The link reports the jobs as lost.
+            os._exit(128 + number)
+        elif self._is_ending:
+            self.stop()
+        else:
+            self.drain()

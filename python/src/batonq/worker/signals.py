@@ -1,0 +1,47 @@
+"""Signal handlers that the forks of a handler do not inherit.
+
+`multiprocessing` ends its processes with SIGTERM, and would wait for ever for one that caught it.
+With asyncio's `add_signal_handler`, that signal would even reach the worker.
+"""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+_earlier: dict[int, Any] = {}
+_forking = threading.local()
+
+
+@contextmanager
+def handling(handle: Callable[[int], None], *numbers: int) -> Iterator[None]:
+    """Does nothing outside the main thread."""
+    is_main = threading.current_thread() is threading.main_thread()
+    for number in numbers if is_main else ():
+        _earlier[number] = signal.signal(number, lambda number, _: handle(number))
+    try:
+        yield
+    finally:
+        if is_main:
+            _restore()
+
+
+def _restore() -> None:
+    while _earlier:
+        signal.signal(*_earlier.popitem())
+
+
+def _block() -> None:
+    # Python discards a signal that a fork catches before its first line.
+    _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, list(_earlier))
+
+
+def _unblock() -> None:
+    signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
+
+
+if os.name == "posix":
+    os.register_at_fork(after_in_child=_restore)
+    os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_unblock)
