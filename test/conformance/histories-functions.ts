@@ -88,6 +88,18 @@ export const SAMPLES: readonly Workflow[] = [
     },
   }),
   workflow({
+    name: "losers",
+    async run(_input: null, ctx) {
+      const paid = ctx.waitFor("never", { timeout: "1m" });
+      await ctx.step("mail", key);
+      await ctx.race("race", {
+        paid,
+        step: ctx.sleep("a", "1h"),
+        branch: () => ctx.sleep("b", "1h"),
+      });
+    },
+  }),
+  workflow({
     name: "stopped",
     strict: true,
     async run(_input: null, ctx) {

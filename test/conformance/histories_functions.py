@@ -101,6 +101,14 @@ async def saga(ctx):
     await asyncio.gather(ctx.sleep("open", "1d"), ctx.step("d", decline))
 
 
+@workflow
+async def losers(ctx):
+    paid = ctx.wait_for("never", timeout="1m")
+    await ctx.step("mail", key)
+    step = ctx.sleep("a", "1h")
+    await ctx.race("race", {"paid": paid, "step": step, "branch": lambda: ctx.sleep("b", "1h")})
+
+
 @workflow(strict=True)
 async def stopped(ctx):
     try:

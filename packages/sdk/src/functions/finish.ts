@@ -2,6 +2,7 @@
 import { controlOf, Fatal } from "../jobs/control-errors.ts";
 import { messageOf, toWireError } from "../worker/job-error.ts";
 import { compensate, type Undoing } from "./compensation.ts";
+import { cutOffSteps } from "./cut-off-steps.ts";
 import { LEFTOVER_CODES, stepsBehind } from "./failures.ts";
 import { FAILURE, HALT, STOP } from "./fold-record.ts";
 import { endsWithout } from "./look-ahead.ts";
@@ -79,7 +80,7 @@ export async function fail(undoing: Undoing, failure: Failure): Promise<Function
   const isAsked = replay.listeners.size > 0 && !steps.has(FAILURE);
   const unread = isAsked ? (await unreadWaits(replay, open)).unread : [];
   const summary = {
-    causes,
+    causes: [...causes, ...cutOffSteps(replay, [target, ...causes])],
     error: error ? { code: error.code, message: error.message } : null,
     ...(unread.length > 0 && { unread }),
   };

@@ -48,6 +48,8 @@ export class Replay {
   readonly listeners = new Map<string, Step>();
   /** Earlier ones, which nothing had awaited when the next began. */
   readonly superseded: Step[] = [];
+  /** The losers of races, with the number of the record that has decided. */
+  readonly cutOff = new Map<string, number>();
   /** The function has created a step, or has ended. */
   onChange: () => void = () => undefined;
 
@@ -209,6 +211,7 @@ export class Replay {
   /** It settles when its final record comes. */
   cancel(step: Step, why: NonNullable<Step["cancellation"]>): void {
     if (this.open.get(step.name) !== step) return;
+    if (why === "race" && !step.cancellation) this.cutOff.set(step.name, this.#after);
     if (step.cancellation !== "stop") step.cancellation = why;
     this.changed.add(step);
   }

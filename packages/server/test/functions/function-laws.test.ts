@@ -209,6 +209,32 @@ describe("a durable function on a server", () => {
     assert.deepEqual([await endOf(id), keys.size], [["succeeded", undefined], 1]);
   });
 
+  for (const winner of ["failed", "was undone"])
+    it(`retries a race whose winner ${winner} while a loser was on its second step`, async () => {
+      const advanced = Promise.withResolvers<void>();
+      let isBroken = true;
+      const check = () => assert.ok(!isBroken);
+      const { id } = await start(async (ctx) => {
+        const charge = () => advanced.promise.then(() => winner === "failed" && check());
+        await ctx.race("race", {
+          charge: ctx.step("charge", charge, { maxAttempts: 1, compensate: { byKey: () => 0 } }),
+          async remind() {
+            await ctx.step("mail", () => 1);
+            const wait = ctx.sleep("wait", "1h");
+            advanced.resolve();
+            await wait;
+          },
+        });
+        await ctx.step("ship", check, { maxAttempts: 1 });
+      });
+      assert.equal((await endOf(id))[0], "failed");
+      isBroken = false;
+
+      await baton.client.runs.retry(id);
+
+      assert.deepEqual(await endOf(id), ["succeeded", undefined]);
+    });
+
   it("refuses a retry that would repeat nothing, and names rerun", async () => {
     const { id } = await start(async (ctx) => {
       await ctx.step("charge", lose, { maxAttempts: 1 }).catch(() => ctx.step("notify", () => 1));

@@ -149,10 +149,7 @@ def _drop(replay: Replay, loser: _Runner) -> list[Step]:
         for step in loser.branch.steps:
             step.loss = "lost"
             replay.cancel(step, "race")
-        cancelled = [step for step in loser.branch.steps if step.name in replay.open]
-        for step in cancelled:
-            replay.cut_off.setdefault(step.name, replay.after)
-        return cancelled
+        return [step for step in loser.branch.steps if step.name in replay.open]
     futures = [loser.future]
     for future in futures:
         if isinstance(future, BranchTask):

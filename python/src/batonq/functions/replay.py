@@ -180,6 +180,8 @@ class Replay:
     def cancel(self, step: Step, why: Cancellation) -> None:
         """Cancels an open step. It settles when its final record comes."""
         if self.open.get(step.name) is step:
+            if why == "race" and not step.cancellation:
+                self.cut_off[step.name] = self.after
             step.cancellation = "stop" if step.cancellation == "stop" else why
             self.changed[step.name] = step
 

@@ -19,7 +19,8 @@ import {
 import { reset, resetSteps } from "./reset-steps.ts";
 
 /** Only a deployment cures these, and then a retry has nothing to repeat. */
-const CODES_OF_BUGS = /^(Type|Reference|Range|Syntax)Error$|^(function_stalled|invalid_argument)$/;
+const CODES_OF_BUGS =
+  /^(Type|Reference|Range|Syntax|Attribute|Name|UnboundLocal|Key|Index|Import|ModuleNotFound|Recursion)Error$|^(function_stalled|invalid_argument)$/;
 
 /** @throws RefusedChange, UnchangedRun; AppError step_not_found */
 export function repair(run: FunctionDraft, command: Repair): void {
