@@ -179,6 +179,7 @@ async function importProblem(file: string, cause: unknown): Promise<string> {
       return `${missing}. ${advice}; packages must be installed where the file is.`;
     }
     case "ERR_UNKNOWN_FILE_EXTENSION":
+      if (file.endsWith(".py")) return "Python tasks run with: batonq worker <module>";
       return `${cause.message}. Expected .ts, .mts, .cts, .tsx, .js, .mjs or .cjs.`;
     default:
       if (cause instanceof SyntaxError && IS_NO_MODULE.test(cause.message)) {

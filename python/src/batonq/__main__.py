@@ -19,11 +19,16 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--namespace", help="default: BATON_NAMESPACE, default")
     add("--slots", type=int, help="jobs that run at the same time; default: 10")
     add("--queues", type=_items, metavar="A,B", help="default: default, and those of the tasks")
-    add("--labels", type=_pairs, metavar="K=V,K=V", help="for jobs that require or prefer them")
+    add("--label", action=_AddLabel, dest="labels", metavar="KEY=VALUE", help="can be repeated")
     add("--name", help="default: host name and process id")
     add("--lease", type=_duration, help="how long jobs are kept without contact; default: 7s")
     add("--drain-timeout", type=_duration, help="longest graceful shutdown; default: none")
     add("--jobs-per-process", type=int, help="then an isolated process is replaced; default: 1000")
+
+
+def log_by_default() -> None:
+    """Does nothing if the application has configured the root logger."""
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
 
 
 def main() -> None:
@@ -41,7 +46,7 @@ def main() -> None:
         from .worker.worker import Worker
 
         modules = [_load(name) for name in options.pop("modules")]
-        logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
+        log_by_default()
         Worker(modules, **options).run()
     except BatonError as error:
         sys.exit(f"batonq: {error} ({error.code})")
@@ -66,10 +71,12 @@ def _items(text: str) -> list[str]:
     return [item.strip() for item in text.split(",") if item.strip()]
 
 
-def _pairs(text: str) -> dict[str, str]:
-    if not all("=" in item for item in _items(text)):
-        raise argparse.ArgumentTypeError(f"expected NAME=VALUE, got {text!r}")
-    return dict(item.split("=", 1) for item in _items(text))
+class _AddLabel(argparse.Action):
+    def __call__(self, parser: Any, flags: Any, text: Any, option_string: Any = None) -> None:
+        key, equals, value = text.partition("=")
+        if not equals:
+            parser.error(f"--label must be KEY=VALUE, got {text!r}")
+        flags.labels = {**(flags.labels or {}), key: value}
 
 
 def _duration(text: str) -> str:

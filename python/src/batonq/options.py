@@ -12,6 +12,7 @@ from typing import Annotated, Any, Literal, get_args, get_origin
 
 from typing_extensions import Required, get_type_hints, is_typeddict
 
+from .celery_names import advice
 from .duration import Duration
 from .errors import BatonError, milliseconds, refuse, shown
 
@@ -27,7 +28,7 @@ def read_options(table: Any, given: Mapping[str, Any], path: str = "") -> dict[s
 
         close = get_close_matches(str(name), rows, 1)
         hint = f'did you mean "{close[0]}"?' if close else f"the options are {', '.join(rows)}"
-        refuse(f'unknown option "{path}{name}"; {hint}')
+        refuse(f'unknown option "{path}{name}"' + (advice(name) or f"; {hint}"))
     for name in table.__required_keys__:
         if given.get(name) is None:
             refuse(f"{path}{name} is required")

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, Protocol, ov
 
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
+from .celery_names import missing_attribute
 from .duration import Duration
 from .errors import refuse, shown
 from .gen.options import JobOptions, TaskJobOptions
@@ -87,6 +88,9 @@ class Task(Generic[P, R, Direct]):
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> Direct:
         return self.function(*args, **kwargs)
+
+    if not TYPE_CHECKING:
+        __getattr__ = missing_attribute
 
     def __repr__(self) -> str:
         return f"<Task {self.name}>"

@@ -114,9 +114,11 @@ def refund(renamed: Renamed) -> None: ...
         (lambda: resize.using(priority=True), "must be an integer"),
         (lambda: resize.using(debounce={"key": "k"}), "debounce.delay is required"),
         (lambda: resize.schedule(cron="* * * * *", every=1), "exactly one"),
+        (lambda: task(abs, time_limit=1), "use attempt_timeout"),
+        (lambda: resize.delay(1), "use enqueue"),
         (lambda: task("name"), "needs a function"),
     ],
 )
 def test_what_would_arrive_changed_or_not_at_all_is_refused(mistake, said):
-    with pytest.raises(BatonError, match=said):
+    with pytest.raises((BatonError, AttributeError), match=said):
         mistake()

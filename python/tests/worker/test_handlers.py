@@ -10,7 +10,7 @@ from datetime import timedelta
 import pytest
 from worker_tasks import until
 
-from batonq import BatonError, Fatal, JobFailedError, Worker, current_job, task
+from batonq import BatonError, Fatal, JobFailedError, Worker, current_job, task, workflow
 
 
 def failure_of(job):
@@ -213,6 +213,23 @@ def test_a_worker_shares_the_loop_of_an_application(baton):
             assert await (await loop_id.aenqueue()).result(60) == await loop_id()
 
     asyncio.run(application())
+
+
+def test_a_function_enqueues_only_in_its_steps(baton):
+    calls = []
+    note = task(lambda where: calls.append(where), name="note")
+
+    @workflow
+    async def careless(ctx) -> None:
+        await ctx.step("fine", lambda: note.enqueue("step").result(60))
+        with suppress(Exception):
+            note.enqueue("body")
+
+    baton.worker([note, careless])
+
+    with pytest.raises(BatonError, match="Each replay would repeat"):
+        careless.start().result(60)
+    assert calls == ["step"]
 
 
 def test_two_tasks_cannot_share_a_name():

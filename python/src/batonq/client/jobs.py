@@ -1,5 +1,6 @@
 """The operations on jobs."""
 
+import sys
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from itertools import islice
@@ -104,7 +105,12 @@ async def _exists(api: Api, path: str) -> bool:
 
 def _accepted(api: Api, task: Task[..., Any] | str, submitted: Any) -> RemoteJob:
     if submitted.get("warning"):
-        _warn_once(submitted["warning"])
+        warning = submitted["warning"]
+        if isinstance(task, Task):
+            is_django = "batonq.django" in sys.modules
+            command = "manage.py baton_worker" if is_django else "batonq worker <module>"
+            warning = warning.replace("baton worker --tasks <file>", command)
+        _warn_once(warning)
     signature = None if isinstance(task, str) else task.signature
     return RemoteJob(api, submitted["id"], signature, submitted["isDuplicate"])
 

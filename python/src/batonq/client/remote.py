@@ -5,9 +5,10 @@ import math
 import re
 from collections.abc import AsyncGenerator, Mapping
 from contextlib import aclosing
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 from urllib.parse import urlencode
 
+from ..celery_names import missing_attribute
 from ..errors import BatonError, refuse, shown
 from ..signature import Signature
 from .api import Api, body_of, segment
@@ -93,7 +94,12 @@ class Remote:
     async def _rebuilt(self, result: Any) -> Any:
         if result is None:
             await self.api.require_payloads()
-        return result if self._signature is None else self._signature.result_of(result)
+        try:
+            return result if self._signature is None else self._signature.result_of(result)
+        except BatonError as error:
+            subject = f"{self.collection[:-1]} {self.id}"
+            message = f"{subject} has succeeded, but does not fit its return annotation: {error}"
+            raise BatonError(error.code, message, {**error.details, "result": result}) from None
 
 
 class Handle:
@@ -103,6 +109,9 @@ class Handle:
         self.id: str = remote.id
         self.is_duplicate: bool = remote.is_duplicate
         """A key has matched an earlier job or run, and this is its handle."""
+
+    if not TYPE_CHECKING:
+        __getattr__ = missing_attribute
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.id}>"

@@ -1,5 +1,6 @@
 """The backend of `django.tasks`."""
 
+import inspect
 from typing import Any
 
 from django.apps import apps
@@ -51,6 +52,9 @@ class BatonBackend(BaseTaskBackend):
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Raises `BatonError` outside of a transaction, if Baton does not take the job."""
         self.validate_task(task)
+        context = [None] if task.takes_context else []
+        # Raises the `TypeError` here that every attempt would raise.
+        inspect.signature(task.func, follow_wrapped=False).bind(*context, *args, **kwargs)
         client, own = default_client(), TASKS[task.module_path]
         call = normalize_json({"args": args, "kwargs": kwargs})
         options: JobOptions = {"queue": task.queue_name, "priority": int(task.priority)}

@@ -189,6 +189,13 @@ class ReplayLoop(asyncio.AbstractEventLoop):
             'Move that code into one: await ctx.step("name", code).'
         )
 
+    def refuse_client(self) -> NoReturn:
+        """A blocking client calls it, which needs no loop for its I/O."""
+        raise self._misuse(
+            "Each replay would repeat a call of a client, such as enqueue(). "
+            'Use await ctx.call("name", task.prepare(...)), or move it into a step.'
+        )
+
     time = call_later = call_at = _refuse_clock  # type: ignore[assignment]
     run_in_executor = add_reader = add_writer = _refuse_io  # type: ignore[assignment]
     getaddrinfo = getnameinfo = connect_read_pipe = connect_write_pipe = _refuse_io

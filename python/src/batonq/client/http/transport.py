@@ -2,6 +2,7 @@
 
 import json
 import math
+import sys
 import time
 from contextlib import nullcontext
 from random import SystemRandom
@@ -56,6 +57,7 @@ class Transport:
 
     async def send(self, request: Request, deadline: float = math.inf) -> Response:
         """Returns a successful response. Errors of a change in doubt have `mayHaveHappened`."""
+        refuse_in_function()
         seconds = self.settings.timeout_seconds + request.wait_seconds
         deadline = min(deadline, time.monotonic() + seconds)
         # A long poll must not hold up the call that it waits for.
@@ -129,6 +131,15 @@ class Transport:
         """Closes the idle connections."""
         for pool in self._pools:
             pool.close()
+
+
+def refuse_in_function() -> None:
+    """The body of a durable function runs on a `ReplayLoop`. Importing asyncio takes too long."""
+    if "batonq.functions.loop" in sys.modules:
+        from asyncio import _get_running_loop
+
+        if refuse := getattr(_get_running_loop(), "refuse_client", None):
+            refuse()
 
 
 def checked(pool: Pool, response: Response) -> Response:

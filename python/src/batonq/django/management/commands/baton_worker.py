@@ -1,5 +1,6 @@
 """`manage.py baton_worker`"""
 
+import logging
 from argparse import ArgumentParser
 from contextlib import nullcontext
 from typing import Any
@@ -8,7 +9,7 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
 
 from batonq import BatonError, Worker
-from batonq.__main__ import add_worker_arguments
+from batonq.__main__ import add_worker_arguments, log_by_default
 from batonq.django import outbox
 from batonq.django.relay_process import relay_process
 from batonq.django.settings import worker_options
@@ -45,6 +46,10 @@ class Command(BaseCommand):
         options: Any = {"queues": queues_of(tasks), **worker_options(), **given}
         has_relay = outbox.has_outbox() and not flags["no_relay"]
         connections.close_all()  # Those of the checks would stay idle.
+        if not logging.root.handlers:
+            log_by_default()
+            # Django's own records already have their handlers.
+            logging.root.handlers[0].addFilter(lambda one: not one.name.startswith("django."))
         try:
             worker = Worker(tasks, around=like_a_request, setup="django:setup", **options)
             self.stdout.write(f"Tasks: {', '.join(sorted(task.name for task in tasks))}")
