@@ -74,6 +74,36 @@ def test_a_call_moves_to_a_server_that_answers(baton, connect, proxy, closed_url
     assert (len(listed(baton)), proxy.faults) == (2, ["cut"])
 
 
+@pytest.mark.parametrize("trouble", ["none", "bad item", "lost response", "cancelled caller"])
+def test_concurrent_calls_share_a_request_and_not_their_fates(baton, proxy, trouble):
+    echo.enqueue(-1)
+    client, bulks = AsyncClient(url=proxy.url), []
+
+    async def produce():
+        def fault(piece):
+            if b'"jobs":' not in piece:
+                return None
+            bulks.append(piece)
+            if trouble == "cancelled caller" and len(bulks) == 1:
+                loop.call_soon_threadsafe(calls[1].cancel)
+                return "swallow"
+            return "cut" if trouble == "lost response" and len(bulks) == 1 else None
+
+        loop, proxy.fault = asyncio.get_running_loop(), fault
+        names = ["unknown" if trouble == "bad item" and n == 1 else "echo" for n in range(10)]
+        # The first goes alone, and the second sends the batch of all others.
+        calls = [loop.create_task(client.enqueue(name, n)) for n, name in enumerate(names)]
+        return await asyncio.gather(*calls, return_exceptions=True)
+
+    first, second, *others = asyncio.run(produce())
+
+    inputs = {job["id"]: job["input"] for job in listed(baton)}
+    assert [inputs[job.id] for job in (first, *others)] == [0, *range(2, 10)]
+    assert (len(inputs), bool(bulks), getattr(second, "code", None)) == (
+        (10, False, "task_not_found") if trouble == "bad item" else (11, True, None)
+    )
+
+
 def test_threads_and_event_loops_share_clients(baton):
     async def gathered(numbers):
         return await asyncio.gather(*map(echo.aenqueue, numbers))

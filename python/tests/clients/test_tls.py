@@ -7,7 +7,7 @@ from threading import Thread
 
 import pytest
 
-from batonq import AsyncClient, BatonError, Client
+from batonq import AsyncClient, BatonError, Client, Worker
 from batonq.client.http.driver import block
 from batonq.client.http.transport import Request
 from batonq.testing.server import baton_command
@@ -18,7 +18,7 @@ KEY = "baton_" + "k" * 40
 
 
 @pytest.fixture
-def secure_url(tmp_path, database):
+def secure_url(tmp_path, database, monkeypatch):
     subprocess.run([*baton_command(), "certs", "init", "--directory", tmp_path], check=True)
     flags = f"""server --database-url {database} --http-port 0 --grpc-port 0 --metrics-port off
         --system-worker off --access on --tls-cert-file server.pem --tls-key-file server-key.pem
@@ -35,6 +35,8 @@ def secure_url(tmp_path, database):
             while not (port := re.search(r'"httpPort":(\d+)', output)):
                 output += server.stdout.readline().decode() or pytest.fail(output)
             Thread(target=server.stdout.read, daemon=True).start()
+            grpc_port = re.search(r'"grpcPort":(\d+)', output)[1]
+            monkeypatch.setenv("BATON_ADDRESS", f"127.0.0.1:{grpc_port}")
             yield f"https://127.0.0.1:{port[1]}"
         finally:
             server.kill()
@@ -60,6 +62,14 @@ def test_tls_verifies_the_server_and_carries_keys_and_certificates(
     assert Client(api_key=KEY).job(job.id).get().input == large
     assert asyncio.run(AsyncClient(tls=identity).job(job.id).get()).input == large
     a_withheld_result_is_an_error()
+
+    with pytest.raises(BatonError) as refused, Worker([echo]):
+        pass
+    assert refused.value.code == "unauthenticated"
+    identity = {"cert_file": tmp_path / "worker.pem", "key_file": tmp_path / "worker-key.pem"}
+    for options in ({"api_key": KEY}, {"token": lambda: KEY}, {"tls": identity}):
+        with Worker([echo], **options):
+            assert Client(api_key=KEY).enqueue(echo, large).result(60) == large
 
 
 def a_withheld_result_is_an_error():

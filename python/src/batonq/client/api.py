@@ -20,7 +20,8 @@ from ..values import (
     open_payload,
 )
 from .http.driver import BlockingDriver, Driver, block
-from .http.transport import Request, Transport
+from .http.shared_requests import SharedRequests
+from .http.transport import Request, Transport, in_doubt
 from .http.waits import Wait
 from .settings import ClientOptions, Settings
 
@@ -45,12 +46,24 @@ class Api:
         self.settings = Settings(options)
         self.transport = Transport(self.settings, driver)
         self._store = _HttpStore(Transport(self.settings, BlockingDriver()))
+        self.submits = SharedRequests(driver, self.post_jobs, new_id)
         self._reads_payloads_until = 0.0
 
     async def call(self, request: Request, deadline: float = math.inf) -> Any:
         """Returns the JSON value of the response."""
         response = await self.transport.send(request, deadline)
         return None if response.status == 204 else await self.parse(bytes(response.body))
+
+    async def post_jobs(self, jobs: list[bytes], request_id: str) -> list[Any]:
+        is_bulk = len(jobs) > 1
+        fields = b'"jobs":[%b]' % b",".join(jobs) if is_bulk else jobs[0][1:-1]
+        body = b'{%b,"requestId":"%b"}' % (fields, request_id.encode())
+        response = await self.transport.send(Request("POST", "/jobs" + "/bulk" * is_bulk, body))
+        try:
+            answer = await self.parse(bytes(response.body))
+        except BatonError as error:
+            raise in_doubt(error) from None
+        return list(answer["jobs"]) if is_bulk else [answer]
 
     async def get(self, path: str) -> Any:
         return await self.call(Request("GET", path))

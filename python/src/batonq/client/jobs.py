@@ -11,11 +11,14 @@ from ..errors import BatonError, refuse
 from ..json_text import to_json
 from ..tasks import Call, Task
 from .api import Api, body_of, defining, new_id, segment, wait_of
-from .http.transport import Request
+from .http.transport import Request, refuse_in_function
 from .remote import FINAL_STATES, Remote
 from .submissions import announce, job_of, job_of_call
 from .views import Job, JobFailedError, view_of
 
+_SHARED_BYTES_MAX = 8 * 1024
+# Jobs with these can wait for others, or conflict with them.
+_KEYS = frozenset({"idempotencyKey", "uniqueKey", "debounce"})
 _BULK_JOBS_MAX = 10_000
 _BULK_BYTES_MAX = 64 * 1024 * 1024
 
@@ -48,10 +51,19 @@ async def enqueue(
     job = job_of(task, input, options)
     announce(job.name)
     [sealed] = await api.seal(job.input)
-    body = body_of({"task": job.name, **job.options, "requestId": new_id()}, input=sealed)
-    request = Request("POST", "/jobs", body)
-    submitted = await defining(lambda: api.call(request), lambda: define_tasks(api, [task]))
-    return _accepted(api, task, submitted)
+    item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
+    # A token function may answer each caller differently.
+    may_share = not callable(api.settings.credential) and _KEYS.isdisjoint(job.options)
+
+    async def send() -> Any:
+        nonlocal may_share
+        if not may_share or len(item) > _SHARED_BYTES_MAX:
+            return (await api.post_jobs([item], request_id))[0]
+        may_share = False  # A second try must keep its request id.
+        refuse_in_function()
+        return await api.submits.submit(item, request_id)
+
+    return _accepted(api, task, await defining(send, lambda: define_tasks(api, [task])))
 
 
 async def enqueue_many(api: Api, given: Iterable[Call[Any]]) -> list[RemoteJob]:

@@ -5,6 +5,7 @@ import logging
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import partial
 from typing import Literal
 
 from ..gen import wire
@@ -13,6 +14,7 @@ from ..worker.outcome import TIMEOUTS, outcome_of_stop
 from .outcomes import Fence
 from .outgoing import Outgoing
 from .parent import Parent
+from .slots import Slots
 
 STOP_GRACE_S = 0.5
 TRANSFER_S_MAX = 300
@@ -25,7 +27,6 @@ class Held:
     fence: Fence
     serial: int
     """Names it on the pipe. After a restore of the database, a fence can come twice."""
-    slots: int
     phase: Literal["waiting", "running", "reported", "lost"] = "waiting"
     started_at: float = 0
     stop: tuple[str, str] | None = None
@@ -46,15 +47,9 @@ class Attempts:
         self._pipe = pipe
         self._parent = parent
         self._outgoing = outgoing
-        self._slots, self._places = hello.slots, hello.slots + hello.prefetch
-        self._running_slots = self._waiting_slots = 0
-        self._waiting: dict[int, Held] = {}
+        self.slots = Slots(hello)
         self._grace_ends: dict[Held, float] = {}
         self._serials = itertools.count()
-
-    @property
-    def is_half_free(self) -> bool:
-        return 2 * (self._running_slots + self._waiting_slots) <= self._slots
 
     def claim(self, hello: wire.Hello) -> None:
         for held in self.by_job.values():
@@ -77,25 +72,22 @@ class Attempts:
                 known.ignored = job if known.phase == "lost" else None
                 return
             self._disown(known, f"attempt {attempt} of the job has arrived")
-        held = self.by_job[job_id] = Held(job, fence, next(self._serials), job.slots or 1)
-        self._waiting[held.serial] = held
-        self._waiting_slots += held.slots
-        has_room = self._running_slots + self._waiting_slots <= self._places
-        if not (is_wanted and self.is_taking and has_room):
+        held = self.by_job[job_id] = Held(job, fence, next(self._serials))
+        if is_wanted and self.is_taking and self.slots.has_room(job.slots or 1):
+            self.slots.request(held.serial, job.slots or 1, partial(self._start, held))
+        else:
             self._give_back(held)
 
     def fill(self) -> None:
-        """Starts jobs in the order of their arrival, on which the server's timeouts count."""
-        if not self._waiting or now() >= self.lease_ends_at or self._outgoing.outcomes.is_full:
-            return
-        while held := next(iter(self._waiting.values()), None):
-            if self.running and self._running_slots + held.slots > self._slots:
-                return
-            self._release(held)
-            held.phase, held.started_at = "running", now()
-            self.running[held.serial] = held
-            self._running_slots += held.slots
-            self._pipe.send("start", held.serial, held.job.SerializeToString())
+        if now() < self.lease_ends_at and not self._outgoing.outcomes.is_full:
+            self.slots.fill()
+
+    def _start(self, held: Held, has_slot: bool) -> None:
+        if not has_slot:
+            return self._give_back(held)
+        held.phase, held.started_at = "running", now()
+        self.running[held.serial] = held
+        self._pipe.send("start", held.serial, held.job.SerializeToString())
 
     def report(self, held: Held, outcome: wire.Outcome) -> None:
         outcome.job_id, outcome.attempt = held.fence
@@ -140,7 +132,7 @@ class Attempts:
 
     def drain(self) -> None:
         self.is_taking = False
-        for held in list(self._waiting.values()):
+        for held in self._waiting():
             self._give_back(held)
 
     def stop_all(self) -> None:
@@ -172,7 +164,7 @@ class Attempts:
         for held in doomed:
             self.give_up(held, "lease_lost", _LEASE_LOST)
             held.phase = "lost"
-        for held in list(self._waiting.values()) if doomed else ():
+        for held in self._waiting() if doomed else ():
             self._disown(held, _LEASE_LOST)
         return bool(doomed)
 
@@ -196,11 +188,12 @@ class Attempts:
         self._outgoing.appends.drop(held.fence)
 
     def _release(self, held: Held) -> None:
-        if self._waiting.pop(held.serial, None):
-            self._waiting_slots -= held.slots
-        elif self.running.pop(held.serial, None):
-            self._running_slots -= held.slots
-            self._grace_ends.pop(held, None)
+        self.slots.release(held.serial)
+        self.running.pop(held.serial, None)
+        self._grace_ends.pop(held, None)
+
+    def _waiting(self) -> list[Held]:
+        return [held for held in self.by_job.values() if held.phase == "waiting"]
 
     def _find(self, ref: wire.AttemptRef | wire.StopAttempt | wire.Outcome) -> Held | None:
         held = self.by_job.get(ref.job_id)

@@ -25,6 +25,8 @@ from .session import Session
 
 _TICK_S = 0.05
 _CALL_TIMEOUT_S = 30
+# Protobuf merges messages that follow each other.
+_HELD = wire.CheckpointAck(is_held=True).SerializeToString()
 _CRASHED = "the worker's process was killed, or has crashed"
 
 
@@ -34,8 +36,8 @@ class Link:
         self._parent = Parent(pid, hello.lease_ms / 1_000)
         self._endpoint = endpoint
         self._hello = hello
-        self._outgoing = Outgoing()
-        self._attempts = Attempts(pipe, self._parent, self._outgoing, hello)
+        self._outgoing: Outgoing = Outgoing(lambda: self._attempts.slots.offer())
+        self._attempts: Attempts = Attempts(pipe, self._parent, self._outgoing, hello)
         self._session = Session(self._outgoing, self._receive, self._extend_lease)
         self._channel: Any = None
         self._calls: set[asyncio.Task[None]] = set()
@@ -196,17 +198,32 @@ class Link:
         if held := self._attempts.running.get(serial):
             self._outgoing.log(held.fence, data)
 
-    def on_checkpoint(self, ticket: int, serial: int, data: bytes) -> None:
+    def on_checkpoint(self, ticket: int, serial: int, data: bytes, is_idle: bool) -> None:
         if held := self._attempts.running.get(serial):
             checkpoint = wire.Checkpoint.FromString(data)
             checkpoint.job_id, checkpoint.attempt = held.fence
-            if not self._attempts.is_half_free:
+            if not self._attempts.slots.is_half_free:
                 checkpoint.ClearField("awaits_call")
             reply = partial(self._pipe.send, "reply", ticket)
+            if is_idle and self._attempts.slots.lend(serial):
+                reply = partial(self._resume, ticket, serial)
             self._outgoing.checkpoints.add(held.fence, checkpoint, reply)
+            self._attempts.fill()
             self._outgoing.changed.set()
         else:
             self._pipe.send("reply", ticket, STALE)
+
+    def _resume(self, ticket: int, serial: int, ack: object) -> None:
+        """A function that gets no slot back is held, and goes on in a new job."""
+
+        def reply(has_slot: bool) -> None:
+            self._pipe.send("reply", ticket, data if has_slot else data + _HELD)
+
+        if isinstance(ack, bytes) and serial in self._attempts.running:
+            data = ack
+            self._attempts.slots.request(serial, 1, reply)
+        else:
+            self._pipe.send("reply", ticket, ack)
 
     def on_append(self, ticket: int, serial: int, data: bytes) -> None:
         if held := self._attempts.running.get(serial):

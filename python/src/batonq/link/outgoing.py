@@ -49,7 +49,8 @@ class Requests(Generic[Request]):
 
 
 class Outgoing:
-    def __init__(self) -> None:
+    def __init__(self, lent_slots: Callable[[], int | None]) -> None:
+        self._lent_slots = lent_slots
         self.changed = asyncio.Event()
         self.outcomes = OutcomeQueue()
         self.checkpoints = Requests[wire.Checkpoint]()
@@ -98,10 +99,13 @@ class Outgoing:
                 yield wire.WorkerMessage(stream_appends=wire.StreamAppends(appends=appends))
         if self.checkpoints.unsent:
             for checkpoints in _batches(self.checkpoints.take()):
-                yield wire.WorkerMessage(checkpoints=wire.Checkpoints(checkpoints=checkpoints))
+                yield wire.WorkerMessage(
+                    checkpoints=wire.Checkpoints(checkpoints=checkpoints),
+                    lent_slots=self._lent_slots(),
+                )
         if outcomes is not None:
             self.changed.set()
-            yield wire.WorkerMessage(outcomes=outcomes)
+            yield wire.WorkerMessage(outcomes=outcomes, lent_slots=self._lent_slots())
         while self.wake_ups:
             yield wire.WorkerMessage(checkpoints=wire.Checkpoints(wake_up=self.wake_ups.pop()))
 

@@ -118,7 +118,7 @@ class _Activation:
             pairs = zip(sealed, records, strict=True)
             known = {sent.record.output: own.record.output for sent, own in pairs}
             records = sealed
-        ack = await self._send(revision, records, awaits_call)
+        ack = await self._send(revision, records, awaits_call, is_idle)
         for record in ack.records:
             if has_marker(output := record.output):
                 record.output = known.get(output) or await self._values.open(output)
@@ -137,14 +137,20 @@ class _Activation:
             return sealed
         # What is done must not repeat when the run goes on.
         final = [new for new in sealed if new.record.state not in ("waiting", "running")]
-        await self._send(revision, final, False)
+        await self._send(revision, final)
         raise unreadable
 
     async def _send(
-        self, revision: int, records: Sequence[wire.NewStepRecord], awaits_call: bool
+        self,
+        revision: int,
+        records: Sequence[wire.NewStepRecord],
+        awaits_call: bool = False,
+        is_idle: bool = False,
     ) -> wire.CheckpointAck:
         data = wire.Checkpoint(revision=revision, records=records, awaits_call=awaits_call or None)
-        reply = await self.worker.ask("checkpoint", self._attempt.serial, data.SerializeToString())
+        reply = await self.worker.ask(
+            "checkpoint", self._attempt.serial, data.SerializeToString(), is_idle
+        )
         ack = wire.CheckpointAck.FromString(reply)
         if ack.is_stale:
             raise LeaseLost("this worker no longer runs the function")

@@ -40,6 +40,25 @@ class AsyncioDriver:
             self._turns[loop] = asyncio.Semaphore(IDLE_CONNECTIONS_MAX)
         return self._turns[loop]
 
+    def scope(self) -> object:
+        return asyncio.get_running_loop()
+
+    def event(self) -> "_Event":
+        return _Event()
+
+    async def wait(self, event: "_Event", seconds: float) -> None:
+        await asyncio.wait([event], timeout=seconds)
+
+
+class _Event(asyncio.Future[None]):
+    """Unlike `asyncio.Event`, it takes a timeout without a task."""
+
+    def set(self) -> None:
+        self.set_result(None)
+
+    def is_set(self) -> bool:
+        return self.done()
+
 
 async def _within(sock: socket, seconds: float, operation: Awaitable[T]) -> T:
     # Before Python 3.12, `wait_for` costs a task and can swallow a cancellation.

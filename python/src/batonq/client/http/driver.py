@@ -3,6 +3,7 @@
 With the blocking driver these coroutines never suspend, so they run without an event loop.
 """
 
+import threading
 import time
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
 from contextlib import AbstractAsyncContextManager, nullcontext
@@ -28,6 +29,14 @@ class Driver(Protocol):
     def turn(self) -> AbstractAsyncContextManager[None]:
         """Limits the number of concurrent calls."""
 
+    def scope(self) -> object:
+        """The same for all callers that can share an `event`."""
+
+    def event(self) -> Any: ...
+
+    async def wait(self, event: Any, seconds: float) -> None:
+        """Returns when it is set, or after this time."""
+
 
 class BlockingDriver:
     """Blocks the calling thread."""
@@ -48,6 +57,15 @@ class BlockingDriver:
 
     def turn(self) -> AbstractAsyncContextManager[None]:
         return nullcontext()
+
+    def scope(self) -> None:
+        return None
+
+    def event(self) -> threading.Event:
+        return threading.Event()
+
+    async def wait(self, event: threading.Event, seconds: float) -> None:
+        event.wait(seconds)
 
 
 def block(operation: Coroutine[Any, Any, T]) -> T:
