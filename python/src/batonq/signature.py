@@ -41,13 +41,11 @@ class Signature:
                 raise not_json(f"input.{name}", f"{error}; annotate the parameter") from None
         if self._whole and not given:
             return None
-        if self._rest and self._rest.name in given:
-            rest = self._rest_shape.dump("input", given.pop(self._rest.name))
-            given.update(json.loads(rest))
-        sent = given[self._whole.name] if self._whole else given
-        text = self._input.dump("input", sent)
-        check_fields("input", sent, self._input.load("input", text))
-        return json.loads(text)
+        rest = given.pop(self._rest.name, None) if self._rest else None
+        value = _checked(self._input, given[self._whole.name] if self._whole else given)
+        if rest and (taken := rest.keys() & self._named):
+            refuse(f"{self._name}(): the keyword {min(taken)} is also the name of a parameter")
+        return {**value, **_checked(self._rest_shape, rest)} if rest else value
 
     def arguments_of(self, text: bytes) -> tuple[list[Any], dict[str, Any]]:
         """Raises `invalid_input`."""
@@ -58,8 +56,7 @@ class Signature:
             return [self._input.load("input", text or b"null")], {}
         kwargs = self._input.load("input", b"{}" if is_absent else text)
         if self._rest:
-            named = {one.name for one in self._parameters if one is not self._rest}
-            rest = {name: value for name, value in kwargs.items() if name not in named}
+            rest = {name: value for name, value in kwargs.items() if name not in self._named}
             kwargs.update(self._rest_shape.load("input", to_json("input", rest)))
         args: list[Any] = []
         for parameter in self._positional:
@@ -159,6 +156,10 @@ class Signature:
         return next((one for one in self._parameters if one.kind is Parameter.VAR_KEYWORD), None)
 
     @cached_property
+    def _named(self) -> set[str]:
+        return {one.name for one in self._parameters if one is not self._rest}
+
+    @cached_property
     def _rest_shape(self) -> Shape:
         return shape_of(GenericAlias(dict, (str, self._rest and self._rest.annotation)))
 
@@ -168,3 +169,9 @@ class Signature:
         scope = getattr(inspect.unwrap(self._function), "__globals__", {})
         holder = SimpleNamespace(__annotations__={"it": annotation})
         return get_type_hints(holder, scope, include_extras=True)["it"]
+
+
+def _checked(shape: Shape, sent: object) -> Any:
+    text = shape.dump("input", sent)
+    check_fields("input", sent, shape.load("input", text))
+    return json.loads(text)
