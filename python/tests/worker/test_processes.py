@@ -65,7 +65,7 @@ def test_a_killed_link_is_replaced(worker):
     job = tasks.hang_once.enqueue()
     until(lambda: job.get().progress)
 
-    os.kill(int(subprocess.check_output(["pgrep", "-P", str(worker.pid)])), signal.SIGKILL)
+    os.kill(tasks.child_of(worker.pid), signal.SIGKILL)
 
     assert job.result(60) == 2
 

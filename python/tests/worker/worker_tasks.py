@@ -83,7 +83,17 @@ def until(look):
 
 
 def is_alive(pid):
+    return _status(pid)[0] != "Z"
+
+
+def child_of(pid):
+    return next(
+        int(one) for one in os.listdir("/proc") if one.isdigit() and _status(one)[1] == str(pid)
+    )
+
+
+def _status(pid):
     try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()[:2]
     except OSError:
-        return False
+        return "Z", ""
