@@ -1,7 +1,7 @@
 """Converts between JSON and the values of one annotation. Pydantic is imported on first use."""
 
 import json
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any
 
 from .errors import BatonError
@@ -47,6 +47,18 @@ class Shape:
 
     def load(self, name: str, text: bytes) -> Any:
         """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""
+        value = self._validate(name, text)
+        if name == "result" and self._has_aliases:
+            _check_aliases(value)
+        return value
+
+    @cached_property
+    def _has_aliases(self) -> bool:
+        return self._adapter is not None and "serialization_alias" in repr(
+            self._adapter.core_schema
+        )
+
+    def _validate(self, name: str, text: bytes) -> Any:
         if self._adapter is None:
             return json.loads(text)
         try:
@@ -108,6 +120,22 @@ def check_fields(name: str, sent: Any, read: Any) -> None:
         for one, other in zip(sent, read, strict=False):
             if not isinstance(one, str | int | float):
                 check_fields(name, one, other)
+
+
+def _check_aliases(read: Any) -> None:
+    """Refuses a field that has its default because it is written under a name that it ignores."""
+    if hasattr(read, "model_fields_set"):
+        for name, field in type(read).model_fields.items():
+            is_one_way = field.serialization_alias not in (None, field.validation_alias or name)
+            if is_one_way and not field.exclude and name not in read.model_fields_set:
+                message = (
+                    f"{type(read).__name__}.{name} would be lost; give it one alias for both ways"
+                )
+                raise BatonError("invalid_result", message)
+        read = vars(read)
+    if isinstance(read, dict | list | tuple):
+        for member in read.values() if isinstance(read, dict) else read:
+            _check_aliases(member)
 
 
 def _invalid(name: str, error: "ValidationError") -> BatonError:

@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from pydantic import BaseModel, Field, SecretStr
 
-from batonq import BatonError, task
+from batonq import BatonError, task, workflow
 
 
 class Colour(enum.Enum):
@@ -95,6 +95,26 @@ class Renamed(BaseModel):
 
 @task
 def refund(renamed: Renamed) -> None: ...
+
+
+class Hidden(BaseModel):
+    cents: int = Field(0, exclude=True)
+
+
+def test_a_field_of_a_result_never_turns_into_its_default(baton):
+    @task
+    def price() -> list[Renamed]:
+        return [Renamed(cents=5)]
+
+    @workflow
+    async def pay(ctx) -> int:
+        return (await ctx.step("price", lambda: Hidden(cents=5), returns=Hidden)).cents
+
+    baton.worker([price, pay])
+
+    for handle in (price.enqueue(), pay.start()):
+        with pytest.raises(BatonError, match="cents would be lost"):
+            handle.result(60)
 
 
 @pytest.mark.parametrize(

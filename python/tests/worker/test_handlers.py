@@ -232,6 +232,18 @@ def test_a_function_enqueues_only_in_its_steps(baton):
     assert calls == ["step"]
 
 
+def test_a_blocking_wait_in_async_def_is_refused_and_deadlocks_nothing(baton):
+    child = task(lambda: 1, name="child")
+
+    @task(max_attempts=1)
+    async def parent() -> None:
+        child.enqueue().result(10)
+
+    baton.worker([parent, child])
+
+    assert "would block the worker" in failure_of(parent.enqueue()).message
+
+
 def test_two_tasks_cannot_share_a_name():
     with pytest.raises(BatonError, match='both define "same"'):
         Worker([task(lambda: 1, name="same"), task(lambda: 2, name="same")])

@@ -19,6 +19,7 @@ from ..values import (
     is_plain,
     open_payload,
 )
+from .guards import refuse_blocking_wait
 from .http.driver import BlockingDriver, Driver, block
 from .http.shared_requests import SharedRequests
 from .http.transport import Request, Transport, in_doubt
@@ -70,6 +71,7 @@ class Api:
 
     async def poll(self, request: Callable[[int], Request], wait: Wait) -> Any:
         """One long poll, through outages. `request` gets how many ms the server may wait."""
+        refuse_blocking_wait(self.transport.driver)
         while True:
             seconds = wait.poll_seconds()
             polled = request(math.ceil(seconds * 1_000))._replace(wait_seconds=seconds)

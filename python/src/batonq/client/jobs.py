@@ -11,7 +11,8 @@ from ..errors import BatonError, refuse
 from ..json_text import to_json
 from ..tasks import Call, Task
 from .api import Api, body_of, defining, new_id, segment, wait_of
-from .http.transport import Request, refuse_in_function
+from .guards import refuse_in_function
+from .http.transport import Request
 from .remote import FINAL_STATES, Remote
 from .submissions import announce, job_of, job_of_call
 from .views import Job, JobFailedError, view_of

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
 from ..errors import refuse
 from ..json_text import not_json
-from ..shape import Shape, shape_of
+from ..shape import Shape, check_fields, shape_of
 
 _SCALARS = (type(None), int, float, str)
 
@@ -23,7 +23,7 @@ class ResultType(NamedTuple):
         """Raises unless the value can be rebuilt."""
         text = None if value is None else self.shape.dump("result", value)
         if self is not UNTYPED:
-            self.decode(text)
+            check_fields("result", value, self.decode(text))
         elif not isinstance(value, _SCALARS):
             # A Decimal would come back as a string, and the function would compute with that.
             try:

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from uuid import uuid4
 
+from ..client.guards import WORKER_LOOPS
 from ..errors import BatonError
 from ..gen import wire
 from ..job_error import job_error
@@ -65,9 +66,11 @@ class Runner(Host):
 
     async def wait(self) -> int:
         """Returns the exit code of the link. Raises `BatonError` if the worker was refused."""
+        WORKER_LOOPS.add(self.loop)
         try:
             await self.pipe.closed.wait()
         finally:
+            WORKER_LOOPS.discard(self.loop)
             tasks = [task for _, task in self._attempts.values()]
             for serial in list(self._attempts):
                 self.on_abandon(serial, "the worker has stopped")

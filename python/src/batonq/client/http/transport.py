@@ -2,13 +2,13 @@
 
 import json
 import math
-import sys
 import time
 from contextlib import nullcontext
 from random import SystemRandom
 from typing import Literal, NamedTuple
 
 from ...errors import BatonError
+from ..guards import refuse_in_function
 from ..settings import Settings
 from .connection import Response
 from .driver import Driver
@@ -131,15 +131,6 @@ class Transport:
         """Closes the idle connections."""
         for pool in self._pools:
             pool.close()
-
-
-def refuse_in_function() -> None:
-    """The body of a durable function runs on a `ReplayLoop`. Importing asyncio takes too long."""
-    if "batonq.functions.loop" in sys.modules:
-        from asyncio import _get_running_loop
-
-        if refuse := getattr(_get_running_loop(), "refuse_client", None):
-            refuse()
 
 
 def checked(pool: Pool, response: Response) -> Response:

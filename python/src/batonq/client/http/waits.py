@@ -6,6 +6,7 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import closing
 
 from ...errors import BatonError
+from ..guards import refuse_blocking_wait
 from .transport import TRANSIENT, Request, Transport, backoff_seconds, checked, problem_of
 
 _OUTAGE_SECONDS_MAX = 300
@@ -60,6 +61,7 @@ async def events(
     is_complete: Callable[[], bool] = lambda: False,
 ) -> AsyncGenerator[bytes, None]:
     """Yields the data of events. A stream that ends is opened again, unless `is_complete`."""
+    refuse_blocking_wait(transport.driver)
     while True:
         pool = transport.pool
         request = Request("GET", path(), headers="accept: text/event-stream\r\n")

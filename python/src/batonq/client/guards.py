@@ -1,0 +1,27 @@
+"""Refuses calls from where they would double work or never return."""
+
+import sys
+from weakref import WeakSet
+
+from ..errors import refuse
+from .http.driver import BlockingDriver, Driver
+
+WORKER_LOOPS: WeakSet[object] = WeakSet()
+
+
+def refuse_in_function() -> None:
+    """The body of a durable function runs on a `ReplayLoop`."""
+    if refuse_client := getattr(_running_loop(), "refuse_client", None):
+        refuse_client()
+
+
+def refuse_blocking_wait(driver: Driver) -> None:
+    """The awaited job may need the very loop that the wait would block."""
+    refuse_in_function()
+    if isinstance(driver, BlockingDriver) and _running_loop() in WORKER_LOOPS:
+        refuse("this wait would block the worker; in async def, use aenqueue() and await result()")
+
+
+def _running_loop() -> object:
+    # Importing asyncio takes too long for a blocking client.
+    return getattr(sys.modules.get("asyncio"), "_get_running_loop", lambda: None)()
