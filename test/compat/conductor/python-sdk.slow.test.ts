@@ -37,7 +37,8 @@ describe("Conductor's SDK for Python", { skip: !hasPython && "needs python3 with
   it("runs a native job with the worker of docs/conductor.md", async (t) => {
     const serverUrl = await aConductorServer(cleanup);
     const page = await readFile(new URL("../../../docs/conductor.md", import.meta.url), "utf8");
-    const [, code = ""] = /## Native jobs with.*?```python\n(.*?)```/s.exec(page) ?? [];
+    const [, code] = /## Native jobs with.*?```python show\n(.*?)```/s.exec(page) ?? [];
+    assert.ok(code, "the page has no such code block");
     const program = path.join(path.dirname(python), "worker.py");
     await writeFile(program, code);
     const env = { ...process.env, CONDUCTOR_SERVER_URL: serverUrl };
