@@ -307,9 +307,19 @@ async function run<Row extends object>(
   const result = await send<Row>(connection, {
     text,
     values: [...values],
-    ...(name && { name }),
+    ...(name && isPreparedAs(name, text) && { name }),
   });
   return result.rows;
+}
+
+/** The first text of each prepared statement. */
+const preparedTexts = new Map<string, string>();
+
+/** A connection refuses a second text under one name, so the other texts of a statement that varies are not prepared. */
+function isPreparedAs(name: string, text: string): boolean {
+  const prepared = preparedTexts.get(name);
+  if (prepared === undefined) preparedTexts.set(name, text);
+  return prepared === undefined || prepared === text;
 }
 
 /** Connections whose last commit was answered without waiting for the synchronous standbys. */

@@ -57,7 +57,7 @@ export interface Db {
   /**
    * Runs one statement.
    *
-   * @param name keeps the statement prepared on each connection; for hot statements whose text never varies
+   * @param name keeps the statement prepared on each connection; for hot statements. If the text varies, only the first one is prepared
    */
   query<Row extends object>(statement: Statement, name?: string): Promise<readonly Row[]>;
 }

@@ -19,6 +19,15 @@ describe("a transaction", () => {
     );
   const note = (number: number) => sql`insert into noted values (${number})`;
 
+  it("runs a prepared statement whose text varies, as those about a namespace do", async () => {
+    const answers = await db.transaction(async (tx) => [
+      await tx.query(sql`select 1 as number`, "varying"),
+      await tx.query(sql`select 2 as number`, "varying"),
+    ]);
+
+    assert.deepEqual(answers, [[{ number: 1 }], [{ number: 2 }]]);
+  });
+
   it("sends statements that do not wait for each other together, in their order", async () => {
     const answers = await db.transaction((tx) =>
       Promise.all([
