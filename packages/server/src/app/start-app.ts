@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { runApart } from "../engine/dispatch/loops/run-apart.ts";
 import type { Access } from "../access/module.ts";
 import type { AppError } from "../base/errors.ts";
-import { runEvery } from "../base/loop.ts";
+import { intervalMsOf, runEvery } from "../base/loop.ts";
 import { clockSkip } from "../db/clock.ts";
 import { withRetry } from "../db/retry.ts";
 import type { Core, Dispatch } from "../engine/core.ts";
@@ -52,6 +52,8 @@ export interface App extends Pick<Engine, "retire" | "drain"> {
 
 /** Interval between retention passes. */
 const PRUNE_INTERVAL_MS = 10 * 60_000;
+/** Between the first passes of two loops. All at once, they would open every connection of the pool, and keep callers waiting. */
+const LOOP_STAGGER_MS = 25;
 
 /** @param others they stop in reverse order, before these two */
 export function startApp(
@@ -84,10 +86,11 @@ export function startApp(
     { prune: every(PRUNE_INTERVAL_MS, pruneOnce) },
   ]
     .flatMap((loops) => Object.entries(loops))
-    .map(([name, { pass, isEndless, ...pace }]) => {
+    .map(([name, { pass, isEndless, ...pace }], place) => {
       const onError = (error: unknown): void => logFailure(logger, error, name);
-      const measured = tally.measured(name, pass, isEndless ? Infinity : pace.intervalMs);
-      return runEvery({ ...pace, signal: stopping.signal, onError }, measured);
+      const measured = tally.measured(name, pass, isEndless ? Infinity : intervalMsOf(pace));
+      const delayMs = Math.min(place * LOOP_STAGGER_MS, intervalMsOf(pace));
+      return runEvery({ ...pace, delayMs, signal: stopping.signal, onError }, measured);
     });
 
   return {

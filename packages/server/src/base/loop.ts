@@ -5,7 +5,10 @@ const REST_MS_MAX = 60_000;
 
 export interface LoopOptions {
   readonly signal: AbortSignal;
-  readonly intervalMs: number;
+  /** A function is called after each pass. */
+  readonly intervalMs: number | (() => number);
+  /** Before the first pass. @default 0 */
+  readonly delayMs?: number;
   /**
    * Passes that take long again and again are followed by rests of so many times their duration, at most a minute. One that
    * took long once, because it waited for a lock, is not. @default 0
@@ -15,9 +18,14 @@ export interface LoopOptions {
   readonly onError: (error: unknown) => void;
 }
 
+export function intervalMsOf({ intervalMs }: Pick<LoopOptions, "intervalMs">): number {
+  return typeof intervalMs === "number" ? intervalMs : intervalMs();
+}
+
 /** Runs passes until `signal` aborts. A slow pass delays the next one, never overlaps it. */
 export async function runEvery(options: LoopOptions, once: () => Promise<unknown>): Promise<void> {
-  const { signal, intervalMs, restTimes = 0, onError } = options;
+  const { signal, delayMs = 0, restTimes = 0, onError } = options;
+  if (delayMs > 0) await sleep(delayMs, undefined, { signal }).catch(() => undefined);
   let lastTookMs = 0;
   while (!signal.aborted) {
     const startMs = performance.now();
@@ -30,6 +38,8 @@ export async function runEvery(options: LoopOptions, once: () => Promise<unknown
     }
     const restMs = Math.min(REST_MS_MAX, Math.min(tookMs, lastTookMs) * restTimes);
     lastTookMs = tookMs;
-    await sleep(Math.max(intervalMs, restMs), undefined, { signal }).catch(() => undefined);
+    await sleep(Math.max(intervalMsOf(options), restMs), undefined, { signal }).catch(
+      () => undefined,
+    );
   }
 }

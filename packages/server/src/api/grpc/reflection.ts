@@ -3,8 +3,19 @@ import type { Server } from "@grpc/grpc-js";
 import { ReflectionService } from "@grpc/reflection";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
 
+type Service = Parameters<Server["addService"]>;
+
+/** They have no state, and take a tenth of a second to index, so the servers of a process share them. */
+let services: readonly Service[] | undefined;
+
 /** Lets callers ask the server for its services and messages. */
 export function addReflection(server: Server): void {
+  services ??= reflectionServices();
+  for (const service of services) server.addService(...service);
+}
+
+function reflectionServices(): readonly Service[] {
+  const made: Service[] = [];
   const files = Object.values(DESCRIPTORS).map((text) => Buffer.from(text, "base64"));
   new ReflectionService({
     // The library takes the files of any entry together; name and kind of the entry mean nothing to it.
@@ -13,5 +24,6 @@ export function addReflection(server: Server): void {
       type: {},
       fileDescriptorProtos: files,
     },
-  }).addToServer(server);
+  }).addToServer({ addService: (...service) => void made.push(service) });
+  return made;
 }

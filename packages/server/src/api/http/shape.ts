@@ -31,6 +31,16 @@ export function compileShape<Shape>(
   return (part === "body" ? bodies : queries).compile<Shape>(schema);
 }
 
+/** Many routes have equal shapes, such as their parameters, and so have all servers of a process. */
+const routeChecks = new Map<string, ValidateFunction>();
+
+function routeCheck(schema: object, part: RequestPart): ValidateFunction {
+  const key = `${part} ${JSON.stringify(schema)}`;
+  const check = routeChecks.get(key) ?? compileShape(schema, part);
+  routeChecks.set(key, check);
+  return check;
+}
+
 /**
  * Fastify's validator compiler: every shape mistake becomes `invalid_argument`. A shape is compiled for the first request that needs it:
  * all of them took 0.7 s of a processor at each start of a server.
@@ -42,7 +52,7 @@ export function validatorCompiler(route: {
   const part = asPart(route.httpPart);
   let check: ValidateFunction | undefined;
   return (value) => {
-    check ??= compileShape(route.schema, part);
+    check ??= routeCheck(route.schema, part);
     if (check(value)) return true;
     const error = faultAsTyped(check, value, part);
     return error === undefined || { error };
