@@ -30,12 +30,14 @@ const ID_PART_CHARACTERS = 8;
 /** @param ids separated by spaces */
 export function buildFilter(text: string, ids: string): Buffer {
   const bytes = Buffer.alloc(BYTES_MAX);
+  const places: number[] = [];
   let count = 0;
   const add = (hash: number): void => {
     const place = placeOf(hash) % BYTES_MAX;
     const before = bytes[place] ?? 0;
     const after = before | maskOf(hash);
     bytes[place] = after;
+    if (before === 0) places.push(place);
     if (after !== before) count += 1;
   };
   eachToken(text, add);
@@ -43,11 +45,11 @@ export function buildFilter(text: string, ids: string): Buffer {
   if (text.includes("\\u")) eachToken(text.replaceAll(/\\u[\da-f]{4}/gi, " "), add);
   for (const id of ids.split(" ")) for (const part of idTokens(id)) part.forEach(add);
   let size = BYTES_MAX;
-  while (size > 1 && size / 2 >= count * BYTES_PER_TOKEN) {
-    size /= 2;
-    for (let at = 0; at < size; at += 1) bytes[at] = (bytes[at] ?? 0) | (bytes[at + size] ?? 0);
-  }
-  return Buffer.from(bytes.subarray(0, size));
+  while (size > 1 && size / 2 >= count * BYTES_PER_TOKEN) size /= 2;
+  const filter = Buffer.alloc(size);
+  for (const place of places)
+    filter[place % size] = (filter[place % size] ?? 0) | (bytes[place] ?? 0);
+  return filter;
 }
 
 /** Alternatives: where a term matches, all probes of one of them succeed. */

@@ -129,15 +129,14 @@ export function depthExceededAt(text: string, depthMax: number): number | undefi
   return undefined;
 }
 
-/** The index of the quote that ends the string at `start`, or the last index of the text. */
+/** The index of the quote that ends the string at `start`, or the length of the text. */
 function closingQuote(text: string, start: number): number {
-  let index = start + 1;
-  while (index < text.length) {
-    const code = text.charCodeAt(index);
-    if (code === 0x22) return index;
-    index += code === 0x5c ? 2 : 1;
+  for (let index = text.indexOf('"', start + 1); index >= 0; index = text.indexOf('"', index + 1)) {
+    let backslashCount = 0;
+    while (text.charCodeAt(index - 1 - backslashCount) === 0x5c) backslashCount += 1;
+    if (backslashCount % 2 === 0) return index;
   }
-  return index;
+  return text.length;
 }
 
 // An escape can hide a letter of a key only as \u00.., since all of them are ASCII.
