@@ -624,6 +624,16 @@ alter table baton.lease_batch replica identity full;
 CREATE INDEX lease_batch_worker ON baton.lease_batch USING btree (worker_id);
 alter table baton.lease_batch alter column job_ids set statistics 0;
 
+create table baton.lease_setting (
+  is_only boolean default true not null,
+  server_lease_ms integer default 5000 not null,
+  worker_lease_ms integer default 7000 not null,
+  constraint lease_setting_pkey PRIMARY KEY (is_only),
+  constraint lease_setting_is_only_check CHECK (is_only),
+  constraint lease_setting_server_lease_ms_check CHECK (server_lease_ms >= 2000 AND server_lease_ms <= 600000),
+  constraint lease_setting_worker_lease_ms_check CHECK (worker_lease_ms >= 2000 AND worker_lease_ms <= 600000)
+);
+
 create table baton.limit_change (
   namespace_id integer not null,
   at timestamp with time zone default baton.clock() not null,
@@ -1123,6 +1133,7 @@ create table baton.server (
   writes_receipts boolean default false not null,
   renewal_count bigint default 0 not null,
   has_messages boolean default false not null,
+  lease_ms integer default 5000 not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);

@@ -71,6 +71,17 @@
     - outcomes: [{ jobId: c, kind: succeeded, sequence: 2 }]
   starts: [a 1, b 1, c 1]
 
+- name: takes the cluster's default lease once, and asks for it from then on
+  steps:
+    - hello: { leaseMs: 0 }
+    - welcome: { defaultLeaseMs: 600000 }
+    - jobs: [{ jobId: a }]
+    - outcomes: [{ jobId: a }]
+    - cut: true
+    - hello: { leaseMs: 600000 }
+    - welcome: {}
+  starts: [a 1]
+
 - name: takes one acknowledgement for several messages
   steps:
     - welcome: {}

@@ -14,6 +14,8 @@ import { aTask, WireWorker } from "../wire-worker.ts";
 
 /** How long a server believes that a lane is empty, unless it is told otherwise: SLOW_POLL_MS of limits.ts. */
 const POLL_MS = 2_000;
+/** Given to one server, it holds for both. */
+const SHORT_SERVER_LEASE = { BATON_CLUSTER_SERVER_LEASE_MS: "2000" };
 
 test("two servers", async (t) => {
   const stage = aStage(t);
@@ -108,7 +110,7 @@ test("two servers", async (t) => {
 
 test("a server that was halted for so long that it was declared dead", async (t) => {
   const stage = aStage(t);
-  const { first, second, atFirst, atSecond } = await twoServers(stage);
+  const { first, second, atFirst, atSecond } = await twoServers(stage, SHORT_SERVER_LEASE);
   const proxy = await aTcpProxy(stage, first.address);
   const worker = await aSteeredWorker(stage, {
     address: proxy.address,
@@ -146,8 +148,8 @@ interface TwoServers {
 }
 
 /** Two servers that know of each other. */
-async function twoServers(stage: Stage): Promise<TwoServers> {
-  const site: Site = await aSite(stage);
+async function twoServers(stage: Stage, settings = {}): Promise<TwoServers> {
+  const site: Site = await aSite(stage, settings);
   const second = await aServer(stage, site.url, { name: "second" });
   const atSecond = aClient(stage, second.address);
   await until("both servers to know of each other", 120_000, async () => {

@@ -21,7 +21,7 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--queues", type=_items, metavar="A,B", help="default: default, and those of the tasks")
     add("--label", action=_AddLabel, dest="labels", metavar="KEY=VALUE", help="can be repeated")
     add("--name", help="default: host name and process id")
-    add("--lease", type=_duration, help="how long jobs are kept without contact; default: 7s")
+    add("--lease", type=_duration, help="how long jobs are kept without contact, such as 30s")
     add("--drain-timeout", type=_duration, help="longest graceful shutdown; default: none")
     add("--jobs-per-process", type=int, help="then an isolated process is replaced; default: 1000")
 

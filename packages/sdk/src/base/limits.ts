@@ -73,6 +73,7 @@ export const DELAY_MS_MAX = 10 * 365 * 24 * 3_600_000;
 export const WORKER_SLOTS_DEFAULT = 10;
 export const WORKER_SLOTS_MAX = 10_000;
 export const WORKER_PREFETCH_MAX = 10_000;
+/** Of servers that name no default in their Welcome. */
 export const WORKER_LEASE_MS_DEFAULT = 7_000;
 export const WORKER_LEASE_MS_MIN = 2_000;
 export const WORKER_LEASE_MS_MAX = 600_000;

@@ -42,6 +42,8 @@ export interface AttemptsOptions {
   readonly figures: WorkerFigures;
   /** Whether the worker may believe that what it was given is its own. Nothing starts without. */
   readonly hasLease: () => boolean;
+  /** The duration of a whole lease. */
+  readonly leaseMs: () => number;
   /** The acknowledgement that a connected server owes for the attempt's checkpoint. */
   readonly pendingCommit: (attempt: Attempt) => Promise<unknown> | undefined;
   /** An outcome was put into the outbox, or an attempt is over without one. */
@@ -310,16 +312,16 @@ export class Attempts {
 
   /** If a blocked event loop has cost the lease, says so in the log and in the attempts that run. */
   #noteBlock(): void {
-    const { settings, hasLease } = this.#options;
+    const { settings, hasLease, leaseMs } = this.#options;
     if (this.#runningCount === 0 || hasLease()) return;
     const blockedMs = Math.round(this.#blocks.blockedMs);
-    if (blockedMs < settings.leaseMs / 2) return;
+    if (blockedMs < leaseMs() / 2) return;
     const running = [...this.#byJob.values()].filter(
       ({ phase, blocked }) => phase === "running" && blocked === undefined,
     );
     if (running.length === 0) return;
     const message =
-      `the worker's event loop was blocked for ${blockedMs} ms, and its lease of ${settings.leaseMs} ms expired; ` +
+      `the worker's event loop was blocked for ${blockedMs} ms, and its lease of ${leaseMs()} ms expired; ` +
       "run the task that blocks in a process of its own, with the task option isolate: import.meta.url";
     for (const attempt of running) {
       const isCause = this.#handlerCount === 1 && !settings.isolatedFiles.has(attempt.job.task);

@@ -13,8 +13,7 @@ import type { WorkerSettings } from "./options.ts";
 export function helloOf(
   settings: WorkerSettings,
   attempts: Attempts,
-  workerId: string,
-  connection: number,
+  { workerId, connection, leaseMs }: Pick<Hello, "workerId" | "connection" | "leaseMs">,
 ): Hello {
   return {
     workerId,
@@ -28,7 +27,7 @@ export function helloOf(
     host: hostname().slice(0, 128),
     pid: process.pid,
     sdk: SDK,
-    leaseMs: settings.leaseMs,
+    leaseMs,
     held: attempts.held(),
     connection,
   };

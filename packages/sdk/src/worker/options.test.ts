@@ -11,7 +11,7 @@ describe("resolveWorkerOptions", () => {
     const settings = resolveWorkerOptions({ tasks: [echo], address: "localhost:9000" });
 
     assert.deepEqual(settings.queues, ["default"]);
-    assert.deepEqual([settings.slots, settings.prefetch, settings.leaseMs], [10, 0, 7_000]);
+    assert.deepEqual([settings.slots, settings.prefetch, settings.leaseMs], [10, 0, undefined]);
     assert.match(settings.name, new RegExp(`-${process.pid}$`));
   });
 

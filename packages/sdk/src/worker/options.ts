@@ -2,7 +2,6 @@ import { hostname } from "node:os";
 
 import { BatonError } from "../base/errors.ts";
 import {
-  WORKER_LEASE_MS_DEFAULT,
   WORKER_LEASE_MS_MAX,
   WORKER_LEASE_MS_MIN,
   WORKER_PREFETCH_MAX,
@@ -52,7 +51,7 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /**
    * How long the worker keeps its jobs without contact to a server, 2,000 to 600,000. Longer than any handler blocks the
-   * process. After this time the jobs of a dead worker start on another one. @default 7,000
+   * process. After this time the jobs of a dead worker start on another one. @default that of the cluster, at first 7,000
    */
   readonly leaseMs?: number | undefined;
   /**
@@ -109,7 +108,7 @@ export interface WorkerSettings {
   readonly isPrefetchAutomatic: boolean;
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
-  readonly leaseMs: number;
+  readonly leaseMs: number | undefined;
   readonly source: string;
   readonly version: string;
   readonly onError: (error: unknown, job: HandlerJobInfo | undefined) => void;
@@ -149,10 +148,11 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   }
   const slots = options.slots ?? WORKER_SLOTS_DEFAULT;
   const prefetch = options.prefetch ?? 0;
-  const leaseMs = options.leaseMs ?? WORKER_LEASE_MS_DEFAULT;
+  const leaseMs = options.leaseMs ?? undefined;
   checkSlots(slots);
   checkInteger("prefetch", prefetch, 0, WORKER_PREFETCH_MAX);
-  checkInteger("leaseMs", leaseMs, WORKER_LEASE_MS_MIN, WORKER_LEASE_MS_MAX);
+  if (leaseMs !== undefined)
+    checkInteger("leaseMs", leaseMs, WORKER_LEASE_MS_MIN, WORKER_LEASE_MS_MAX);
   const tasks = tasksByName(withFunctions(options));
   const {
     tasks: _tasks,

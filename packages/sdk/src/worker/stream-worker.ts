@@ -13,7 +13,11 @@ import { randomUUID } from "node:crypto";
 
 import { deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
-import { RESULT_BYTES_MAX_DEFAULT, STOP_GRACE_MS } from "../base/limits.ts";
+import {
+  RESULT_BYTES_MAX_DEFAULT,
+  STOP_GRACE_MS,
+  WORKER_LEASE_MS_DEFAULT,
+} from "../base/limits.ts";
 import { BatonClient } from "../create-client.ts";
 import type { LeasedJob, OutcomesAck, Welcome } from "../gen/baton/v1/worker.ts";
 import { AppendOutbox } from "../streams/append-outbox.ts";
@@ -68,6 +72,8 @@ class StreamWorker implements Worker {
   readonly #id = randomUUID();
   readonly #outgoing: Outgoing;
   readonly #lease = new Lease();
+  /** 0 until a server has named the default. It never changes after that: a shorter one would end before what was granted. */
+  #leaseMs: number;
   readonly #failureLog: FailureLog;
   readonly #figures: WorkerFigures;
   readonly #attempts: Attempts;
@@ -97,6 +103,7 @@ class StreamWorker implements Worker {
 
   constructor(settings: WorkerSettings, environment: WorkerEnvironment) {
     this.#settings = settings;
+    this.#leaseMs = settings.leaseMs ?? 0;
     this.#environment = environment;
     this.#failureLog = new FailureLog(settings.logger, environment.clock);
     this.#figures = new WorkerFigures(settings.tasks.keys());
@@ -129,6 +136,7 @@ class StreamWorker implements Worker {
         activation: (attempt) => this.#activation(attempt),
       },
       hasLease: () => !this.#lease.isOver(environment.clock.now()),
+      leaseMs: () => this.#leaseMs,
       pendingCommit: (attempt) =>
         this.#isWelcomed ? this.#outgoing.checkpoints.pendingOf(attempt) : undefined,
       onChange: () => this.#planFlush(),
@@ -276,13 +284,18 @@ class StreamWorker implements Worker {
       onEnd: (end) => this.#onEnd(end),
     };
     const { clock } = this.#environment;
-    const hello = helloOf(this.#settings, this.#attempts, this.#id, this.#connectionCount);
+    const hello = helloOf(this.#settings, this.#attempts, {
+      workerId: this.#id,
+      connection: this.#connectionCount,
+      leaseMs: this.#leaseMs,
+    });
     this.#session = new Session(connection, hello, clock, events, this.#leftServer);
   }
 
   #onWelcome(welcome: Welcome): void {
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
+    this.#leaseMs ||= welcome.defaultLeaseMs ?? WORKER_LEASE_MS_DEFAULT;
     this.#features = welcome.features?.split(" ") ?? [];
     this.#outgoing.appends.isServerOld = !this.#features.includes("streams");
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
@@ -395,7 +408,7 @@ class StreamWorker implements Worker {
       this.#figures.leaseLosses += 1;
       const lostCount = this.#attempts.fence();
       const message = "the lease expired: all handlers were aborted and abandoned";
-      this.#settings.logger.error(message, { lostCount, leaseMs: this.#settings.leaseMs });
+      this.#settings.logger.error(message, { lostCount, leaseMs: this.#leaseMs });
       this.#session?.abort("the lease expired");
     }
     this.#checkDone();

@@ -234,13 +234,12 @@ export const FIGURES_MS_MAX = MINUTE_MS;
 /** How long a scrape waits for new figures, until it answers with the old ones. Prometheus waits for 10 s by default. */
 export const FIGURES_WAIT_MS_MAX = 3 * SECOND_MS;
 
-/** Interval between server lease renewals. */
-export const SERVER_RENEW_MS = SECOND_MS;
 /**
- * A server that has not renewed for this long is declared dead; its workers reconnect elsewhere. Shorter than a worker's
- * default lease, so that the lease, not this, decides when their jobs run again.
+ * A server that has not renewed for this long is declared dead, unless the cluster sets another time; its workers reconnect elsewhere.
+ * Shorter than a worker's default lease, so that the lease, not this, decides when their jobs run again.
  */
-export const SERVER_DEAD_MS = 5 * SECOND_MS;
+export const SERVER_LEASE_MS_DEFAULT = 5 * SECOND_MS;
+export const SERVER_RENEWALS_PER_LEASE = 5;
 /**
  * By how much the clock of a server may differ from that of the database when it starts. Tokens expire by the clocks of servers, and
  * most live for minutes.
@@ -256,10 +255,11 @@ export const REBALANCE_INTERVAL_MS = 10 * SECOND_MS;
  */
 export const REBALANCE_TRIES = 6;
 export const REBALANCE_REST_TIMES = 60;
-/** How long a worker keeps its jobs without contact, unless it asks for another lease. */
+/** How long a worker keeps its jobs without contact, unless it or the cluster sets another time. */
 export const WORKER_LEASE_MS_DEFAULT = 7 * SECOND_MS;
-export const WORKER_LEASE_MS_MIN = 2 * SECOND_MS;
-export const WORKER_LEASE_MS_MAX = 10 * MINUTE_MS;
+/** Bounds of the leases of workers and of servers. */
+export const LEASE_MS_MIN = 2 * SECOND_MS;
+export const LEASE_MS_MAX = 10 * MINUTE_MS;
 export const HEARTBEATS_PER_LEASE = 4;
 /**
  * Interval between heartbeats of an idle worker, in leases; at most IDLE_HEARTBEAT_MS_MAX, and never shorter than with
@@ -378,7 +378,7 @@ export const RUN_DESCENDANTS_MAX = 200_000;
 export const RUN_GATHERED_BYTES_MAX = 16 * 1024 * 1024;
 
 // The server renews several times before a worker of its could count as lost.
-assert(SERVER_RENEW_MS * 2 <= WORKER_LEASE_MS_MIN);
+assert((SERVER_LEASE_MS_DEFAULT / SERVER_RENEWALS_PER_LEASE) * 2 <= LEASE_MS_MIN);
 // Running work resumes within 10 s of a crash that leaves a server. ADR 9 tells how long it takes when none is left.
 // Up to an interval each passes until a reaper sees that a server is silent, that its workers are, and that their time is over.
 assert(WORKER_LEASE_MS_DEFAULT + 3 * REAP_INTERVAL_MS < 10 * SECOND_MS);

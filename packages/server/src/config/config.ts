@@ -9,6 +9,7 @@ import { CALLS_PER_SECOND_DEFAULT, IDENTITIES_PER_ADDRESS } from "../base/limits
 import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
 import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
+import type { LeaseSettings } from "../engine/store/server.ts";
 import type { ChannelAddresses } from "../notifications/domain/channel-addresses.ts";
 import type { BucketSettings } from "../values/dispatch/bucket.ts";
 import type { PluginEntry } from "./plugin-entries.ts";
@@ -117,6 +118,7 @@ export interface Config {
   /** How long a server that was told to stop still serves calls. */
   readonly stopDelayMs: number;
   readonly clockDifferenceMsMax: number;
+  readonly leaseSettings: LeaseSettings;
   readonly databaseConnections: number;
   readonly payloadBytesMax: number;
   /** At least `payloadBytesMax`. */
@@ -244,6 +246,10 @@ export function readConfig(
     schedulingPolicy: settings.BATON_SCHEDULING_POLICY,
     stopDelayMs: settings.BATON_STOP_DELAY_MS,
     clockDifferenceMsMax: settings.BATON_CLOCK_DIFFERENCE_MS_MAX,
+    leaseSettings: {
+      serverLeaseMs: settings.BATON_CLUSTER_SERVER_LEASE_MS,
+      workerLeaseMs: settings.BATON_CLUSTER_WORKER_LEASE_MS,
+    },
     databaseConnections: settings.BATON_DATABASE_CONNECTIONS,
     payloadBytesMax: settings.BATON_PAYLOAD_BYTES_MAX,
     conductorPayloadBytesMax: Math.max(

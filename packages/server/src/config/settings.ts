@@ -15,6 +15,8 @@ import {
   CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT,
   IDEMPOTENCY_MS_DEFAULT,
   IDENTITIES_PER_ADDRESS,
+  LEASE_MS_MAX,
+  LEASE_MS_MIN,
   PAYLOAD_BYTES_MAX_DEFAULT,
   RETENTION_DAYS_MAX,
   RETENTION_DEAD_DAYS_DEFAULT,
@@ -328,6 +330,16 @@ const SETTINGS = {
     .describe(
       "Maximum clock skew between a server and the database. A server with more does not start.",
     ),
+  BATON_CLUSTER_SERVER_LEASE_MS: whole(LEASE_MS_MIN, LEASE_MS_MAX)
+    .optional()
+    .describe(
+      "Failure detection: a server that has not renewed its lease for this long is declared dead. Stored in the database, for all servers. Default: the stored value, at first 5000.",
+    ),
+  BATON_CLUSTER_WORKER_LEASE_MS: whole(LEASE_MS_MIN, LEASE_MS_MAX)
+    .optional()
+    .describe(
+      "Lease of workers that set none: how long they keep their jobs without contact. Stored in the database, for all servers. Default: the stored value, at first 7000.",
+    ),
   BATON_DATABASE_CONNECTIONS: whole(4, 500)
     .default(12)
     .describe(
@@ -521,8 +533,14 @@ export interface SettingDoc {
   readonly isReloadable: boolean;
 }
 
+let docs: readonly SettingDoc[] | undefined;
+
 /** All settings, in the order of their table. */
 export function settingDocs(): readonly SettingDoc[] {
+  return (docs ??= describeSettings());
+}
+
+function describeSettings(): readonly SettingDoc[] {
   const defaults: Readonly<Record<string, unknown>> = Settings.parse({});
   return Object.entries(SETTINGS).map(([name, schema]) => {
     const { description = "", otherKeys = [], isSecret, isReloadable } = schema.meta() ?? {};

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import { AppError } from "../base/errors.ts";
 import type { Finding } from "../base/finding.ts";
-import { SERVER_DEAD_MS } from "../base/limits.ts";
+import { SERVER_LEASE_MS_DEFAULT } from "../base/limits.ts";
 import { CONNECTIONS_MIN, connectionsTaken, connectionsWanted } from "./connection-budget.ts";
 import type { Database, Db } from "./db.ts";
 import { isWithheld } from "./errors.ts";
@@ -329,6 +329,6 @@ async function runningServers(db: Db): Promise<readonly string[]> {
     select name
       from baton.server
      where stopped_at is null
-       and renewed_at > baton.clock() - ${SERVER_DEAD_MS}::integer * interval '1 millisecond'`);
+       and renewed_at > baton.clock() - ${SERVER_LEASE_MS_DEFAULT}::integer * interval '1 millisecond'`);
   return rows.map(({ name }) => name);
 }

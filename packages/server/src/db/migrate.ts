@@ -14,7 +14,7 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../base/errors.ts";
-import { SERVER_DEAD_MS } from "../base/limits.ts";
+import { SERVER_LEASE_MS_DEFAULT } from "../base/limits.ts";
 import type { Database, Db } from "./db.ts";
 import { isConflictError, isLockTimeout } from "./errors.ts";
 import { MIGRATION_PRELUDES } from "./migration-preludes.ts";
@@ -215,7 +215,7 @@ async function hasRunningServer(db: Db): Promise<boolean> {
     select
       from baton.server
      where stopped_at is null
-       and renewed_at > baton.clock() - ${SERVER_DEAD_MS}::integer * interval '1 millisecond'
+       and renewed_at > baton.clock() - ${SERVER_LEASE_MS_DEFAULT}::integer * interval '1 millisecond'
      limit 1`);
   return servers.length > 0;
 }

@@ -30,6 +30,7 @@ import { WorkerDoor } from "./dispatch/workers/worker-door.ts";
 import { Workers } from "./dispatch/workers/workers.ts";
 import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
 import { partitionEnsure } from "./store/event.ts";
+import { leaseSettingsPut, type LeaseSettings } from "./store/server.ts";
 import type { JobOwners } from "./transactions/job-owner.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
 
@@ -61,6 +62,8 @@ export interface EngineOptions {
   readonly aroundSubmit?: AroundSubmit | undefined;
   /** Whether untidy input is refused. @default it gets a warning */
   readonly isStrict?: boolean | undefined;
+  /** Stored for the whole cluster at the start. @default the stored times stay */
+  readonly leaseSettings?: LeaseSettings | undefined;
 }
 
 /** How long a start waits for a database that is unavailable for a moment, or for a machine that is busy. */
@@ -89,6 +92,11 @@ export async function startCore(options: EngineOptions): Promise<Core> {
     if (!isLockTimeout(error) && !isUnavailable(error)) throw error;
     onError(error);
   });
+  const { leaseSettings } = options;
+  if (leaseSettings !== undefined) {
+    const changed = await atStart(options, () => leaseSettingsPut(options.leases, leaseSettings));
+    if (changed) options.logger.warn(leaseSettings, "changed the lease times of the whole cluster");
+  }
   // A row that was inserted twice is never renewed, and soon declared dead.
   const lease = await atStart(options, () =>
     ServerLease.take(options.leases, options, now, () =>
@@ -175,12 +183,10 @@ export function wireDispatch(core: Core) {
     stops,
     reports,
   };
-  const renewedAgoMs = (): number => lease.renewedAgoMs;
   const workerDoor = new WorkerDoor({
     ...core,
     ...parts,
     serverId,
-    renewedAgoMs,
     epoch: lease.epoch,
   });
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);

@@ -5,7 +5,6 @@ import {
   DELIVERY_MS_MAX,
   REAP_INTERVAL_MS,
   REBALANCE_INTERVAL_MS,
-  SERVER_RENEW_MS,
   SLOW_POLL_MS,
 } from "../base/limits.ts";
 import { requireUnrestored, type Core, type Dispatch } from "./core.ts";
@@ -116,9 +115,10 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
   const handOverOnce = async (): Promise<void> => {
     if (!lease.isValid && lease.hasOthers) workerDoor.sendAway("server_lease_lost");
   };
+  const renewalIntervalMs = (): number => lease.renewalIntervalMs;
   return {
-    renew_lease: every(SERVER_RENEW_MS, renewOnce),
-    hand_over_workers: every(SERVER_RENEW_MS, handOverOnce),
+    renew_lease: every(renewalIntervalMs, renewOnce),
+    hand_over_workers: every(renewalIntervalMs, handOverOnce),
     rebalance_workers: every(REBALANCE_INTERVAL_MS, rebalanceOnce),
   };
 }

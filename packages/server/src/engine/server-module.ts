@@ -1,5 +1,6 @@
 /** What a module hands over to the server. main.ts lists the modules, and app/start-app.ts runs them. */
 import type { DuePass } from "../base/due-service.ts";
+import type { LoopOptions } from "../base/loop.ts";
 import type { Declarations } from "../base/operation.ts";
 import type { Scope } from "../base/scope.ts";
 import type { Prune } from "./dispatch/loops/pruner.ts";
@@ -24,7 +25,7 @@ export interface Module {
 }
 
 export interface Loop {
-  readonly intervalMs: number;
+  readonly intervalMs: LoopOptions["intervalMs"];
   /** See `LoopOptions.restTimes`. */
   readonly restTimes?: number | undefined;
   /** Its one pass lasts until the server stops, and so is never overdue. */
@@ -32,7 +33,11 @@ export interface Loop {
   readonly pass: () => Promise<unknown>;
 }
 
-export function every(intervalMs: number, pass: Loop["pass"], restTimes?: number): Loop {
+export function every(
+  intervalMs: Loop["intervalMs"],
+  pass: Loop["pass"],
+  restTimes?: number,
+): Loop {
   return { intervalMs, pass, restTimes };
 }
 

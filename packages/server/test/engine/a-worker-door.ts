@@ -55,7 +55,7 @@ export async function aWorkerDoor(
     db,
     reports,
     serverId: () => serverId,
-    renewedAgoMs: () => 0,
+    lease: { workerLeaseMs: 7_000, trustedMs: 5_000, renewedAgoMs: 0 },
     owners: NO_OWNERS,
     announce: () => undefined,
     now,

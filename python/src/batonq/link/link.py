@@ -25,6 +25,8 @@ from .session import Session
 
 _TICK_S = 0.05
 _CALL_TIMEOUT_S = 30
+_LEASE_MS_DEFAULT = 7_000
+"""Of servers that name no default in their Welcome."""
 # Protobuf merges messages that follow each other.
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
 _CRASHED = "the worker's process was killed, or has crashed"
@@ -33,7 +35,7 @@ _CRASHED = "the worker's process was killed, or has crashed"
 class Link:
     def __init__(self, pipe: Pipe, pid: int, endpoint: Endpoint, hello: wire.Hello) -> None:
         self._pipe = pipe
-        self._parent = Parent(pid, hello.lease_ms / 1_000)
+        self._parent = Parent(pid, lambda: (hello.lease_ms or _LEASE_MS_DEFAULT) / 1_000)
         self._endpoint = endpoint
         self._hello = hello
         self._outgoing: Outgoing = Outgoing(lambda: self._attempts.slots.offer())
@@ -164,6 +166,9 @@ class Link:
                 self.on_shut_down()
             case "welcome":
                 self._welcomed_at = now()
+                # It never changes again: a shorter lease would end before what was granted.
+                if not self._hello.lease_ms:
+                    self._hello.lease_ms = message.welcome.default_lease_ms or _LEASE_MS_DEFAULT
                 self._attempts.disown(message.welcome.stale)
                 self._outgoing.restart(message.welcome)
                 self._pipe.send("welcome", message.welcome.SerializeToString())

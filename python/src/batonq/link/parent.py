@@ -3,6 +3,7 @@
 import math
 import os
 import signal
+from collections.abc import Callable
 from contextlib import suppress
 
 from ..pipe import now
@@ -13,7 +14,7 @@ _BLOCKED_LEASES_MAX = 100
 
 
 class Parent:
-    def __init__(self, pid: int, lease_s: float) -> None:
+    def __init__(self, pid: int, lease_s: Callable[[], float]) -> None:
         self.children: list[int] = []
         """The process groups of its isolated tasks."""
         self._pid = pid
@@ -44,7 +45,8 @@ class Parent:
             self._looked_at, self._is_suspended = now(), False
             with suppress(OSError), open(f"/proc/{self._pid}/stat", "rb") as file:
                 self._is_suspended = file.read().rpartition(b") ")[2].startswith(b"T")
-        return self._is_suspended or now() - self._asked_at > _BLOCKED_LEASES_MAX * self._lease_s
+        blocked_s = now() - self._asked_at
+        return self._is_suspended or blocked_s > _BLOCKED_LEASES_MAX * self._lease_s()
 
     def clean_up(self) -> None:
         """Kills what it has left behind."""

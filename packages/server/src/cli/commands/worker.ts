@@ -63,7 +63,7 @@ export function createCommand(): Command {
     .option("--label <key=value>", "a label; can be given several times", parsePair)
     .option(
       "--lease-ms <duration>",
-      "how long the worker keeps its jobs without contact to a server, 2s to 10m (default: 7s)",
+      "how long the worker keeps its jobs without contact to a server, 2s to 10m (default: the cluster's)",
       parseDuration,
     )
     .option("--source <name>", 'program that owns the schedules of the tasks (default: "worker")')

@@ -66,7 +66,8 @@ describe("the lease that a worker is told", () => {
     [7_000, 7_000, 0],
   ] as const) {
     it(`is ${remainingMs} of ${leaseMs} ms when its server last renewed ${renewedAgoMs} ms ago`, () => {
-      assert.equal(remainingLeaseMs(leaseMs, renewedAgoMs), remainingMs);
+      const server = { workerLeaseMs: 7_000, trustedMs: 5_000, renewedAgoMs };
+      assert.equal(remainingLeaseMs(leaseMs, server), remainingMs);
     });
   }
 });

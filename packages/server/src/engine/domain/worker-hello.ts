@@ -1,12 +1,10 @@
 /** How a worker introduces itself, and what of that is refused. */
 import { isUuid } from "../../base/job-id.ts";
 import {
+  LEASE_MS_MAX,
+  LEASE_MS_MIN,
   NAME_CHARACTERS_MAX,
-  SERVER_DEAD_MS,
   WORKER_LABELS_MAX,
-  WORKER_LEASE_MS_DEFAULT,
-  WORKER_LEASE_MS_MAX,
-  WORKER_LEASE_MS_MIN,
   WORKER_QUEUES_MAX,
   WORKER_SLOTS_MAX,
   WORKER_TASKS_MAX,
@@ -73,7 +71,7 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
     checkRange("held", hello.held.length, 0, 2 * WORKER_SLOTS_MAX + HELD_SLACK) ??
     (hello.leaseMs === 0
       ? undefined
-      : checkRange("lease_ms", hello.leaseMs, WORKER_LEASE_MS_MIN, WORKER_LEASE_MS_MAX)) ??
+      : checkRange("lease_ms", hello.leaseMs, LEASE_MS_MIN, LEASE_MS_MAX)) ??
     [hello.name, hello.host, hello.sdk, ...Object.entries(hello.labels).flat()]
       .filter((text) => text.length > NAME_CHARACTERS_MAX || !isPlain(text))
       .map((text) =>
@@ -131,16 +129,21 @@ function fault(field: string, rule: string, received: string): SpecProblem {
   return { field, message: `${field} ${rule}, got ${show(received)}` };
 }
 
-/** The lease that a worker asked for, or the default, in milliseconds. */
-export function leaseMsOf(hello: WorkerHello): number {
-  return hello.leaseMs === 0 ? WORKER_LEASE_MS_DEFAULT : hello.leaseMs;
+/** What a server knows about leases. Times are in milliseconds. */
+export interface LeaseTerms {
+  /** For workers that ask for no lease. */
+  readonly workerLeaseMs: number;
+  /** No server declares this one dead before this time has passed since its last renewal. */
+  readonly trustedMs: number;
+  /** Since the last renewal that is known to have succeeded was sent. */
+  readonly renewedAgoMs: number;
 }
 
 /**
  * How long a worker keeps its jobs from now on, in whole milliseconds. When its server stops renewing its own lease, the jobs
  * are taken back when the server counts as dead and the worker's lease has passed since the last renewal.
  */
-export function remainingLeaseMs(leaseMs: number, renewedAgoMs: number): number {
-  const serverMs = Math.max(leaseMs, SERVER_DEAD_MS) - renewedAgoMs;
+export function remainingLeaseMs(leaseMs: number, server: LeaseTerms): number {
+  const serverMs = Math.max(leaseMs, server.trustedMs) - server.renewedAgoMs;
   return Math.max(0, Math.floor(Math.min(leaseMs, serverMs)));
 }

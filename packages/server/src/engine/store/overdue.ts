@@ -22,18 +22,12 @@ const LEASES_MAX = 10_000;
  * Returns the leases that may run out.
  *
  * @param ownId the caller's own server, which is left out
- * @param serverLeaseMs how long a server may stay without renewal
  */
-export function leaseFind(
-  db: Db,
-  ownId: number,
-  serverLeaseMs: number,
-): Promise<readonly RunningLease[]> {
+export function leaseFind(db: Db, ownId: number): Promise<readonly RunningLease[]> {
   return db.query(
     sql`
     select kind, id, version, lease_ms, date_part('epoch', baton.clock() - changed_at) * 1000 as clock_ms
-      from (select 'server' as kind, id, xmin::text::bigint as version, ${serverLeaseMs}::integer as lease_ms,
-                   renewed_at as changed_at
+      from (select 'server' as kind, id, xmin::text::bigint as version, lease_ms, renewed_at as changed_at
               from baton.server
              where stopped_at is null and id <> ${ownId}
              union all

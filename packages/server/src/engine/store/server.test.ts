@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { aDatabase } from "../../../test/database.ts";
-import { until } from "../../../test/until.ts";
+import { untilLockWaits } from "../../../test/lock-waits.ts";
 import { sql } from "../../db/sql.ts";
 import { leadershipHolder } from "./leadership.ts";
 import { originAdopt } from "./lineage.ts";
@@ -16,6 +16,7 @@ describe("a server that stops", () => {
       grpcAddress: undefined,
       httpAddress: undefined,
       nowMs: 0,
+      leaseMs: 5_000,
       originId: await originAdopt(db),
     };
     await serverRenew(db, serverId, facts);
@@ -24,11 +25,7 @@ describe("a server that stops", () => {
       // In the order of a renewal.
       await tx.query(sql`select from baton.server where id = ${serverId} for update`);
       const stopping = serverStop(db, serverId);
-      await until(async () => {
-        const waiting = await db.query(sql`
-          select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`);
-        return waiting.length > 0;
-      });
+      await untilLockWaits(db);
       assert.equal(await leadershipHolder(tx), serverId);
       return { stopping };
     });

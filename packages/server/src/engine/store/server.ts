@@ -1,4 +1,6 @@
 /** Statements about servers, which lease their workers. The lease protocol stands in job-lease.ts. */
+import assert from "node:assert/strict";
+
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import type { ServerView } from "../domain/views/server-view.ts";
@@ -15,10 +17,24 @@ export interface ServerFacts {
   readonly nowMs: number;
   /** Of the database that it has joined. */
   readonly originId: string | null;
+  /** The lease that it counts on. Its row never has a shorter one, so a lost response does no harm. */
+  readonly leaseMs: number;
+}
+
+/** Lease times of the cluster, in milliseconds. Absent: unchanged. */
+export interface LeaseSettings {
+  readonly serverLeaseMs?: number | undefined;
+  readonly workerLeaseMs?: number | undefined;
+}
+
+/** The lease times that the cluster has stored. */
+export interface StoredLeases {
+  readonly server_lease_ms: number;
+  readonly worker_lease_ms: number;
 }
 
 /** What a server hears when it says that it is alive. */
-export interface Renewal {
+export interface Renewal extends StoredLeases {
   /** How many others are alive. */
   readonly other_count: number;
   /** Of its leadership; null when another one leads. */
@@ -31,8 +47,27 @@ export interface Renewal {
   readonly is_synchronous: boolean;
 }
 
+/** @returns whether a stored time has changed */
+export async function leaseSettingsPut(db: Db, settings: LeaseSettings): Promise<boolean> {
+  const { serverLeaseMs = null, workerLeaseMs = null } = settings;
+  const rows = await db.query(sql`
+    update baton.lease_setting
+       set server_lease_ms = coalesce(${serverLeaseMs}::integer, server_lease_ms),
+           worker_lease_ms = coalesce(${workerLeaseMs}::integer, worker_lease_ms)
+     where server_lease_ms <> ${serverLeaseMs}::integer or worker_lease_ms <> ${workerLeaseMs}::integer
+    returning 1`);
+  return rows.length > 0;
+}
+
+export async function leaseSettingsGet(db: Db): Promise<StoredLeases> {
+  const [row] = await db.query<StoredLeases>(sql`
+    select server_lease_ms, worker_lease_ms from baton.lease_setting`);
+  assert(row !== undefined, "the migration inserts the row");
+  return row;
+}
+
 /**
- * Books a new start of a server.
+ * Books a new start of a server, with the default lease until its first renewal.
  *
  * @param formerId of the same process before it was declared dead: a drained server stays drained
  * @returns its id
@@ -56,7 +91,7 @@ export async function serverStart(
 export function serverRenew(
   db: Db,
   serverId: number,
-  { grpcAddress, httpAddress, nowMs, originId }: ServerFacts,
+  { grpcAddress, httpAddress, nowMs, originId, leaseMs }: ServerFacts,
 ): Promise<readonly Renewal[]> {
   return db.query(
     sql`
@@ -64,11 +99,13 @@ export function serverRenew(
       update baton.server
          set renewed_at = baton.clock(),
              renewal_count = renewal_count + 1,
+             lease_ms = greatest(server_lease_ms, ${leaseMs}::integer),
              grpc_address = ${grpcAddress ?? null}::text,
              http_address = ${httpAddress ?? null}::text,
              clock_ahead_ms = ${nowMs}::bigint - (extract(epoch from clock_timestamp()) * 1000)::bigint
+        from baton.lease_setting
        where id = ${serverId} and stopped_at is null and baton.origin_id() = ${originId}::uuid
-      returning id, name, started_at, is_draining, renewal_count
+      returning id, name, started_at, is_draining, renewal_count, server_lease_ms, worker_lease_ms
     ),
     taken as (
       update baton.leadership
@@ -83,7 +120,7 @@ export function serverRenew(
              where other.stopped_at is null and other.id <> renewed.id) as other_count,
            coalesce((select term from taken),
                     (select term from baton.leadership where server_id = renewed.id)) as term,
-           is_draining, renewal_count,
+           is_draining, renewal_count, server_lease_ms, worker_lease_ms,
            current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') <> 'local' as is_synchronous,
            -- One that was killed does not renew any more.
            exists (select from baton.server as other

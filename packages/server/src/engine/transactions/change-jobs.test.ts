@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { until } from "../../../../../test/until.ts";
+import { untilLockWaits } from "../../../test/lock-waits.ts";
 import { beforeStatement } from "../../../test/before-statement.ts";
 import { aDatabase } from "../../../test/database.ts";
 import {
@@ -274,12 +274,7 @@ describe("changing jobs", () => {
     const cancelling = await db.transaction(async (tx) => {
       await tx.query(sql`select from baton.job where id = ${id} for update`);
       const started = cancelJobs(db, NO_OWNERS, 1, { queue: "held" }, undefined, undefined);
-      await until("a statement that waits for the lock", 120_000, async () => {
-        const [waiting] = await db.query(sql`
-          select pid from pg_stat_activity
-           where datname = current_database() and wait_event_type = 'Lock'`);
-        return waiting;
-      });
+      await untilLockWaits(db);
       return { started };
     });
 

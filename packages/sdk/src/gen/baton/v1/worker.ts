@@ -92,7 +92,7 @@ export interface Hello {
   pid: number;
   /** "sdk-name/version". */
   sdk: string;
-  /** How long the worker keeps its jobs without contact, 2,000 to 600,000 ms. 0 means the default, 7,000. */
+  /** How long the worker keeps its jobs without contact, 2,000 to 600,000 ms. 0 means the default of the cluster. */
   leaseMs: number;
   /** Attempts that this worker still runs or whose outcomes were not acknowledged. */
   held: HeldAttempt[];
@@ -163,7 +163,11 @@ export interface Welcome {
     | string
     | undefined;
   /** Largest result with its stored values. Absent: the server knows no stored or encoded values. */
-  valueBytesMax?: number | undefined;
+  valueBytesMax?:
+    | number
+    | undefined;
+  /** The default of the cluster, if Hello.lease_ms was 0. The worker must ask for it in every later Hello. Absent: 7,000. */
+  defaultLeaseMs?: number | undefined;
 }
 
 export interface LeasedJobs {
@@ -1514,6 +1518,7 @@ function createBaseWelcome(): Welcome {
     idleHeartbeatIntervalMs: 0,
     features: undefined,
     valueBytesMax: undefined,
+    defaultLeaseMs: undefined,
   };
 }
 
@@ -1545,6 +1550,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.valueBytesMax !== undefined) {
       writer.uint32(96).int32(message.valueBytesMax);
+    }
+    if (message.defaultLeaseMs !== undefined) {
+      writer.uint32(104).int32(message.defaultLeaseMs);
     }
     return writer;
   },
@@ -1634,6 +1642,14 @@ export const Welcome: MessageFns<Welcome> = {
             message.valueBytesMax = reader.int32();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.defaultLeaseMs = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1660,6 +1676,7 @@ export const Welcome: MessageFns<Welcome> = {
     message.idleHeartbeatIntervalMs = object.idleHeartbeatIntervalMs ?? 0;
     message.features = object.features ?? undefined;
     message.valueBytesMax = object.valueBytesMax ?? undefined;
+    message.defaultLeaseMs = object.defaultLeaseMs ?? undefined;
     return message;
   },
 };

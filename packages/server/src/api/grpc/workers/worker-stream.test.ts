@@ -137,6 +137,7 @@ describe("WorkerService.Connect", () => {
       server: "the server",
       heartbeatIntervalMs: 1_000,
       idleHeartbeatIntervalMs: 8_000,
+      defaultLeaseMs: undefined,
       features: "streams messages step-limits",
       valueBytesMax: 0,
       stale: [presented],

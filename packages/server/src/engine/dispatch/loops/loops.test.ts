@@ -5,6 +5,7 @@ import { before, describe, it, type TestContext } from "node:test";
 import { aStoppedClock } from "../../../../test/a-clock.ts";
 import { aDatabase } from "../../../../test/database.ts";
 import { aLane, aQueuedJob, aRunningJob, aWorker } from "../../../../test/engine/a-job.ts";
+import { untilLockWaits } from "../../../../test/lock-waits.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
@@ -12,6 +13,7 @@ import { sql } from "../../../db/sql.ts";
 import { eventFloor } from "../../store/event.ts";
 import { jobSucceed } from "../../store/jobs/job-finish.ts";
 import { jobGet } from "../../store/jobs/job-read.ts";
+import { leaseSettingsPut } from "../../store/server.ts";
 import { workerDetach } from "../../store/worker.ts";
 import { changeLeader, drainServer } from "../../transactions/change-cluster.ts";
 import { NO_OWNERS } from "../../transactions/job-owner.ts";
@@ -171,6 +173,21 @@ describe("background duties", () => {
       });
     }
 
+    for (const serverLeaseMs of [2_000, 30_000]) {
+      it(`declares a server dead after the cluster's lease of ${serverLeaseMs} ms`, async (t) => {
+        const { own, passAt } = await aReaper(t);
+        await leaseSettingsPut(own, { serverLeaseMs });
+        const other = await ServerLease.take(own, IDENTITY, () => 0);
+        await other.renew();
+
+        await passAt(0, serverLeaseMs - 1);
+        assert.equal(await other.renew(), true);
+
+        await passAt(serverLeaseMs, 2 * serverLeaseMs);
+        assert.equal(await other.renew(), false);
+      });
+    }
+
     it("leaves a server alone that renewed while this one was halted", async (t) => {
       const { own, halt, passAt } = await aReaper(t);
       const other = await ServerLease.take(own, IDENTITY, () => 0);
@@ -191,11 +208,7 @@ describe("background duties", () => {
       await renewal.query("update baton.server set renewed_at = now() where id = $1", [other.id]);
 
       const pass = passAt(60_000);
-      await until(async () => {
-        const waiting = await own.query(sql`
-          select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`);
-        return waiting.length > 0;
-      });
+      await untilLockWaits(own);
       await renewal.query("commit");
       await renewal.end();
       await pass;

@@ -1,5 +1,5 @@
 /** Takes back what lost workers held. Safe on every server at the same time. */
-import { REAP_INTERVAL_MS, SERVER_DEAD_MS, WORKER_LEASE_MS_MIN } from "../../../base/limits.ts";
+import { LEASE_MS_MIN, REAP_INTERVAL_MS } from "../../../base/limits.ts";
 import { only } from "../../../db/among.ts";
 import { runApart } from "./run-apart.ts";
 import type { Database } from "../../../db/db.ts";
@@ -12,7 +12,7 @@ import { reapGoneWorker, reapWorker } from "../../transactions/sweep.ts";
 import { LeaseWatch, type WatchedLease } from "./lease-watch.ts";
 
 /** Pause after a look that found no lease that could run out. Detaching a worker ends it, with {@link Reaper.wake}. */
-const REST_MS = WORKER_LEASE_MS_MIN - REAP_INTERVAL_MS;
+const REST_MS = LEASE_MS_MIN - REAP_INTERVAL_MS;
 
 /** Lost workers handled by one pass. */
 const WORKERS_PER_PASS = 1_000;
@@ -64,7 +64,7 @@ export class Reaper {
   }
 
   #look({ db, serverId }: ReapOptions): Promise<readonly WatchedLease[]> {
-    return this.#watch.look(() => leaseFind(db, serverId, SERVER_DEAD_MS));
+    return this.#watch.look(() => leaseFind(db, serverId));
   }
 }
 

@@ -1,9 +1,17 @@
 /** This server's own lease: a row that it renews. A server that finds it not renewed declares the server dead. */
-import { SERVER_DEAD_MS } from "../../../base/limits.ts";
+import { SERVER_LEASE_MS_DEFAULT, SERVER_RENEWALS_PER_LEASE } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { isUnavailable } from "../../../db/errors.ts";
+import type { LeaseTerms } from "../../domain/worker-hello.ts";
 import type { Lineage } from "../../store/lineage.ts";
-import { serverRenew, serverStart, serverStop, type Renewal } from "../../store/server.ts";
+import {
+  leaseSettingsGet,
+  serverRenew,
+  serverStart,
+  serverStop,
+  type Renewal,
+  type StoredLeases,
+} from "../../store/server.ts";
 import { adoptLineage, followLineage, type Restore } from "../../transactions/lineage.ts";
 
 export interface ServerIdentity {
@@ -18,7 +26,7 @@ export interface ServerAddresses {
   readonly httpAddress: string | undefined;
 }
 
-export class ServerLease {
+export class ServerLease implements LeaseTerms {
   readonly #db: Database;
   readonly #identity: ServerIdentity;
   readonly #now: () => number;
@@ -26,6 +34,7 @@ export class ServerLease {
   #id: number;
   #renewedAtMs: number;
   #renewal: Renewal | undefined;
+  #stored: StoredLeases;
   #addresses: ServerAddresses = { grpcAddress: undefined, httpAddress: undefined };
 
   /** Books the start of this server. */
@@ -37,9 +46,10 @@ export class ServerLease {
   ): Promise<ServerLease> {
     const lineage = await adoptLineage(db);
     if (lineage.isNew) onRestored?.();
+    const stored = await leaseSettingsGet(db);
     const sentAtMs = now();
     const id = await serverStart(db, identity.name, identity.version);
-    return new ServerLease(db, identity, now, lineage, id, sentAtMs);
+    return new ServerLease(db, identity, now, lineage, id, sentAtMs, stored);
   }
 
   private constructor(
@@ -49,6 +59,7 @@ export class ServerLease {
     lineage: Lineage,
     id: number,
     renewedAtMs: number,
+    stored: StoredLeases,
   ) {
     this.#db = db;
     this.#identity = identity;
@@ -56,6 +67,7 @@ export class ServerLease {
     this.#lineage = lineage;
     this.#id = id;
     this.#renewedAtMs = renewedAtMs;
+    this.#stored = stored;
   }
 
   /** Another one after each time it was lost. */
@@ -63,14 +75,26 @@ export class ServerLease {
     return this.#id;
   }
 
-  /** Milliseconds since the last renewal that is known to have succeeded was sent. */
+  get workerLeaseMs(): number {
+    return this.#stored.worker_lease_ms;
+  }
+
+  /** At most the default: a new row has that, and older servers judge every server by it. */
+  get trustedMs(): number {
+    return Math.min(this.#stored.server_lease_ms, SERVER_LEASE_MS_DEFAULT);
+  }
+
+  get renewalIntervalMs(): number {
+    return this.trustedMs / SERVER_RENEWALS_PER_LEASE;
+  }
+
   get renewedAgoMs(): number {
     return this.#now() - this.#renewedAtMs;
   }
 
   /** Whether the database has renewed it lately. */
   get isValid(): boolean {
-    return this.renewedAgoMs < SERVER_DEAD_MS;
+    return this.renewedAgoMs < this.trustedMs;
   }
 
   /** See {@link Lineage.epoch}. */
@@ -117,10 +141,12 @@ export class ServerLease {
       ...this.#addresses,
       nowMs: Date.now(),
       originId: this.#lineage.originId,
+      leaseMs: this.trustedMs,
     });
     if (renewal === undefined) return false;
     this.#renewedAtMs = sentAtMs;
     this.#renewal = renewal;
+    this.#stored = renewal;
     return true;
   }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { before, describe, it, type TestContext } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 
-import { aDatabase, useOwnServer } from "../../../../test/database.ts";
+import { aDatabase } from "../../../../test/database.ts";
 import { aLane, aNewJob } from "../../../../test/engine/a-job.ts";
 import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
@@ -16,9 +16,6 @@ const LARGE_BYTES = 64 * 2 ** 20;
 const WITHOUT_REST = 0;
 
 describe("Vacuumer", () => {
-  // The transactions of other tests would make a snapshot old.
-  before(useOwnServer);
-
   it("leaves a table with few dead rows alone", async (t) => {
     const { db, vacuumer } = await aVacuumer(t);
     await leaveDeadRows(db, 1_000);

@@ -3,7 +3,7 @@ import { LOG_LINES_PER_ATTEMPT_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type NewLogLine } from "../../domain/job.ts";
-import { remainingLeaseMs } from "../../domain/worker-hello.ts";
+import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
 import { secretInputs } from "../../store/secret.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
@@ -18,8 +18,7 @@ export interface ConnectionParts {
   readonly outcomes: Outcomes;
   readonly reports: Reports;
   readonly now: () => number;
-  /** How long ago this server last renewed its own lease, in milliseconds. */
-  readonly renewedAgoMs: () => number;
+  readonly lease: LeaseTerms;
   readonly take: (jobId: string) => Promise<number | undefined>;
   readonly refer: (ref: AttemptRef) => Promise<void>;
   readonly onTransfer: (held: HeldAttempt, isUnderWay: boolean) => void;
@@ -158,7 +157,7 @@ export class WorkerConnection {
     const { figures, isLost } = this.#parts.session;
     if (figures !== undefined) figures[isLost ? "lateHeartbeats" : "heartbeats"] += 1;
     if (isLost) return 0;
-    return remainingLeaseMs(this.#parts.session.leaseMs, this.#parts.renewedAgoMs());
+    return remainingLeaseMs(this.#parts.session.leaseMs, this.#parts.lease);
   }
 
   /** Resolves when there is room for what the worker says next; `undefined` when there is now. */

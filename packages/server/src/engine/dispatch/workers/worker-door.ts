@@ -16,8 +16,8 @@ import { surplusWorkers } from "../../domain/surplus-workers.ts";
 import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
 import {
   checkHello,
-  leaseMsOf,
   remainingLeaseMs,
+  type LeaseTerms,
   type WorkerHello,
 } from "../../domain/worker-hello.ts";
 import { nameCounts, taskPut } from "../../store/lane.ts";
@@ -57,7 +57,7 @@ export interface WorkerDoorOptions {
   readonly outcomes: Outcomes;
   readonly reports: Reports;
   readonly serverId: () => number;
-  readonly renewedAgoMs: () => number;
+  readonly lease: LeaseTerms;
   /** Of the database's lineage. @default 0 */
   readonly epoch?: number;
   readonly owners: JobOwners;
@@ -71,6 +71,8 @@ export interface WorkerDoorOptions {
 export interface WorkerWelcome {
   /** How long its lease lasts, in milliseconds, counted from when it sent its hello. */
   readonly leaseMs: number;
+  /** The whole lease of a worker that has asked for none. */
+  readonly defaultLeaseMs?: number;
   readonly heartbeatIntervalMs: number;
   /** While it holds nothing. */
   readonly idleHeartbeatIntervalMs: number;
@@ -160,7 +162,7 @@ export class WorkerDoor {
         ),
       );
     }
-    const leaseMs = leaseMsOf(hello);
+    const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
     const { [VALUES_LABEL]: _claimed, ...own } = hello.labels;
     const labels = hello.knowsValues === true ? { ...own, [VALUES_LABEL]: "true" } : own;
     const { serverId } = this.#options;
@@ -218,7 +220,8 @@ export class WorkerDoor {
           : hello.held;
       await workers.join(session, tasks, queues, held, (stale) =>
         onWelcome({
-          leaseMs: remainingLeaseMs(leaseMs, this.#options.renewedAgoMs()),
+          leaseMs: remainingLeaseMs(leaseMs, this.#options.lease),
+          ...(hello.leaseMs === 0 && { defaultLeaseMs: leaseMs }),
           heartbeatIntervalMs: heartbeatIntervalMs(leaseMs),
           idleHeartbeatIntervalMs: idleHeartbeatIntervalMs(leaseMs),
           stale,
@@ -345,7 +348,7 @@ export class WorkerDoor {
   }
 
   #connection(session: WorkerSession, secrets: WorkerSecrets): WorkerConnection {
-    const { db, owners, outcomes, reports, workers, renewedAgoMs, now, announce } = this.#options;
+    const { db, owners, outcomes, reports, workers, lease, now, announce } = this.#options;
     return new WorkerConnection({
       db,
       session,
@@ -353,7 +356,7 @@ export class WorkerDoor {
       outcomes,
       reports,
       now,
-      renewedAgoMs,
+      lease,
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       refer: (ref) => referToNewerWorker(this.#options, session, ref),
       onTransfer: (held, isUnderWay) => workers.noteTransfer(held, isUnderWay, now()),
