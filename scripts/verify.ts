@@ -40,21 +40,25 @@ const gates = await chooseGates(flags);
 if (gates.length === 0) command.error("No gate has such a name.");
 const failed = [
   ...(await runGates([...gates])),
-  ...(flags.tests ? await runTests(command.args) : []),
+  ...(flags.tests ? await runTests([...command.args, ...shardArguments(flags)]) : []),
 ];
 if (failed.length > 0) {
   console.error(`\nverify failed: ${failed.join(", ")}`);
   process.exitCode = 1;
 }
 
+function shardArguments({ shard }: Flags): readonly string[] {
+  return shard === undefined ? [] : [`--shard=${shard.number}/${shard.count}`];
+}
+
 async function chooseGates({ only, except = [], ...selection }: Flags): Promise<readonly Gate[]> {
   const install = (await selectionsOf(root, selection)).find(
     ({ suite }) => suite === INSTALL_SUITE,
   );
-  if (install !== undefined) console.log(install.text);
+  for (const line of install?.lines ?? []) console.log(line);
   const all: readonly Gate[] = GATES;
   if (only !== undefined) return all.filter(({ name }) => name.startsWith(only));
-  const omitted = [...except, install?.isSelected === false ? "release" : "packages"];
+  const omitted = [...except, install?.selected.length === 0 ? "release" : "packages"];
   return all
     .filter(({ isForCi }) => isForCi !== true || process.env["CI"] === "true")
     .filter(({ name }) => !omitted.some((start) => name.startsWith(start)));

@@ -9,6 +9,9 @@ import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { changedFiles } from "./changed-files.ts";
 
 const IDENTITY = ["-c", "user.name=test", "-c", "user.email=test@example.invalid"];
+const { PATH } = process.env;
+
+const dateOf = (hour: number): string => `${1_700_000_000 + hour * 3_600} +0000`;
 
 /** Ten commits in one hour, each with a file such as `new-3`. */
 const tenAt = (hour: number, name: string): Record<string, number> =>
@@ -18,16 +21,16 @@ const tenAt = (hour: number, name: string): Record<string, number> =>
 function aRepository(t: TestContext, hours: Readonly<Record<string, number>>) {
   const root = aDirectory(t);
   const git = (hour: number, ...args: readonly string[]): void => {
-    const date = `${1_700_000_000 + hour * 3_600} +0000`;
-    const env = { PATH: process.env["PATH"], GIT_COMMITTER_DATE: date };
+    const env = { PATH, GIT_COMMITTER_DATE: dateOf(hour) };
     execFileSync("git", [...IDENTITY, ...args], { cwd: root, env, stdio: "pipe" });
   };
   const commit = (more: Readonly<Record<string, number>>): void => {
-    for (const [file, hour] of Object.entries(more)) {
-      writeFileSync(join(root, file), file);
-      git(hour, "add", file);
-      git(hour, "commit", `--message=${file}`);
-    }
+    // One shell for all: starting a process from this large one is slow.
+    const script = Object.entries(more).map(
+      ([file, hour]) =>
+        `echo ${file} >${file} && git add ${file} && GIT_COMMITTER_DATE='${dateOf(hour)}' git ${IDENTITY.join(" ")} commit -m ${file}`,
+    );
+    execFileSync("sh", ["-c", script.join(" && ")], { cwd: root, env: { PATH }, stdio: "pipe" });
   };
   git(0, "init", "--initial-branch=main");
   commit(hours);
@@ -100,6 +103,25 @@ describe("recent changes", () => {
       "node_modules/updated",
       "package-lock.json",
     ]);
+  });
+
+  it("are those that the upstream lacks, once the clone has any", async (t) => {
+    const { root, git, commit, changed } = aRepository(t, {
+      old: 0,
+      pushed: 9,
+      ...tenAt(10, "new"),
+    });
+    git(10, "branch", "upstream");
+    git(10, "branch", "--set-upstream-to=upstream");
+    writeFileSync(join(root, "untracked"), "");
+    assert.deepEqual(await changed(), ["pushed", "untracked"]);
+
+    writeFileSync(join(root, "old"), "edited");
+    assert.deepEqual(await changed(), ["old", "untracked"]);
+
+    git(10, "restore", "old");
+    commit({ local: 11 });
+    assert.deepEqual(await changed(), ["local", "untracked"]);
   });
 
   it("start at a given revision, which must exist", async (t) => {

@@ -14,14 +14,16 @@ export type Changes =
   | {
       readonly kind: "known";
       readonly base: string;
+      readonly head: string;
       /** Relative to the root. A dependency that was added, removed or updated is here as its folder, such as `node_modules/pg`. */
       readonly files: readonly string[];
     }
   | { readonly kind: "unknown"; readonly reason: string };
 
 /**
- * Compares the working tree, untracked files included, with a base. By default that is the last commit that is more than four
- * hours older than each of the ten newest. The current time plays no part, so a commit always gets the same answer.
+ * Compares the working tree, untracked files included, with a base. By default that is the upstream branch, if the clone has work that
+ * the upstream lacks. Otherwise, as in CI, it is the last commit that is more than four hours older than each of the ten newest. The
+ * current time plays no part, so a commit always gets the same answer.
  *
  * @param since a revision; the base is then where HEAD has branched off from it
  * @throws LaunchError if `since` is unknown or shares no history with HEAD
@@ -33,9 +35,11 @@ export async function changedFiles(root: string, since?: string): Promise<Change
   );
   if (place === "true") return { kind: "unknown", reason: "the clone is shallow" };
   if (place !== "false") return { kind: "unknown", reason: "this is not a git clone" };
-  const base = await (since === undefined
-    ? defaultBase(root)
-    : git(root, "merge-base", since, "HEAD"));
+  const head = await git(root, "rev-parse", "HEAD");
+  const base =
+    since === undefined
+      ? ((await upstreamBase(root, head)) ?? (await recentBase(root)))
+      : await git(root, "merge-base", since, "HEAD");
   if (base === undefined) return { kind: "unknown", reason: "all commits are recent" };
   const lists = [
     await git(root, "diff", "--name-only", "--no-renames", "-z", base, "--"),
@@ -43,7 +47,7 @@ export async function changedFiles(root: string, since?: string): Promise<Change
   ];
   const files = lists.flatMap((list) => list.split("\0")).filter((file) => file !== "");
   const packages = files.includes(LOCK_FILE) ? await changedPackages(root, base) : [];
-  return { kind: "known", base, files: [...files, ...packages] };
+  return { kind: "known", base, head, files: [...files, ...packages] };
 }
 
 async function changedPackages(root: string, base: string): Promise<readonly string[]> {
@@ -61,7 +65,14 @@ function versionsOf(lock: string): ReadonlyMap<string, string | undefined> {
   return new Map(Object.entries(packages).map(([path, { version }]) => [path, version]));
 }
 
-async function defaultBase(root: string): Promise<string | undefined> {
+async function upstreamBase(root: string, head: string): Promise<string | undefined> {
+  const base = await git(root, "merge-base", "@{upstream}", "HEAD").catch(() => undefined);
+  // Without untracked files: one that a tool has left in CI must not hide the submitted commits.
+  const isEdited = (await git(root, "status", "--porcelain", "--untracked-files=no")) !== "";
+  return base !== head || isEdited ? base : undefined;
+}
+
+async function recentBase(root: string): Promise<string | undefined> {
   // First parents only: a merged branch is as recent as its merge.
   const log = await git(root, "log", "--first-parent", "--format=%H %ct");
   const commits = log.split("\n").map((line) => {

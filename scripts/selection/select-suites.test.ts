@@ -3,19 +3,23 @@ import { globSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 
-import { isSlow } from "../test-files.ts";
+import { chooseFiles, isSlow } from "../test-files.ts";
 import type { Changes } from "./changed-files.ts";
-import { selectSuites, type Selection } from "./select-suites.ts";
+import { readSuites, ROTATION_TURNS, selectSuites, type Selection } from "./select-suites.ts";
+import { filesToRun } from "./selection-flags.ts";
 import { COMMON_INPUTS, SUITES } from "./suites.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
+const FILES = readSuites(ROOT);
 const ALL = SUITES.map(({ name }) => name);
 
-const select = (changes: Changes): readonly Selection[] => selectSuites(ROOT, changes);
-const after = (...files: readonly string[]): readonly Selection[] =>
-  select({ kind: "known", base: "0123456789abcdef", files });
-const namesOf = (selections: readonly Selection[]): readonly string[] =>
-  selections.filter(({ isSelected }) => isSelected).map(({ suite }) => suite.name);
+const select = (changes: Changes): readonly Selection[] => selectSuites(FILES, changes);
+const inTurn = (turn: number, ...files: readonly string[]): readonly Selection[] =>
+  select({ kind: "known", base: "0123456789abcdef", head: `0000000${turn}`, files });
+const namesOf = (selections: readonly Selection[], reason: RegExp): readonly string[] =>
+  selections
+    .filter(({ lines }) => lines.some((line) => reason.test(line)))
+    .map(({ suite }) => suite.name);
 
 /** Example: `a/{b,c}` gives `a/b` and `a/c`. */
 function alternativesOf(pattern: string): readonly string[] {
@@ -27,7 +31,7 @@ function alternativesOf(pattern: string): readonly string[] {
 describe("the selection of suites", () => {
   const cases: Readonly<Record<string, readonly string[]>> = {
     "packages/server/test/database.ts": [],
-    "packages/server/src/engine/domain/job.ts": [],
+    "packages/server/src/engine/domain/job.ts": ["engine", "fault injection"],
     "packages/server/src/access/dispatch/verify-token.test.ts": [],
     "packages/server/src/kafka/deleted-file.ts": ["Kafka"],
     "packages/server/test/kafka.slow.test.ts": ["Kafka"],
@@ -41,29 +45,72 @@ describe("the selection of suites", () => {
   };
   for (const [file, names] of Object.entries(cases)) {
     it(`runs ${names.length} for a change of ${file}`, () => {
-      assert.deepEqual(namesOf(after(file)), names);
+      assert.deepEqual(namesOf(inTurn(0, file), /^Selected: .* has changed\)$/), names);
     });
   }
 
   it("runs all when the changes are unknown", () => {
-    assert.deepEqual(namesOf(select({ kind: "unknown", reason: "the clone is shallow" })), ALL);
+    const selections = select({ kind: "unknown", reason: "the clone is shallow" });
+
+    assert.deepEqual(namesOf(selections, /^Selected: [^:]* \(the clone is shallow\)$/), ALL);
   });
 
-  it("says why a suite runs or does not", () => {
-    const [install, image] = after("deploy/Dockerfile");
+  it("says why a suite runs, and names what does not", () => {
+    const lines = inTurn(0, "deploy/Dockerfile").flatMap((selection) => selection.lines);
 
-    assert.equal(install?.text, "NOT RUN: install (no input has changed since 01234567)");
-    assert.equal(image?.text, "Selected: image (deploy/Dockerfile has changed)");
-  });
-
-  it("never omits a fast test, or one of upgrades, isolation, leaks, kills or bad items", () => {
-    const omitted = after().flatMap(({ files }) => files);
-
-    const always = /upgrade|isolation|leaks|kill|torture|bad-items/;
-    assert.deepEqual(
-      omitted.filter((file) => !isSlow(file) || always.test(file)),
-      [],
+    assert.ok(lines.includes("Selected: image (deploy/Dockerfile has changed)"));
+    assert.match(
+      lines.join("\n"),
+      /^NOT RUN: command line: \w.* \(no input has changed since 01234567\)$/m,
     );
+    assert.match(lines.join("\n"), /^Selected: command line: \w.* \(in rotation\)$/m);
+  });
+
+  it("runs each unchanged file in exactly one turn of the rotation", () => {
+    const turns = Array.from({ length: ROTATION_TURNS }, (_, turn) => inTurn(turn));
+    const all = select({ kind: "unknown", reason: "" }).flatMap(({ selected }) => selected);
+
+    const ran = turns.flat().flatMap(({ selected }) => selected);
+
+    assert.deepEqual(ran.toSorted(), [...new Set(all)].toSorted());
+  });
+
+  it("always runs the fast tier, and the core of upgrades, access, kills and effects", () => {
+    const optional = inTurn(0).flatMap(({ selected, omitted }) => [...selected, ...omitted]);
+
+    const core = chooseFiles(ROOT, "slow", []).filter((file) => !optional.includes(file));
+
+    assert.deepEqual(
+      optional.filter((file) => !isSlow(file)),
+      ["scripts/release.ts"],
+    );
+    // A new slow file belongs to a suite, or here.
+    assert.deepEqual(
+      core.map((file) => file.replace(/^.*test\/|(\.slow)?\.test\.ts$/g, "")).toSorted(),
+      [
+        "access/isolation",
+        "access/leaks",
+        "functions/function-kills",
+        "functions/function-model",
+        "torture/kill",
+        "torture/rounds",
+        "upgrade/from-3ab34cf7",
+        "upgrade/from-3ad186d",
+        "upgrade/from-7599a007",
+        "upgrade/function-histories",
+        "upgrade/rolling",
+        "upgrade/untidy-programs",
+      ],
+    );
+  });
+
+  it("gives each selected file to exactly one shard", () => {
+    const [files, selections] = [chooseFiles(ROOT, "all", []), inTurn(0)];
+
+    const shards = [1, 2, 3].map((number) => filesToRun(files, selections, { number, count: 3 }));
+
+    assert.deepEqual(shards.flat().toSorted(), filesToRun(files, selections).toSorted());
+    assert.ok(shards.every((shard) => shard.length > 0));
   });
 
   it("has no pattern, and no alternative in one, that matches no file", () => {

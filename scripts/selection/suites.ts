@@ -1,10 +1,13 @@
-/** The checks that `--changed` runs only when their inputs have changed. Every test file and gate that is not here always runs. */
+/**
+ * The checks that `--changed` runs when their inputs have changed, and otherwise in rotation. Every test file and gate that is not
+ * here always runs.
+ */
 
 export interface Suite {
   readonly name: string;
   /** Globs of its test files. These, and the test helpers that only suites import, are inputs too. */
   readonly tests: readonly string[];
-  /** Globs of the files whose faults only this suite would find; `node_modules/pg` stands for the locked version of `pg`. */
+  /** Globs of the modules that it tests; `node_modules/pg` stands for the locked version of `pg`. */
   readonly inputs: readonly string[];
   /** What its tests install. */
   readonly debianPackages?: readonly string[];
@@ -12,6 +15,8 @@ export interface Suite {
 
 const SERVER = "packages/server/src";
 const SERVER_TESTS = "packages/server/test";
+const SDK = "packages/sdk/src";
+const MIGRATIONS = "packages/server/migrations/*";
 const PODMAN = ["runc", "podman", "busybox-static"];
 /** How Baton is built. The gate `packages` always builds it, but installs nothing. */
 const PACKAGING = [
@@ -22,16 +27,6 @@ const PACKAGING = [
 
 /** Inputs of every suite: the version of Node. */
 export const COMMON_INPUTS = ["scripts/runtime/package.json"];
-
-/** What the tests that always run install. */
-export const COMMON_DEBIAN_PACKAGES = [
-  "postgresql",
-  "pgbouncer",
-  "nginx",
-  "haproxy",
-  "prometheus",
-  "libfaketime",
-];
 
 /** Is the gate `release`, not test files. */
 export const INSTALL_SUITE: Suite = {
@@ -52,6 +47,175 @@ export const INSTALL_SUITE: Suite = {
 
 export const SUITES: readonly Suite[] = [
   INSTALL_SUITE,
+  {
+    name: "engine",
+    tests: [
+      `{${SERVER},${SERVER_TESTS}}/engine/**/*.slow.test.ts`,
+      "test/troubled-workers.slow.test.ts",
+    ],
+    inputs: [`${SERVER}/{base,db,engine}/**`, MIGRATIONS, `${SDK}/{worker,transport}/**`],
+    debianPackages: ["postgresql"],
+  },
+  {
+    name: "fault injection",
+    tests: [
+      "test/torture/{clock-step,database-faults,distant-database,idle-worker,late-connection,leases}.test.ts",
+      "test/torture/{operators,rolling,stale-lease,streams,two-servers,vanished-host}.test.ts",
+    ],
+    inputs: [`${SERVER}/{db,engine,torture,api/grpc}/**`, `${SDK}/{worker,transport}/**`],
+    debianPackages: ["libfaketime"],
+  },
+  {
+    name: "database",
+    tests: [
+      `${SERVER}/db/*.slow.test.ts`,
+      "test/deploy/backup.slow.test.ts",
+      "scripts/schema-dump.slow.test.ts",
+    ],
+    inputs: [
+      `${SERVER}/{db/**,startup/start-database.ts}`,
+      MIGRATIONS,
+      "scripts/{schema-dump.ts,schema/**}",
+      "node_modules/pg*",
+    ],
+    debianPackages: ["postgresql", "pgbouncer"],
+  },
+  {
+    name: "schedules",
+    tests: [
+      `${SERVER_TESTS}/schedules/*.slow.test.ts`,
+      "test/torture/{schedules,clock-changes}.test.ts",
+    ],
+    inputs: [`${SERVER}/schedules/**`, `${SDK}/schedules/**`],
+    debianPackages: ["libfaketime"],
+  },
+  {
+    name: "workflows and functions",
+    tests: [
+      `${SERVER_TESTS}/{workflows,triage}/*.slow.test.ts`,
+      `${SERVER_TESTS}/functions/{function-commands,step-limits,unread-messages}.slow.test.ts`,
+      "test/torture/workflows.test.ts",
+    ],
+    inputs: [
+      `${SERVER}/{workflows,app,torture}/**`,
+      `${SDK}/{functions,workflows}/**`,
+      "examples/workflows/**",
+    ],
+  },
+  {
+    name: "streams and values",
+    tests: [
+      `${SERVER_TESTS}/streams/*.slow.test.ts`,
+      `${SERVER_TESTS}/values/{repairs,transfers,values}.slow.test.ts`,
+    ],
+    inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`],
+  },
+  {
+    name: "notifications and webhooks",
+    tests: [`${SERVER_TESTS}/{notifications,webhooks}/*.slow.test.ts`],
+    inputs: [`${SERVER}/{notifications,webhooks}/**`, `${SERVER}/api/*/webhook*`],
+  },
+  {
+    name: "outbox",
+    tests: [`${SERVER_TESTS}/outbox/*.slow.test.ts`],
+    inputs: [
+      `${SDK}/outbox/**`,
+      `${SERVER}/{cli/commands/jobs/outbox,engine/store/jobs/receipt}.ts`,
+    ],
+  },
+  {
+    name: "plugins",
+    tests: [`${SERVER_TESTS}/plugins/*.slow.test.ts`],
+    inputs: [
+      `{${SERVER},${SDK}}/plugins/**`,
+      `${SERVER}/{startup/server-plugins,schedules/*/{tick-gate,pending-ticks}}.ts`,
+    ],
+  },
+  {
+    name: "APIs and proxies",
+    tests: [
+      `${SERVER}/api/**/*.slow.test.ts`,
+      `${SERVER_TESTS}/{long-lived-client,text/*}.slow.test.ts`,
+      "test/{haproxy,nginx,trusted-proxies}.slow.test.ts",
+    ],
+    inputs: [
+      `${SERVER}/{api,base}/**`,
+      `${SDK}/{*.ts,base/**,transport/**}`,
+      "proto/**",
+      "node_modules/{fastify,@grpc/*}",
+    ],
+    debianPackages: ["nginx", "haproxy"],
+  },
+  {
+    name: "telemetry",
+    tests: [`${SERVER_TESTS}/tracing.slow.test.ts`, "test/monitoring.slow.test.ts"],
+    inputs: [
+      `${SERVER}/telemetry/**`,
+      "deploy/{grafana,prometheus}/**",
+      "node_modules/@opentelemetry/*",
+    ],
+    debianPackages: ["prometheus"],
+  },
+  {
+    name: "command line",
+    tests: [
+      `${SERVER}/{cli/**/*,testing}.slow.test.ts`,
+      `${SERVER_TESTS}/{container,system-worker}.slow.test.ts`,
+      "scripts/contracts/*.slow.test.ts",
+    ],
+    inputs: [
+      `${SERVER}/{cli,config,startup}/**`,
+      `${SERVER}/{main,testing}.ts`,
+      "node_modules/commander",
+    ],
+  },
+  {
+    name: "built-in tasks",
+    tests: ["packages/tasks/src/**/*.slow.test.ts"],
+    inputs: ["packages/tasks/src/**", `${SDK}/worker/isolate/**`],
+  },
+  {
+    name: "compatibility APIs",
+    tests: [
+      `${SERVER}/compat/**/*.slow.test.ts`,
+      `${SERVER_TESTS}/compat/{other-servers,status-listeners}.slow.test.ts`,
+      "test/compat/conductor/{javascript-sdk,synchronous,differential/*}.slow.test.ts",
+      "test/upgrade/conductor-*.slow.test.ts",
+    ],
+    inputs: [`${SERVER}/compat/**`],
+  },
+  {
+    name: "upgrades of features",
+    tests: ["test/upgrade/{streams,values}.slow.test.ts"],
+    inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`, MIGRATIONS, "proto/**"],
+  },
+  {
+    name: "Python",
+    tests: ["test/python/*.slow.test.ts"],
+    inputs: [
+      "python/**",
+      "pyproject.toml",
+      "{examples,test}/python*/**",
+      "proto/**",
+      `${SERVER}/api/rest/**`,
+    ],
+  },
+  {
+    name: "conformance of SDKs",
+    tests: ["test/conformance/*.slow.test.ts"],
+    inputs: [
+      "test/conformance/**",
+      "python/src/**",
+      `${SDK}/{functions,worker}/**`,
+      "proto/**",
+      `${SERVER}/workflows/domain/functions/**`,
+    ],
+  },
+  {
+    name: "launcher and demo",
+    tests: ["scripts/{launch,demo}.slow.test.ts"],
+    inputs: ["scripts/{launch.mjs,launch/**,baton.mjs,demo.ts,demo/**}", "examples/data/**"],
+  },
   {
     name: "image",
     tests: ["test/deploy/{image,manifests}.slow.test.ts"],
