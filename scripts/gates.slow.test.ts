@@ -667,6 +667,18 @@ describe("npm test", () => {
       text: 'import { it } from "node:test";\nit("fails", () => {\n  throw new Error("boom");\n});\n',
       says: /1 failed/,
     },
+    "a test that ends its process": {
+      text: 'import { it } from "node:test";\nit("a", () => {});\nit("b", () => process.exit(0));\n',
+      says: /zz-planted.*did not run to its end/,
+    },
+    "an error that no test catches": {
+      text: 'import { it } from "node:test";\nit("a", async () => {\n  await 1;\n  void Promise.reject(new Error("stray"));\n});\n',
+      says: /zz-planted.*\n.*stray/,
+    },
+    "a file that cannot be loaded": {
+      text: 'import "./missing.ts";\n',
+      says: /missing\.ts[^]*zz-planted/,
+    },
     "a file without a test": { text: "export {};\n", says: /zz-planted.*no test ran/ },
     "nothing to run": { text: undefined, says: /No test file matches zz-planted/ },
   };

@@ -1,12 +1,12 @@
-/** The short report of a test run: failures as they happen, then skipped tests, the slowest files and the totals. */
+/** The short report of a test run: failures as they happen, then skipped tests, costs and the totals. */
 import { relative } from "node:path";
 import type { TestEvent } from "node:test/reporters";
 import { inspect } from "node:util";
 
-import { isSlow } from "./test-files.ts";
+import type { Costs } from "../packages/server/test/cost.ts";
+import { costSections, seconds, writeCostTable } from "./test-costs.ts";
 
-/** Files of the slow tier are always shown. */
-const SLOWEST_FILES_SHOWN = 10;
+const TEST_PROCESS = "scripts/test-process.ts";
 /** Of the output of one process, which is shown only when the process fails. */
 const OUTPUT_CHARACTERS_MAX = 8_000;
 
@@ -15,7 +15,8 @@ type Result = Extract<TestEvent, { type: "test:pass" | "test:fail" }>;
 export class TestReport {
   readonly #root: string;
   readonly #startedAtMs = performance.now();
-  readonly #msOfFiles = new Map<string, number>();
+  readonly #costs = new Map<string, Costs>();
+  readonly #filesWithTests = new Set<string>();
   readonly #outputs = new Map<string, string>();
   readonly #failures: string[] = [];
   readonly #skips: string[] = [];
@@ -25,15 +26,22 @@ export class TestReport {
     this.#root = root;
   }
 
-  add(event: TestEvent): void {
+  addCosts(file: string, costs: Costs): void {
+    this.#costs.set(file, costs);
+  }
+
+  /** @param running the file that the event's process runs */
+  add(event: TestEvent, running: string): void {
     if (event.type === "test:pass" || event.type === "test:fail") {
-      this.#addResult(event);
+      this.#addResult(event, running);
     } else if (event.type === "test:stdout" || event.type === "test:stderr") {
-      this.#addOutput(event.data.file, event.data.message);
+      this.#addOutput(running, event.data.message);
     } else if (event.type === "test:diagnostic") {
-      this.#addOutput(event.data.file, `${event.data.message}\n`);
+      if (event.data.file !== undefined)
+        this.#addOutput(this.#fileOf(event.data, running), `${event.data.message}\n`);
       // Activity after the end of a test is reported only here.
-      if (event.data.message.startsWith("Error:")) console.log(event.data.message);
+      if (event.data.message.startsWith("Error:"))
+        console.log(`\n✖ ${running}\n${event.data.message}`);
     } else if (event.type === "test:summary" && event.data.file === undefined) {
       if (!event.data.success && this.#failures.length === 0) this.#failures.push("the run failed");
     }
@@ -42,55 +50,59 @@ export class TestReport {
   /**
    * Prints the end of the report.
    *
-   * @param expectedFiles each must have had a test
+   * @param files each must have run to its end
+   * @param isFiltered otherwise each must also have had a test
    * @returns whether the run has passed
    */
-  finish(expectedFiles: readonly string[], seed: number): boolean {
-    const empty = expectedFiles.filter((file) => !this.#msOfFiles.has(file));
-    const failures = [...this.#failures, ...empty.map((file) => `${file}: no test ran`)];
+  finish(files: readonly string[], isFiltered: boolean, seed: number): boolean {
+    const incomplete = files.flatMap((file) => {
+      if (!this.#costs.has(file)) return [`${file}: did not run to its end`];
+      return isFiltered || this.#filesWithTests.has(file) ? [] : [`${file}: no test ran`];
+    });
+    const failures = [...this.#failures, ...incomplete];
     if (this.#passedCount + this.#skips.length + failures.length === 0)
       failures.push("no test ran");
-    const slowest = [...this.#msOfFiles]
-      .sort(([, left], [, right]) => right - left)
-      .filter(([file], place) => place < SLOWEST_FILES_SHOWN || isSlow(file))
-      .map(([file, ms]) => `${secondsText(ms).padStart(7)}  ${file}`);
     printList("Skipped", this.#skips);
-    printList("Slowest files", slowest);
+    for (const [title, lines] of costSections(this.#costs)) printList(title, lines);
+    writeCostTable(this.#root, this.#costs);
     printList("Failed", failures);
-    console.log(`\n${secondsText(performance.now() - this.#startedAtMs)}, BATON_TEST_SEED=${seed}`);
+    console.log(`\n${seconds(performance.now() - this.#startedAtMs)} s, BATON_TEST_SEED=${seed}`);
     console.log(
       `${this.#passedCount} passed, ${failures.length} failed, ${this.#skips.length} skipped`,
     );
     return failures.length === 0;
   }
 
-  #addResult({ type, data }: Result): void {
-    const file = relative(this.#root, data.file ?? "");
-    // A process that has no tests, or crashes, is reported as one test with the name of its file.
-    const isProcess = !("entryFile" in data);
-    if (!isProcess) {
-      const ms = data.nesting === 0 ? data.details.duration_ms : 0;
-      this.#msOfFiles.set(file, (this.#msOfFiles.get(file) ?? 0) + ms);
-    }
+  #fileOf({ file }: { readonly file?: string | undefined }, running: string): string {
+    const own = relative(this.#root, file ?? "");
+    return own === TEST_PROCESS ? running : own;
+  }
+
+  #addResult({ type, data }: Result, running: string): void {
+    // A process that crashes is reported as one test.
+    const isOfPool = relative(this.#root, data.file ?? "") === TEST_PROCESS;
+    const file = this.#fileOf(data, running);
+    if (!isOfPool) this.#filesWithTests.add(file);
     if (type === "test:fail") {
       const { error } = data.details;
       const kind: unknown = Reflect.get(error, "failureType");
       if (kind === "subtestsFailed") return;
-      const title = `${file}:${data.line ?? 1}: ${data.name}`;
+      const title = isOfPool
+        ? `${file}: failed outside its tests`
+        : `${file}:${data.line ?? 1}: ${data.name}`;
       this.#failures.push(title);
       if (kind === "cancelledByParent") return;
       const cause = inspect(error.cause ?? error, { depth: 4 });
       console.log(`\n✖ ${title}\n${this.#outputs.get(file) ?? ""}${cause}`);
       this.#outputs.delete(file);
-    } else if (data.skip !== undefined) {
+    } else if (data.skip !== undefined && !isOfPool) {
       this.#skips.push(`${file}: ${data.name}${data.skip === true ? "" : ` (${data.skip})`}`);
-    } else if (!isProcess && data.details.type !== "suite") {
+    } else if (!isOfPool && data.details.type !== "suite") {
       this.#passedCount += 1;
     }
   }
 
-  #addOutput(path: string | undefined, text: string): void {
-    const file = relative(this.#root, path ?? "");
+  #addOutput(file: string, text: string): void {
     this.#outputs.set(
       file,
       `${this.#outputs.get(file) ?? ""}${text}`.slice(-OUTPUT_CHARACTERS_MAX),
@@ -100,8 +112,4 @@ export class TestReport {
 
 function printList(title: string, lines: readonly string[]): void {
   if (lines.length > 0) console.log(`\n${title}:\n  ${lines.join("\n  ")}`);
-}
-
-function secondsText(ms: number): string {
-  return `${(ms / 1_000).toFixed(1)} s`;
 }

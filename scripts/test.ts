@@ -1,52 +1,28 @@
-/** `npm test`, `npm run test:slow` and `npm run test:long`, with one PostgreSQL for all files. See test/README.md. */
+/** `npm test`, `npm run test:slow` and `npm run test:long`. See test/README.md. */
 import { fork } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { availableParallelism } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
-import { finished } from "node:stream/promises";
-import { run } from "node:test";
 import { spec, type TestEvent } from "node:test/reporters";
 
 import { Command } from "commander";
 
 import { compileCacheDirectory } from "../packages/server/src/cli/run/compile-cache.ts";
 import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
-import { TEST_POSTGRES } from "../packages/server/test/run-postgres.ts";
 import { SEED } from "../packages/server/test/seed.ts";
 import {
+  filesToRun,
   selectionsOf,
   withSelectionFlags,
   type SelectionFlags,
 } from "./selection/selection-flags.ts";
-import { chooseFiles, isSlow, type Tier } from "./test-files.ts";
-import { groupTests } from "./test-groups.ts";
+import { costliestFirst } from "./selection/split-files.ts";
+import { chooseFiles, type Tier } from "./test-files.ts";
+import { runInPool } from "./test-pool.ts";
 import { TestReport } from "./test-report.ts";
 
 const ROOT = dirname(import.meta.dirname);
-/**
- * How long one test, one file and the whole run may take: hung tests must not hold a build for ever, and a machine that
- * is ten times as busy as usual must not fail one.
- */
-const TIMEOUTS_MS = {
-  fast: { test: 5 * 60_000, file: 15 * 60_000, run: 60 * 60_000 },
-  slow: { test: 30 * 60_000, file: 31 * 60_000, run: 120 * 60_000 },
-};
-/** These load every processor for minutes. Others beside them would be measured by that load. */
-const ALONE = [
-  "test/torture/kill.test.ts",
-  "test/deploy/image.slow.test.ts",
-  "scripts/demo.slow.test.ts",
-];
-/**
- * More than the cores, because tests also wait; few enough for the connections of their PostgreSQL. Slow tests start servers and
- * browsers of their own.
- */
-const PROCESSES = {
-  fast: Math.min(availableParallelism() + 2, 8),
-  slow: Math.min(availableParallelism() + 1, 8),
-};
 const EXIT_INTERRUPTED = 130;
 
 interface Flags extends SelectionFlags {
@@ -90,14 +66,14 @@ onParentExit(() => interrupt.abort());
 process.stdout.on("error", () => interrupt.abort());
 
 const candidates = chooseFiles(ROOT, tierOf(options), parts);
-const selections = (await selectionsOf(ROOT, options)).filter((selection) =>
-  selection.files.some((file) => candidates.includes(file)),
-);
-const omitted = selections.filter(({ isSelected }) => !isSelected);
-const files = candidates.filter((file) => !omitted.some((one) => one.files.includes(file)));
-for (const { text } of selections) console.log(text);
-const pace = files.some(isSlow) ? "slow" : "fast";
-const timeoutsMs = TIMEOUTS_MS[pace];
+const selections = await selectionsOf(ROOT, options);
+const decisions = selections
+  .filter(({ selected, omitted }) =>
+    [...selected, ...omitted].some((file) => candidates.includes(file)),
+  )
+  .flatMap(({ lines }) => lines);
+const files = filesToRun(candidates, selections, options.shard);
+for (const line of decisions) console.log(line);
 if (candidates.length === 0) {
   console.error(`No test file matches ${parts.join(" ")}.`);
   process.exitCode = 1;
@@ -118,19 +94,19 @@ function tierOf({ long, slow, torture }: Flags): Tier {
 async function runWithPostgres(): Promise<number> {
   // Tests start many processes: compiled code that is kept saves a quarter of their work.
   process.env["NODE_COMPILE_CACHE"] ??= compileCacheDirectory();
-  if (process.env[TEST_POSTGRES] !== undefined) return runRounds();
   const holder = fork(join(ROOT, "scripts/test-postgres.ts"), { detached: true });
-  const exit = once(holder, "exit");
-  const answer: unknown[] = await Promise.race([once(holder, "message"), exit]);
-  if (holder.exitCode !== null) {
-    console.error("PostgreSQL for the tests did not start; the reason is above.");
-    return 1;
-  }
-  Object.assign(process.env, answer[0]);
+  const exit = once(holder, "exit").then(() => {
+    if (holder.exitCode !== 0)
+      console.error("PostgreSQL for the tests failed; the reason is above.");
+    interrupt.abort();
+    return [];
+  });
+  const [environment]: unknown[] = await Promise.race([once(holder, "message"), exit]);
+  Object.assign(process.env, environment);
   try {
     return await runRounds();
   } finally {
-    holder.disconnect();
+    if (holder.connected) holder.disconnect();
     await exit;
   }
 }
@@ -151,44 +127,38 @@ async function runRounds(): Promise<number> {
 /** Runs the files and reports them. @returns the exit code */
 async function runFiles(seed: number): Promise<number> {
   process.env["BATON_TEST_SEED"] = String(seed);
-  console.log(`Running ${files.length} test ${files.length === 1 ? "file" : "files"}.`);
-  const groups = groupTests(ROOT, files);
+  const shard = options.shard && `, shard ${options.shard.number} of ${options.shard.count}`;
+  console.log(
+    `Running ${files.length} test ${files.length === 1 ? "file" : "files"}${shard ?? ""}.`,
+  );
   const report = new TestReport(ROOT);
-  const listing = Readable.from(runInTurn(groups.files, report)).compose(spec);
-  // Not pipe(): it stops reading when the output breaks, and the run would never end.
-  listing.on("data", (text: string) => options.verbose === true && process.stdout.write(text));
-  await finished(listing).finally(() => groups.remove());
+  await runInPool(costliestFirst(files), {
+    root: ROOT,
+    namePatterns: options.name,
+    signal: interrupt.signal,
+    read: (events, fileOf) => read(events, (event) => report.add(event, fileOf())),
+    onCosts: (file, costs) => report.addCosts(file, costs),
+  });
   if (interrupt.signal.aborted) {
     console.error("The tests were interrupted.");
     return EXIT_INTERRUPTED;
   }
   // Again, because the end of a long log is what people read.
-  for (const { text } of omitted) console.log(text);
-  return report.finish(options.name === undefined ? files : [], seed) ? 0 : 1;
+  for (const line of decisions) if (line.startsWith("NOT RUN")) console.log(line);
+  return report.finish(files, options.name !== undefined, seed) ? 0 : 1;
 }
 
-/** Runs those that must be alone first, then all others, and gives what the runner tells of them. */
-async function* runInTurn(all: readonly string[], report: TestReport): AsyncGenerator<TestEvent> {
-  const preload = new URL(`./test-preload.ts?ms=${timeoutsMs.file}`, import.meta.url);
-  const signal = AbortSignal.any([interrupt.signal, AbortSignal.timeout(timeoutsMs.run)]);
-  const isAlone = (file: string): boolean => ALONE.includes(relative(ROOT, file));
-  for (const [some, concurrency] of [
-    [all.filter(isAlone), 1],
-    [all.filter((file) => !isAlone(file)), PROCESSES[pace]],
-  ] as const) {
-    if (some.length === 0 || interrupt.signal.aborted) continue;
-    const events: AsyncIterable<TestEvent> = run({
-      cwd: ROOT,
-      files: some.map((file) => relative(process.cwd(), file)),
-      concurrency,
-      timeout: timeoutsMs.test,
-      execArgv: ["--conditions=source", "--import", preload.href],
-      signal,
-      ...(options.name !== undefined && { testNamePatterns: options.name }),
-    });
-    for await (const event of events) {
-      if (!interrupt.signal.aborted) report.add(event);
-      yield event;
-    }
+/** Hands on the events of one process, and lists them for `--verbose`. */
+async function read(
+  events: AsyncIterable<TestEvent>,
+  add: (event: TestEvent) => void,
+): Promise<void> {
+  const listed = new Readable({ objectMode: true, read: () => undefined });
+  // Not pipe(): it stops reading when the output breaks, and the run would never end.
+  listed.compose(spec).on("data", (text: string) => process.stdout.write(text));
+  for await (const event of events) {
+    if (!interrupt.signal.aborted) add(event);
+    if (options.verbose === true) listed.push(event);
   }
+  listed.push(null);
 }

@@ -1,6 +1,8 @@
 import os from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { CostMeter } from "../packages/server/test/cost.ts";
+
 /**
  * Looks again and again until there is something to see.
  *
@@ -12,6 +14,7 @@ export async function until<Seen>(
   deadlineMs: number,
   look: () => Promise<Seen | undefined> | Seen | undefined,
 ): Promise<Seen> {
+  using _ = CostMeter.current?.open("polling");
   const startMs = performance.now();
   for (;;) {
     const seen = await look();
@@ -19,11 +22,13 @@ export async function until<Seen>(
     if (performance.now() - startMs > deadlineMs) {
       throw new Error(`expected ${what} within ${deadlineMs} ms; it did not come`);
     }
-    await sleep(POLL_MS);
+    await sleep(Math.min(PAUSE_MS_MIN + (performance.now() - startMs) / 4, PAUSE_MS_MAX));
   }
 }
 
-const POLL_MS = 25;
+/** Pauses grow with the wait: a test that waits must not take the processor from what it waits for. */
+const PAUSE_MS_MIN = 25;
+const PAUSE_MS_MAX = 200;
 
 /**
  * How long may take here what takes `ms` at most on a machine that has nothing else to do: longer by as much as programs wait for

@@ -10,7 +10,7 @@ const ROOT = path.join(import.meta.dirname, "../..");
 /** One Python is enough for the tests that spend their time starting Node. */
 const SELECTED = { newest: "", oldest: "not (test_fixture or either_relay or typescript)" };
 
-describe("pytest", { skip: lacksPython() }, () => {
+describe("pytest", { skip: lacksPython(), concurrency: true }, () => {
   for (const version of ["newest", "oldest"] as const) {
     it(`passes on the ${version} Python`, async (t) => {
       const python = pythonEnvironment({ version });

@@ -7,6 +7,7 @@ import type { Client } from "@baton/sdk";
 import pg from "pg";
 
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
+import { untilLockWaits } from "../../packages/server/test/lock-waits.ts";
 import { aClient } from "../a-site.ts";
 import { aServer, type ServerProcess } from "../server-process.ts";
 import { aStage, type Stage } from "../stage.ts";
@@ -61,12 +62,7 @@ test("a server keeps its lease while calls take all its connections", async (t) 
   const job = await client.enqueue(TASK, 1, { delayMs: 3_600_000 });
   await blocker.query("begin; select from baton.job for update");
   const calls = Promise.allSettled(Array.from({ length: 50 }, () => job.cancel()));
-  await until("all connections to wait", 60_000, async () => {
-    const { rows } = await observer.query(
-      "select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'",
-    );
-    return rows.length >= POOL_CONNECTIONS || undefined;
-  });
+  await untilLockWaits(database, { count: POOL_CONNECTIONS });
 
   const renewals = new Set<string | undefined>();
   await until("three renewals", CALL_MS_MAX, async () => {

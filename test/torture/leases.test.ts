@@ -9,6 +9,7 @@ import pg from "pg";
 
 import type { Client } from "@baton/sdk";
 
+import { untilLockWaits } from "../../packages/server/test/lock-waits.ts";
 import { aSite } from "../a-site.ts";
 import { aServer } from "../server-process.ts";
 import { aStage, type Stage } from "../stage.ts";
@@ -69,17 +70,7 @@ async function holdUp(stage: Stage, database: pg.ClientConfig): Promise<Hold> {
   await holder.query("begin");
   await holder.query("lock table baton.job in share row exclusive mode");
   return {
-    untilCallWaits: async () => {
-      await until("a statement that waits", 120_000, async () => {
-        const { rowCount } = await holder.query(
-          // The table has the same id in the database of every test.
-          `select from pg_locks
-            where not granted and relation = 'baton.job'::regclass
-              and database = (select oid from pg_database where datname = current_database())`,
-        );
-        return rowCount === 0 ? undefined : true;
-      });
-    },
+    untilCallWaits: () => untilLockWaits(database, { table: "baton.job" }),
     release: async () => {
       await holder.query("rollback");
     },

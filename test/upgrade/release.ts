@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { chmod, cp, mkdtemp, rm } from "node:fs/promises";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
@@ -11,21 +11,15 @@ import { promisify } from "node:util";
 import type * as Sdk from "@baton/sdk";
 
 import { freePorts } from "../../packages/server/src/cli/cluster/free-ports.ts";
-import {
-  commandOf,
-  entryPointsOf,
-  extractTree,
-  installRuntime,
-  type ReleaseCommit,
-} from "../../scripts/revisions.ts";
+import { charge } from "../../packages/server/test/cost.ts";
+import { commandOf, entryPointsOf, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { startProgram, type RunningProgram } from "../child-process.ts";
 import { tellLogOnFailure } from "../log-tail.ts";
 import type { Stage } from "../stage.ts";
+import { PROGRAMS, releaseTree, TODAY } from "./release-tree.ts";
 import type { Call } from "./tasks-program.ts";
 
-/** The working tree. */
-export const TODAY = path.resolve(import.meta.dirname, "../..");
-const PROGRAMS = "test/upgrade";
+export { TODAY };
 /** Only a failing test waits this long. */
 export const WAIT_MS = 120_000;
 export const WAIT = { timeoutMs: WAIT_MS };
@@ -42,19 +36,6 @@ export interface Server {
   replace(tree: string, settings?: Environment): Promise<void>;
 }
 
-/** Each release is extracted once for all tests of a process. */
-const trees = new Map<ReleaseCommit, Promise<string>>();
-
-async function extract(commit: ReleaseCommit): Promise<string> {
-  const directory = await mkdtemp(path.join(tmpdir(), `baton-${commit}-`));
-  process.on("exit", () => rmSync(directory, { recursive: true, force: true }));
-  await extractTree(TODAY, commit, directory);
-  await installRuntime(TODAY, directory);
-  // There, `@baton/sdk` is that of the release.
-  await cp(import.meta.dirname, path.join(directory, PROGRAMS), { recursive: true });
-  return directory;
-}
-
 /** The path of a file of this folder in a tree. */
 export function programIn(tree: string, name: string): string {
   return path.join(tree, PROGRAMS, name);
@@ -69,13 +50,11 @@ export class Release {
   readonly #stage: Stage;
 
   static async build(stage: Stage, commit: ReleaseCommit): Promise<Release> {
-    const tree = trees.get(commit) ?? extract(commit);
-    trees.set(commit, tree);
-    const directory = await tree;
+    const directory = await releaseTree(commit);
     const folder = await mkdtemp(path.join(tmpdir(), "baton-upgrade-"));
     stage.after(() => rm(folder, { recursive: true, force: true }));
     // As root, PostgreSQL's account must be able to pass.
-    await Promise.all([chmod(directory, 0o711), chmod(folder, 0o711)]);
+    await chmod(folder, 0o711);
     writeFileSync(path.join(folder, "calls.jsonl"), "");
     const sdk: typeof Sdk = await import(
       entryPointsOf(directory).get("@baton/sdk") ?? assert.fail()
@@ -98,7 +77,7 @@ export class Release {
       const started = this.#start(tree, ["server"], { ...ports, ...settings, ...more });
       // An embedded PostgreSQL outlives a server that is killed.
       this.#stage.after(() => started.end("SIGTERM"));
-      await started.message();
+      await charge("starting servers and the CLI", () => started.message());
       return started;
     };
     let program = await start(first);

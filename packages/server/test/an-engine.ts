@@ -4,7 +4,7 @@ import { pino } from "pino";
 
 import type { Operations } from "../src/app/operations.ts";
 import type { App } from "../src/app/start-app.ts";
-import { WORKER_LEASE_MS_MAX } from "../src/base/limits.ts";
+import { LEASE_MS_MAX } from "../src/base/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../src/base/scope.ts";
 import type { Database } from "../src/db/db.ts";
 import type { WorkerConnection } from "../src/engine/dispatch/workers/worker-connection.ts";
@@ -14,6 +14,7 @@ import type { AttemptRef } from "../src/engine/domain/job.ts";
 import type { TaskDefinition } from "../src/engine/domain/views/task-view.ts";
 import { startModules } from "../src/main.ts";
 import type { ModuleOptions } from "../src/startup/module-options.ts";
+import { charge } from "./cost.ts";
 
 /** An engine, and its operations in the default namespace. */
 export type StartedEngine = App & { readonly operations: Operations };
@@ -24,19 +25,21 @@ export async function anEngine(
   cleanup: { readonly after: (stop: () => Promise<void>) => void },
   different: Partial<ModuleOptions> = {},
 ): Promise<StartedEngine> {
-  const engine = await startModules({
-    db,
-    reads: db,
-    leases: db,
-    logger: pino({ level: "silent" }),
-    name: "test-server",
-    version: "0.0.0",
-    payloadBytesMax: 1024 * 1024,
-    valueBytesMax: 4 * 1024 * 1024,
-    idempotencyMs: 60_000,
-    retention: { finishedDays: 7, deadDays: 30 },
-    ...different,
-  });
+  const engine = await charge("starting servers and the CLI", () =>
+    startModules({
+      db,
+      reads: db,
+      leases: db,
+      logger: pino({ level: "silent" }),
+      name: "test-server",
+      version: "0.0.0",
+      payloadBytesMax: 1024 * 1024,
+      valueBytesMax: 4 * 1024 * 1024,
+      idempotencyMs: 60_000,
+      retention: { finishedDays: 7, deadDays: 30 },
+      ...different,
+    }),
+  );
   cleanup.after(() => engine.stop());
   const operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR);
   return { ...engine, operations };
@@ -101,7 +104,7 @@ export async function aPlayedWorker(
       host: "localhost",
       pid: 1,
       sdk: "test/0",
-      leaseMs: options.leaseMs ?? WORKER_LEASE_MS_MAX,
+      leaseMs: options.leaseMs ?? LEASE_MS_MAX,
       held: options.held ?? [],
       // It never reconnects, so a rebalance between two servers must not send it away.
       isPinned: true,

@@ -1,4 +1,4 @@
-/** The `baton` command as a child process, as a shell would run it. */
+/** The `baton` command, as a shell would run it. */
 import { spawn, type ChildProcess } from "node:child_process";
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -10,6 +10,7 @@ import { pino } from "pino";
 
 import { readConfig } from "../src/config/config.ts";
 import { startServer } from "../src/main.ts";
+import { charge } from "./cost.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
 
 type Cleanup = Pick<TestContext, "after">;
@@ -26,7 +27,7 @@ export interface CliResult {
 
 export interface CliOptions {
   /** Besides the surroundings' own, of which BATON_… and DATABASE_URL are left out. */
-  readonly env?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<NodeJS.ProcessEnv>;
   readonly cwd?: string;
   /** For standard input; absent: it is empty. */
   readonly input?: string | Buffer;
@@ -94,13 +95,16 @@ export function startCli(
   };
 }
 
-/** Runs a command to its end. */
-export function runCli(
+/** Runs a command to its end; where possible in this process. */
+export async function runCli(
   t: Cleanup,
   args: readonly string[],
   options: CliOptions = {},
 ): Promise<CliResult> {
-  return startCli(t, args, options).ended;
+  const { canRunInProcess, runInProcess } = await import("./cli-in-process.ts");
+  if (canRunInProcess(args))
+    return runInProcess(args, { ...options, env: { ...cleanEnvironment(), ...options.env } });
+  return charge("starting servers and the CLI", () => startCli(t, args, options).ended);
 }
 
 export interface TestServer {
@@ -116,16 +120,18 @@ export async function aServer(
   settings: Readonly<Record<string, string>> = {},
 ): Promise<TestServer> {
   const url = databaseUrl(await aDatabaseConnection(t));
-  const server = await startServer({
-    config: readConfig({
-      DATABASE_URL: url,
-      BATON_HTTP_PORT: "0",
-      BATON_GRPC_PORT: "0",
-      BATON_CHANNEL_ADDRESSES: "local",
-      ...settings,
+  const server = await charge("starting servers and the CLI", () =>
+    startServer({
+      config: readConfig({
+        DATABASE_URL: url,
+        BATON_HTTP_PORT: "0",
+        BATON_GRPC_PORT: "0",
+        BATON_CHANNEL_ADDRESSES: "local",
+        ...settings,
+      }),
+      logger: pino({ level: "silent" }),
     }),
-    logger: pino({ level: "silent" }),
-  });
+  );
   t.after(() => server.stop());
   return {
     address: `127.0.0.1:${server.grpcPort}`,

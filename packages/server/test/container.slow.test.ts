@@ -8,7 +8,7 @@ import pg from "pg";
 import { freePorts } from "../src/cli/cluster/free-ports.ts";
 import { startCli } from "./cli.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
-import { until } from "./until.ts";
+import { untilLockWaits } from "./lock-waits.ts";
 
 const SERVICE = "tcp://127.0.0.1:9";
 
@@ -29,9 +29,7 @@ async function aServerWhoseMigrationWaits(t: TestContext) {
   t.after(() => holder.end());
   await holder.query("begin; lock baton.migration");
   const server = await aServerProcess(t, { host, port, user, password, database });
-  const waiting =
-    "select from pg_locks where relation = 'baton.migration'::regclass and not granted";
-  await until(async () => (await holder.query(waiting)).rowCount !== 0);
+  await untilLockWaits({ host, port, user, password, database }, { table: "baton.migration" });
   return { server, release: () => holder.query("commit") };
 }
 

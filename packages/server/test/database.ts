@@ -1,87 +1,107 @@
-/**
- * Databases for tests: real PostgreSQL, migrated templates for the whole run, a clone for each test that asks.
- *
- * `npm test` starts one server and passes it on in BATON_TEST_POSTGRES. A test file that is run by hand starts its
- * own and stops it at the end.
- */
-import { createHash, randomBytes } from "node:crypto";
-import { readdir, readFile } from "node:fs/promises";
-import path from "node:path";
-import { after } from "node:test";
+/** Databases for tests. Each test process has a real PostgreSQL of its own, and clones a template for each test that asks. */
+import { hash, randomBytes } from "node:crypto";
 
-import type pg from "pg";
+import pg from "pg";
 
 import { openDatabase, type Database, type DatabaseOptions } from "../src/db/db.ts";
-import { migrate } from "../src/db/migrate.ts";
-import { sql } from "../src/db/sql.ts";
-import { onServer, startTestPostgres, TEST_POSTGRES, type TestPostgres } from "./run-postgres.ts";
+import { Statement } from "../src/db/sql.ts";
+import { charge } from "./cost.ts";
+import { lend } from "./lend-database.ts";
+import { resetDatabase } from "./reset-database.ts";
+import { startTestPostgres } from "./run-postgres.ts";
+import { ensureTemplates, TEMPLATES, type Partitions } from "./templates.ts";
 
 /** A test, or what collects the cleanups of a suite. */
 type Cleanup = { readonly after: (cleanup: () => Promise<void>) => void };
 
-type Partitions = "few" | "all";
+interface Wanted extends Pick<DatabaseOptions, "planning" | "statementMsMax"> {
+  /** "all" for tests of the schema and of retention. */
+  readonly partitions?: Partitions;
+}
 
-const MIGRATIONS = path.resolve(import.meta.dirname, "../migrations");
-const TEMPLATE_KEY = 7_340_032;
-/** Keeps partitions for today and tomorrow only. Copying and opening those of two weeks slows every small test. */
-const FEW_PARTITIONS = sql`
-  do $$
-  declare partition regclass;
-  begin
-    for partition in
-      select oid from pg_class
-       where relispartition and relkind = 'r'
-         and substring(relname from '[0-9]{8}$') > to_char(now() + interval '1 day', 'YYYYMMDD')
-    loop
-      execute format('drop table %s', partition);
-    end loop;
-    alter function baton.partition_ensure rename to partition_ensure_all;
-    create function baton.partition_ensure(days_ahead integer) returns void
-      language sql as 'select baton.partition_ensure_all(least(days_ahead, 1))';
-  end $$`;
+interface Clone {
+  readonly connection: pg.ClientConfig;
+  readonly drop: () => Promise<void>;
+}
 
 /**
- * Gives a migrated, empty database that nobody else uses. It is dropped after the test.
+ * Databases that were reset, with their open connections, by the options that they were opened with. A new connection costs
+ * PostgreSQL more than most tests do, because it reads the catalog and plans each statement anew.
+ */
+const spares = new Map<string, (Clone & { readonly database: Database })[]>();
+
+/**
+ * Gives a migrated, empty database that no other test uses. After the test it is closed.
  *
  * @param t the test, or the suite whose tests share the database
- * @param options of its connections; "fresh" as for lists. `partitions`: "all" for tests of the schema and of retention
  */
-export async function aDatabase(
-  t: Cleanup,
-  {
-    partitions = "few",
-    ...options
-  }: Pick<DatabaseOptions, "planning" | "statementMsMax"> & {
-    readonly partitions?: Partitions;
-  } = {},
-): Promise<Database> {
-  const server = await testServer();
-  const { connection, drop } = await cloneOf(server, await sharedTemplate(server, partitions));
-  const database = openDatabase({
-    connection,
+export async function aDatabase(t: Cleanup, wanted: Wanted = {}): Promise<Database> {
+  const { partitions = "few", ...options } = wanted;
+  const kind = JSON.stringify({ partitions, ...options });
+  const free = spares.get(kind) ?? [];
+  spares.set(kind, free);
+  let own = free.pop();
+  if (own === undefined) {
+    const clone = await cloneOf(TEMPLATES[partitions]);
+    own = { ...clone, database: open(clone.connection, options) };
+  }
+  const { database, drop } = own;
+  const closed = open(own.connection, options);
+  await closed.close();
+  const loan = lend(database, closed);
+  t.after(async () => {
+    await loan.end();
+    if (await charge("cloning databases", () => resetDatabase(database)))
+      return void free.push(own);
+    await database.close();
+    await drop();
+  });
+  return loan.database;
+}
+
+function open(connection: pg.ClientConfig, options: Partial<DatabaseOptions>): Database {
+  // The pool takes these options with those of its connections. Spare databases must not keep the process alive.
+  const pooled: pg.PoolConfig = {
+    ...connection,
+    allowExitOnIdle: true,
+    ...(options.planning !== "fresh" && { Client: PreparingClient }),
+  };
+  return openDatabase({
+    connection: pooled,
     connectionsMax: 10,
     applicationName: "test",
     onError: () => undefined,
     ...options,
   });
-  t.after(async () => {
-    await database.close();
-    await drop();
-  });
-  return database;
 }
 
-/** Like {@link aDatabase} with all partitions, for tests that hand a connection to another process. */
-export async function aDatabaseConnection(t: Cleanup): Promise<pg.ClientConfig> {
-  const server = await testServer();
-  const { connection, drop } = await cloneOf(server, await sharedTemplate(server, "all"));
+/** Prepares every statement. Steady plans depend on no parameter, so this only saves making them again. */
+class PreparingClient extends pg.Client {
+  constructor(config?: pg.ClientConfig) {
+    super(config);
+    const query = this.query.bind(this);
+    Object.assign(this, {
+      query: (given: string | pg.QueryConfig) =>
+        typeof given === "string" || given.text.includes(";")
+          ? query(given)
+          : query({ ...given, name: given.name ?? hash("sha1", given.text) }),
+    });
+  }
+}
+
+/** Like {@link aDatabase}, for tests that hand a connection to a server or to another process. */
+export async function aDatabaseConnection(
+  t: Cleanup,
+  partitions: Partitions = "few",
+): Promise<pg.ClientConfig> {
+  const { connection, drop } = await cloneOf(TEMPLATES[partitions]);
   t.after(drop);
   return connection;
 }
 
 /** Gives an empty database without Baton's schema, dropped after the test. */
 export async function anEmptyDatabaseConnection(t: Cleanup): Promise<pg.ClientConfig> {
-  const { connection, drop } = await cloneOf(await testServer(), "template0");
+  const { connection, drop } = await cloneOf("template0");
   t.after(drop);
   return connection;
 }
@@ -96,91 +116,27 @@ export function databaseUrl(connection: pg.ClientConfig): string {
   return url.href;
 }
 
-let ownServer: Promise<TestPostgres> | undefined;
+let ownServer: Promise<{ readonly server: pg.ClientConfig; readonly admin: Database }> | undefined;
 
-// Here rather than when the server is started, because hooks cannot be added once tests run.
-after(async () => {
-  await (await ownServer)?.stop();
-});
-
-/**
- * Gives this process a server of its own, for tests of what all databases of a server share: transaction ids, buffers and
- * checkpoints. Call it before the first database, in a file that shares its process with no other.
- */
-export async function useOwnServer(): Promise<void> {
-  ownServer ??= startTestPostgres();
-  await ownServer;
-}
-
-async function testServer(): Promise<pg.ClientConfig> {
-  const given = process.env[TEST_POSTGRES];
-  if (given !== undefined && ownServer === undefined) return parseConnection(given);
-  ownServer ??= startTestPostgres();
-  return (await ownServer).connection;
-}
-
-function parseConnection(text: string): pg.ClientConfig {
-  const value: pg.ClientConfig = JSON.parse(text);
-  return value;
-}
-
-const templates: Partial<Record<Partitions, Promise<string>>> = {};
-
-/** The name of the migrated database. A process has one server. */
-async function sharedTemplate(server: pg.ClientConfig, partitions: Partitions): Promise<string> {
-  return (templates[partitions] ??= templateOf(server, partitions));
-}
-
-/** Makes the template once per server and text of the migrations; a second test process waits. */
-async function templateOf(server: pg.ClientConfig, partitions: Partitions): Promise<string> {
-  const name = `template_${partitions}_${await migrationsHash()}`;
-  await onServer(server, async (client) => {
-    await client.query("select pg_advisory_lock($1)", [TEMPLATE_KEY]);
-    const { rowCount } = await client.query(
-      "select from pg_database where datname = $1 and datistemplate",
-      [name],
-    );
-    if (rowCount === 1) return;
-    await client.query(`drop database if exists ${name} with (force)`);
-    await client.query(`create database ${name} template template0`);
-    const database = openDatabase({
-      connection: { ...server, database: name },
-      connectionsMax: 1,
-      applicationName: "test template",
-      onError: () => undefined,
-    });
-    try {
-      await migrate(database);
-      if (partitions === "few") await database.query(FEW_PARTITIONS);
-    } finally {
-      await database.close();
-    }
-    // Nobody may connect to it any more: a template in use cannot be cloned.
-    await client.query(`alter database ${name} with is_template true allow_connections false`);
+async function startOwnServer(): NonNullable<typeof ownServer> {
+  const { connection } = await startTestPostgres({
+    max_connections: "200",
+    shared_buffers: "64MB",
   });
-  return name;
+  await ensureTemplates(connection);
+  return { server: connection, admin: open(connection, { planning: "fresh" }) };
 }
 
-async function migrationsHash(): Promise<string> {
-  const hash = createHash("sha256");
-  for (const name of (await readdir(MIGRATIONS)).sort()) {
-    hash.update(name).update(await readFile(path.join(MIGRATIONS, name)));
-  }
-  return hash.digest("hex").slice(0, 16);
-}
-
-async function cloneOf(
-  server: pg.ClientConfig,
-  template: string,
-): Promise<{ readonly connection: pg.ClientConfig; readonly drop: () => Promise<void> }> {
+async function cloneOf(template: string): Promise<Clone> {
+  const { server, admin } = await (ownServer ??= charge("starting PostgreSQL", startOwnServer));
+  const administer = async (text: string): Promise<void> => {
+    await charge("cloning databases", () => admin.query(new Statement([text], [])));
+  };
   const name = `test_${randomBytes(8).toString("hex")}`;
   // PostgreSQL's own way writes each page to its log first, which takes three times as much work.
-  await onServer(server, (client) =>
-    client.query(`create database ${name} template ${template} strategy file_copy`),
-  );
+  await administer(`create database ${name} template ${template} strategy file_copy`);
   return {
     connection: { ...server, database: name },
-    drop: () =>
-      onServer(server, (client) => client.query(`drop database if exists ${name} with (force)`)),
+    drop: () => administer(`drop database if exists ${name} with (force)`),
   };
 }

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
-import { after, type TestContext } from "node:test";
+import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
@@ -105,12 +106,6 @@ export async function aPostgresSite(
 const run = promisify(execFile);
 let pristineDirectory: Promise<string> | undefined;
 
-// Here rather than where it is made, because hooks cannot be added once tests run.
-after(async () => {
-  if (pristineDirectory === undefined) return;
-  await rm(path.dirname(await pristineDirectory), { recursive: true, force: true });
-});
-
 /** A data directory that was made and never used again: copying it is faster than making one for each test. */
 async function pristine(): Promise<string> {
   pristineDirectory ??= makePristine();
@@ -118,7 +113,9 @@ async function pristine(): Promise<string> {
 }
 
 async function makePristine(): Promise<string> {
-  const dataDirectory = path.join(await aDirectory(), "data");
+  const directory = await aDirectory();
+  process.on("exit", () => rmSync(directory, { recursive: true, force: true }));
+  const dataDirectory = path.join(directory, "data");
   const server = await startEmbeddedPostgres({ dataDirectory });
   await server.stop();
   // Tests read in it what their own server has said.

@@ -1,59 +1,108 @@
-/**
- * The PostgreSQL of a run of tests. Apart from database.ts, because a file that imports node:test's hooks counts as a test
- * program and prints totals of its own, which the runner must not.
- */
-import { chmod, mkdtemp, rm, statfs } from "node:fs/promises";
+/** PostgreSQL servers for tests. */
+import { execFile } from "node:child_process";
+import { existsSync, rmSync } from "node:fs";
+import { chmod, mkdtemp, rename, rm, statfs } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
+import { promisify } from "node:util";
 
 import pg from "pg";
 
-import { startEmbeddedPostgres } from "../src/db/embedded/embedded.ts";
+import { startEmbeddedPostgres, type EmbeddedPostgres } from "../src/db/embedded/embedded.ts";
+import { until } from "./until.ts";
 
-/** The variable that carries the server of the run: a `pg.ClientConfig` as JSON. */
-export const TEST_POSTGRES = "BATON_TEST_POSTGRES";
+/** The variable that names the folder of a run. It has the prepared data, and the data of all servers of the run. */
+export const TEST_FOLDER = "BATON_TEST_POSTGRES_FOLDER";
+const PREPARED = "prepared";
+
+/** For glibc. A process that returns memory after each large value spends much of its time in page faults. */
+export const KEEP_FREED_MEMORY = {
+  MALLOC_MMAP_THRESHOLD_: String(32 << 20),
+  MALLOC_TRIM_THRESHOLD_: String(128 << 20),
+};
 
 /** A server for tests. */
 export interface TestPostgres {
   /** Its maintenance database. */
   readonly connection: pg.ClientConfig;
-  /** What the environment of test processes must contain. */
-  readonly environment: Readonly<Record<string, string>>;
-  /** Stops it and removes its data. */
+  /** Stops it and removes its data. The end of the process does the same. */
   stop(): Promise<void>;
 }
 
-/** Starts a server for a whole run of tests. */
+/** Starts a server. In a run, it begins with a copy of the prepared data. */
 export async function startTestPostgres(
   settings: Readonly<Record<string, string>> = {},
 ): Promise<TestPostgres> {
-  const directory = await mkdtemp(path.join(await roomyFolder(), "baton-test-"));
-  // As root, PostgreSQL's account must be able to pass.
-  await chmod(directory, 0o711);
-  const server = await startEmbeddedPostgres({
-    dataDirectory: path.join(directory, "data"),
-    isThrowAway: true,
-    settings,
-  });
-  // Hundreds of databases come and go, and none lives long enough to need it. Plans do not change in the middle of a test.
-  await onServer(server.connection, async (client) => {
-    await client.query("alter system set autovacuum = off");
-    await client.query("select pg_reload_conf()");
-  });
+  const run = process.env[TEST_FOLDER];
+  const folder = await aFolder(run);
+  const dataDirectory = path.join(folder, "data");
+  if (run !== undefined) {
+    await until(() => existsSync(path.join(run, PREPARED)));
+    // Node's own copy does not keep the owner.
+    await promisify(execFile)("cp", ["-a", path.join(run, PREPARED), dataDirectory]);
+  }
+  const server = await startOn(dataDirectory, settings);
+  const kill = (): void => {
+    process.kill(server.pid, "SIGQUIT");
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  };
+  process.on("exit", kill);
+  void server.exited.then(() => process.off("exit", kill));
   return {
     connection: server.connection,
-    environment: { [TEST_POSTGRES]: JSON.stringify(server.connection) },
     stop: async () => {
       await server.stop();
-      await rm(directory, { recursive: true, force: true });
+      await rm(folder, { recursive: true, force: true });
     },
   };
+}
+
+/** Makes the data with which the servers of a run begin. */
+export async function prepareData(
+  run: string,
+  fill: (server: pg.ClientConfig) => Promise<unknown>,
+): Promise<void> {
+  const draft = path.join(await aFolder(run), "data");
+  const server = await startOn(draft, {});
+  try {
+    // The default of 4,096 rounds costs each connection 3 ms.
+    await onServer(server.connection, async (client) => {
+      const password = client.escapeLiteral(String(server.connection.password));
+      await client.query(`set scram_iterations = 1; alter role current_user password ${password}`);
+    });
+    await fill(server.connection);
+  } finally {
+    await server.stop();
+  }
+  await rm(server.logFile);
+  await rm(path.join(draft, "socket"), { recursive: true });
+  await rename(draft, path.join(run, PREPARED));
+}
+
+function startOn(
+  dataDirectory: string,
+  settings: Readonly<Record<string, string>>,
+): Promise<EmbeddedPostgres> {
+  return startEmbeddedPostgres({
+    dataDirectory,
+    isThrowAway: true,
+    environment: KEEP_FREED_MEMORY,
+    // No database lives long enough to need autovacuum, and plans do not change in the middle of a test.
+    settings: { autovacuum: "off", ...settings },
+  });
+}
+
+/** A new folder for data. @param parent default: memory where there is plenty, so that tests wait for no disk */
+export async function aFolder(parent?: string): Promise<string> {
+  const folder = await mkdtemp(path.join(parent ?? (await roomyFolder()), "baton-test-"));
+  // As root, PostgreSQL's account must be able to pass.
+  await chmod(folder, 0o711);
+  return folder;
 }
 
 /** Of the data and the log of a run, with room to spare. */
 const ROOM_BYTES = 4 * 1024 ** 3;
 
-/** Memory where there is plenty: tests then wait for no disk, however busy it is. */
 async function roomyFolder(): Promise<string> {
   const memory = "/dev/shm";
   const files = await statfs(memory).catch(() => undefined);
@@ -62,14 +111,14 @@ async function roomyFolder(): Promise<string> {
 }
 
 /** Runs `work` on one connection. */
-export async function onServer(
+export async function onServer<Result>(
   server: pg.ClientConfig,
-  work: (client: pg.Client) => Promise<unknown>,
-): Promise<void> {
+  work: (client: pg.Client) => Promise<Result>,
+): Promise<Result> {
   const client = new pg.Client(server);
   await client.connect();
   try {
-    await work(client);
+    return await work(client);
   } finally {
     await client.end();
   }

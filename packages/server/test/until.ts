@@ -1,25 +1,31 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
+import { CostMeter } from "./cost.ts";
+
 /** Far above what any wait of a test takes on a busy machine. */
 const WAIT_MS_MAX = 120_000;
-/** Most of what tests wait for comes within so long: it is seen in the turn in which it comes. */
-const EACH_TURN_MS = 20;
-/** Between looks after that: a test that waits must not take the processor from what it waits for. */
-const PAUSE_MS = { look: 1, question: 10 };
+/** Much of what tests wait for in their own process comes within this number of turns of the event loop. */
+const TURNS_WITHOUT_PAUSE = 10;
+/** Pauses grow with the wait, up to these: a test that waits must not take the processor from what it waits for. */
+const PAUSE_MS_MAX = { look: 20, question: 200 };
+const QUESTION_PAUSE_MS_MIN = 10;
 
 /** Waits for something that is under way. Throws when it never comes. */
 export async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
+  using _ = CostMeter.current?.open("polling");
   const startMs = performance.now();
-  for (;;) {
+  for (let turn = 0; ; turn += 1) {
     const seen = isSo();
+    const isLook = typeof seen === "boolean";
     // What is so now may not be so a turn later.
-    if (typeof seen === "boolean" ? seen : await seen) return;
+    if (isLook ? seen : await seen) return;
     const waitedMs = performance.now() - startMs;
     if (waitedMs > WAIT_MS_MAX)
       throw new Error(`not so after ${WAIT_MS_MAX} ms: ${isSo.toString()}`);
-    if (waitedMs < EACH_TURN_MS) await nextTurn();
-    else await sleep(typeof seen === "boolean" ? PAUSE_MS.look : PAUSE_MS.question);
+    if (!isLook) await sleep(Math.min(QUESTION_PAUSE_MS_MIN + waitedMs / 2, PAUSE_MS_MAX.question));
+    else if (turn < TURNS_WITHOUT_PAUSE) await nextTurn();
+    else await sleep(Math.min(waitedMs / 4, PAUSE_MS_MAX.look));
   }
 }
 

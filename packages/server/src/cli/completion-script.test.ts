@@ -1,17 +1,12 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { before, describe, it } from "node:test";
-
-import type { Command } from "commander";
+import { describe, it } from "node:test";
 
 import { completionScript, SHELLS } from "./completion-script.ts";
 import { createProgram } from "./program.ts";
 
-let program: Command;
-before(async () => {
-  program = await createProgram([]);
-});
+const program = await createProgram([]);
 
 describe("completionScript", () => {
   for (const shell of SHELLS) {

@@ -5,11 +5,13 @@ import { EXIT } from "./exit-codes.ts";
 import { describeFailure, failureJson, failureText } from "./failure.ts";
 import { loadEnvFiles } from "./input/env-file.ts";
 import { endWithReader } from "./output/output.ts";
+import { forgetWarnings } from "./output/warnings.ts";
 import { createProgram } from "./program.ts";
 
 /** @param given arguments after the program's name @returns the name of the command */
 export async function run(given: readonly string[]): Promise<string> {
   endWithReader();
+  forgetWarnings();
   let program: Command | undefined;
   let argv = given;
   try {

@@ -1,6 +1,6 @@
 /** Files and variables of the schedulers behind the compatibility APIs. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
@@ -88,6 +88,8 @@ describe("settings of other schedulers", () => {
     const directory = aDirectory(t);
     const file = path.join(directory, "other.yaml");
     const outcome = (content: Texts, variables: Texts): unknown => {
+      // Overwriting a file makes ext4 write it to the disk.
+      rmSync(file, { force: true });
       writeFileSync(file, stringify(content));
       try {
         const { config, warnings } = loadConfig({

@@ -10,7 +10,7 @@ import { EventWorker } from "../../src/compat/conductor/event-worker.ts";
 import type { Database } from "../../src/db/db.ts";
 import { anEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
-import { until } from "../until.ts";
+import { runEnd } from "../workflows/run-end.ts";
 
 export interface DoorAnswer {
   readonly status: number;
@@ -119,7 +119,7 @@ export async function aConductorDoor(
       return (await operations.entryPlace(place))?.head.jobId ?? assert.fail("it has no job");
     },
     ended: async (id) => {
-      await until(async () => (await operations.runGet(id)).state !== "running");
+      await runEnd(operations, id);
       return json("GET", `/workflow/${id}`);
     },
     text: async (method, path, payload) => {

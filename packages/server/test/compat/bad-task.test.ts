@@ -2,13 +2,12 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { sql } from "../../src/db/sql.ts";
-import { suiteCleanup } from "../suite.ts";
+import { testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aConductorDoor, aTask, type PolledTask } from "./a-conductor-door.ts";
 
-const cleanup = suiteCleanup();
-
-it("a task that cannot be handed out fails, and Conductor's workers get the others", async () => {
+it("a task that cannot be handed out fails, and Conductor's workers get the others", async (t) => {
+  const cleanup = testCleanup(t);
   const door = await aConductorDoor(cleanup);
   const ids: string[] = [];
   for (let count = 0; count < 4; count += 1) ids.push(await door.start([aTask("shared")]));

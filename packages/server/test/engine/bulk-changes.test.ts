@@ -86,9 +86,10 @@ describe("changes of many jobs", () => {
     const [first] = await operations.submit([{ task: "t", input: "1", delayMs: 3_600_000 }]);
     await own.query(sql`
       insert into baton.job
-      select (jsonb_populate_record(job, jsonb_build_object('id', gen_random_uuid()))).*
-        from baton.job, generate_series(1, 10000)
-       where id = ${first?.jobId ?? ""}`);
+      select copy.*
+        from baton.job, generate_series(1, 10000) as number,
+             jsonb_populate_record(job, jsonb_build_object('id', gen_random_uuid(), 'number', number)) as copy
+       where job.id = ${first?.jobId ?? ""}`);
 
     const { matchedCount, isPartial } = await operations.bulkCancel({}, undefined);
 

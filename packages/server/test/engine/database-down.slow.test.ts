@@ -4,13 +4,13 @@ import { describe, it, type TestContext } from "node:test";
 
 import { createClient } from "@baton/sdk";
 
+import { untilLockWaits } from "../lock-waits.ts";
 import { onThisMachine } from "../../../../test/until.ts";
 import { aTcpProxy, type TcpProxy } from "../../src/torture/tcp-proxy.ts";
 import { aServer } from "../cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../database.ts";
 import { queryOnce } from "../postgres-process.ts";
 import { onServer } from "../run-postgres.ts";
-import { until } from "../until.ts";
 
 const OUTAGES: Readonly<Record<string, (proxy: TcpProxy) => Promise<() => unknown>>> = {
   "refuses connections": (proxy) => proxy.refuse(),
@@ -62,9 +62,7 @@ describe("a server whose database", () => {
     await onServer(database, async (blocker) => {
       await blocker.query("begin; lock table baton.job");
       status = call(`v1/jobs/${job.id}`);
-      const long = `select from pg_stat_activity
-         where datname = current_database() and wait_event_type = 'Lock' and query_start < now() - interval '3 s'`;
-      await until(async () => (await queryOnce(database, long)).length > 0);
+      await untilLockWaits(database, { olderThanMs: 3_000 });
     });
 
     assert.equal(await status, 200);

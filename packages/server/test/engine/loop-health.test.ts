@@ -5,10 +5,8 @@ import { LoopTally, STALLED_MS } from "../../src/base/loop-tally.ts";
 import { sql } from "../../src/db/sql.ts";
 import { anEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
-import { suiteCleanup } from "../suite.ts";
+import { testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
-
-const cleanup = suiteCleanup();
 
 it("a loop lags while its passes fail or hang, until one succeeds", async () => {
   let nowMs = 0;
@@ -31,7 +29,8 @@ it("a loop lags while its passes fail or hang, until one succeeds", async () => 
   assert.ok(tally.isAnyStalled);
 });
 
-it("any server tells of the stalled loops of all", async () => {
+it("any server tells of the stalled loops of all", async (t) => {
+  const cleanup = testCleanup(t);
   const db = await aDatabase(cleanup);
   const [one, two] = [
     await anEngine(db, cleanup, { name: "one" }),

@@ -1,6 +1,7 @@
 /** Jobs that crash their workers, among healthy ones. The test plays the workers, so no lease has to expire. */
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import fc from "fast-check";
 
@@ -14,13 +15,15 @@ import type { StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { SEED } from "../seed.ts";
 import { suiteCleanup } from "../suite.ts";
-import { until } from "../until.ts";
 
 const TASKS: readonly TaskDefinition[] = [
   { name: "plain", maxAttempts: 1 },
   { name: "large", maxAttempts: 1, slots: 2 },
   { name: "limited", maxAttempts: 1, limits: [{ name: "three", count: 3 }] },
 ];
+
+/** Jobs that are leased together arrive within a turn. */
+const TURN_MS = 10;
 
 /** A job ends, or crashes its worker, when it has run for so many turns. */
 interface Plan {
@@ -96,7 +99,8 @@ describe("jobs that were lost together", () => {
         let liveCount = plans.length;
         const planOf = (job: JobDelivery): Plan => plans[Number(job.input)] ?? assert.fail();
 
-        await until(async () => {
+        while (liveCount > 0) {
+          await sleep(TURN_MS);
           for (const [index, worker] of fleet.entries()) {
             const jobs = running[index] ?? assert.fail();
             for (const job of await take(worker, worker.waiting.length)) jobs.set(job, 0);
@@ -111,8 +115,7 @@ describe("jobs that were lost together", () => {
               (job) => !hasCrashed || job.lostCount + 1 === LOST_ATTEMPTS_MAX,
             ).length;
           }
-          return liveCount === 0;
-        });
+        }
 
         const jobs = await Promise.all(
           submitted.map(({ jobId }) => operations.jobGet(jobId ?? "")),

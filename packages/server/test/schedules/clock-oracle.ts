@@ -30,6 +30,7 @@ interface Walk {
 
 const MINUTE = 60;
 const HOUR = 3_600;
+const DAY = 24 * HOUR;
 
 /** The walks around the second of a change. */
 export function walkAround(timeZone: string, change: number): { minutes: Walk; seconds: Walk } {
@@ -42,12 +43,19 @@ export function walkAround(timeZone: string, change: number): { minutes: Walk; s
     minute: "numeric",
     hourCycle: "h23",
   });
-  const locals = new Map<number, number>();
-  for (let at = change - 24 * HOUR; at <= change + 24 * HOUR; at += MINUTE) {
+  const shownAt = (at: number): number => {
     const [month, day, year, hour, minute] = (formatter.format(at * 1_000).match(/\d+/g) ?? []).map(
       Number,
     );
-    locals.set(at, Date.UTC(year ?? 0, (month ?? 0) - 1, day, hour, minute) / 1_000);
+    return Date.UTC(year ?? 0, (month ?? 0) - 1, day, hour, minute) / 1_000;
+  };
+  const locals = new Map<number, number>();
+  for (let start = change - 24 * HOUR; start <= change + 24 * HOUR; start += HOUR) {
+    // Looking is slow, and a clock that has advanced by an hour in an hour was not set.
+    const first = shownAt(start);
+    const wasSet = shownAt(start + HOUR) !== first + HOUR;
+    for (let passed = 0; passed < HOUR; passed += MINUTE)
+      locals.set(start + passed, wasSet ? shownAt(start + passed) : first + passed);
   }
   const localOf = (at: number): number => {
     const second = at % MINUTE;
@@ -107,15 +115,27 @@ export function expectedInstants(
   return [...expected].filter((instant) => instant < to).sort((a, b) => a - b);
 }
 
+let lastDay = { number: Number.NaN, month: 0, day: 0, weekday: 0 };
+
 export function readClock(local: number): WallClock {
-  const date = new Date(local * 1_000);
+  const number = Math.floor(local / DAY);
+  if (number !== lastDay.number) {
+    const date = new Date(local * 1_000);
+    lastDay = {
+      number,
+      month: date.getUTCMonth() + 1,
+      day: date.getUTCDate(),
+      weekday: date.getUTCDay(),
+    };
+  }
+  const ofDay = local - number * DAY;
   return {
     local,
-    month: date.getUTCMonth() + 1,
-    day: date.getUTCDate(),
-    weekday: date.getUTCDay(),
-    hour: date.getUTCHours(),
-    minute: date.getUTCMinutes(),
-    second: date.getUTCSeconds(),
+    month: lastDay.month,
+    day: lastDay.day,
+    weekday: lastDay.weekday,
+    hour: Math.floor(ofDay / HOUR),
+    minute: Math.floor(ofDay / MINUTE) % 60,
+    second: ofDay % MINUTE,
   };
 }

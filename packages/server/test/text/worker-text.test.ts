@@ -13,15 +13,15 @@ import { openDoors } from "../access/calls/doors.ts";
 import { anEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";
-import { suiteCleanup } from "../suite.ts";
+import { testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { inMessage, PROTO, textsOfMessage } from "./fields.ts";
 
-const cleanup = suiteCleanup();
 const TEXTS = ["a\0b", "a\ud83d", "a\u001b[31m\u202e", "中".repeat(5_000)];
 const MESSAGE = present(PROTO.getMessage("baton.v1.WorkerMessage"));
 
-it("a worker's hello is accepted or refused, and what it reports always ends its attempt", async () => {
+it("a worker's hello is accepted or refused, and what it reports always ends its attempt", async (t) => {
+  const cleanup = testCleanup(t);
   const db = await aDatabase(cleanup);
   const errors: string[] = [];
   const logger = pino({ level: "error" }, { write: (line) => void errors.push(line) });

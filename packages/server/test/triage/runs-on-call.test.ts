@@ -18,7 +18,7 @@ const fail = (error: Error) => (): never => {
 };
 
 describe("runs on call", () => {
-  const baton = new TestedBaton();
+  const baton = new TestedBaton({ BATON_VALUE_BYTES_MAX: "2097152" });
   const tasks = [
     task({ name: "same", run: (input: unknown) => input }),
     task({ name: "decline", ...QUICKLY, run: fail(new Error("declined")) }),
@@ -265,8 +265,8 @@ describe("runs on call", () => {
   });
 
   it("names the same size and limit for the result of a function as for a step", async () => {
-    const { error } = await ended("huge", () => "x".repeat(105_000_000));
+    const { error } = await ended("huge", () => "x".repeat(2_100_000));
 
-    assert.match(error?.message ?? "", /is 105000002 bytes of JSON, the server takes 104857600;/);
+    assert.match(error?.message ?? "", /is 2100002 bytes of JSON, the server takes 2097152;/);
   });
 });

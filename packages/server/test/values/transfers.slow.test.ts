@@ -7,6 +7,7 @@ import { task, workflow, type StepContext } from "@baton/sdk";
 
 import { STOP_SLACK_MS } from "../../src/base/limits.ts";
 import { sql } from "../../src/db/sql.ts";
+import { lockWaitCount } from "../lock-waits.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aSite } from "./a-site.ts";
@@ -35,13 +36,7 @@ describe("a slow transfer", () => {
       await tx.query(lock);
       return work();
     });
-  /** How many statements of this database wait for the table. */
-  const blocked = async (table: string) => {
-    const locks = await site.db.query(sql`
-      select from pg_locks join pg_database on database = oid
-       where datname = current_database() and relation = ${table}::regclass and not granted`);
-    return locks.length;
-  };
+  const blocked = (table: string) => lockWaitCount(site.db, { table });
 
   before(async () => {
     const limits = { BATON_PAYLOAD_BYTES_MAX: "4096", BATON_VALUE_BYTES_MAX: "100000" };

@@ -6,7 +6,7 @@ import type { RunView } from "../../src/workflows/domain/run-view.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
-import { until } from "../until.ts";
+import { runEnd } from "./run-end.ts";
 
 /** A step that runs a job with this input. */
 export const job = (input: unknown, more: object = {}) => ({
@@ -55,9 +55,8 @@ export class RunBench {
     return (await this.operations.runStart(request)).runId;
   }
 
-  async over(runId: string): Promise<RunView> {
-    await until(async () => (await this.operations.runGet(runId)).state !== "running");
-    return this.operations.runGet(runId);
+  over(runId: string): Promise<RunView> {
+    return runEnd(this.operations, runId);
   }
 
   /** The items and child workflows of a run, the oldest first. */

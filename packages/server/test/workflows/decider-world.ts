@@ -225,7 +225,7 @@ export class DeciderWorld implements World {
       ...{ dialect: dialectOf(run.program), budget: this.#budget },
     };
     for (;;) {
-      const answer = decide(run.program, facts, stateOf(run), [happening], (ref) =>
+      const answer = decide(run.program, facts, storedState(run), [happening], (ref) =>
         known.get(valueKey(ref)),
       );
       if (answer.kind === "decided") return this.#carryOut(run, answer);
@@ -325,8 +325,20 @@ export class DeciderWorld implements World {
   }
 }
 
-function stateOf({ state, program }: Run) {
+/** As the server reads it from its row: a new object, which the decider may change. */
+function storedState({ state, program }: Run) {
   return readState(readJson(state) as object, program);
+}
+
+const lastRead = new WeakMap<Run, { text: string; state: ReturnType<typeof storedState> }>();
+
+/** For looking only. */
+function stateOf(run: Run) {
+  const known = lastRead.get(run);
+  if (known?.text === run.state) return known.state;
+  const state = storedState(run);
+  lastRead.set(run, { text: run.state, state });
+  return state;
 }
 
 function read({ rows }: Run, { step, what, branch = -1 }: ValueRef): KnownValue {

@@ -1,24 +1,20 @@
 /** Runs with `delayMs` and `runAt`, through the SDK and REST. */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { describe, it } from "node:test";
 
-import { startBaton, type TestBaton } from "../../src/testing.ts";
+import { TestedBaton } from "../functions/a-baton.ts";
 
 const HOUR_MS = 3_600_000;
 const later = { definition: { name: "later", timeoutMs: 60_000, steps: { only: { pass: 1 } } } };
 
 describe("a delayed run", () => {
-  let baton: TestBaton;
-  before(async () => {
-    baton = await startBaton();
-  });
-  after(() => baton.stop());
+  const baton = new TestedBaton();
 
   it("starts its steps and its timeout after the delay", async () => {
     const run = await baton.client.runs.start(later, null, { delayMs: HOUR_MS });
     const { startsAt, startedAt, steps } = await baton.client.runs.get(run.id);
 
-    await baton.skipTime(HOUR_MS);
+    await baton.server.skipTime(HOUR_MS);
 
     assert.equal(steps[0]?.state, "pending");
     assert.equal(Math.round((Number(startsAt) - Number(startedAt)) / HOUR_MS), 1);
@@ -27,14 +23,16 @@ describe("a delayed run", () => {
 
   it("is started in bulk by REST", async () => {
     const runAt = "2100-01-01T00:00:00.000Z";
-    const response = await fetch(`${baton.url}/api/v1/runs/bulk`, {
+    const response = await fetch(`http://127.0.0.1:${baton.server.httpPort}/api/v1/runs/bulk`, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ runs: [{ ...later, runAt }] }),
     });
     const { runs } = (await response.json()) as { runs: { runId: string }[] };
 
-    const run = await fetch(`${baton.url}/api/v1/runs/${runs[0]?.runId}`);
+    const run = await fetch(
+      `http://127.0.0.1:${baton.server.httpPort}/api/v1/runs/${runs[0]?.runId}`,
+    );
 
     assert.partialDeepStrictEqual(await run.json(), { state: "running", startsAt: runAt });
   });
@@ -42,7 +40,9 @@ describe("a delayed run", () => {
   it("says what it waits for", async () => {
     const { id } = await baton.client.runs.start(later, null, { runAt: new Date("2100-01-01") });
 
-    const response = await fetch(`${baton.url}/api/v1/runs/${id}/explanation`);
+    const response = await fetch(
+      `http://127.0.0.1:${baton.server.httpPort}/api/v1/runs/${id}/explanation`,
+    );
 
     assert.match(await response.text(), /A delay holds the run until 2100-01-01/);
   });

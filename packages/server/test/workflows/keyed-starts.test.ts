@@ -19,8 +19,8 @@ import { anEngine } from "../an-engine.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";
 import { SEED } from "../seed.ts";
+import { untilLockWaits } from "../lock-waits.ts";
 import { suiteCleanup } from "../suite.ts";
-import { until } from "../until.ts";
 import { NO_PARTS } from "./no-parts.ts";
 
 const NAMESPACES = ["default", "other"];
@@ -253,8 +253,6 @@ describe("concurrent starts of runs", () => {
         isPresumed: false,
       };
     });
-    const waiters = sql`
-      select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
 
     const starting = await database.transaction(async (tx) => {
       await tx.query(sql`
@@ -268,7 +266,7 @@ describe("concurrent starts of runs", () => {
         () => on(0).runStart(request(mark, "b")),
       ]) {
         calls.push(start());
-        await until(async () => (await database.query(waiters)).length === calls.length);
+        await untilLockWaits(database, { count: calls.length });
       }
       await on(0).runStart(request(mark, undefined));
       return calls;

@@ -7,6 +7,7 @@ import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
+import { runEnd } from "./run-end.ts";
 
 describe("runs that wait for each other", () => {
   const cleanup = suiteCleanup();
@@ -30,10 +31,7 @@ describe("runs that wait for each other", () => {
     }
   };
 
-  const over = async (runId: string): Promise<RunView> => {
-    await until(async () => (await engine.operations.runGet(runId)).state !== "running");
-    return engine.operations.runGet(runId);
-  };
+  const over = (runId: string): Promise<RunView> => runEnd(engine.operations, runId);
 
   /** Starts runs, and lets them all come to their second step at once. */
   const startAll = async (...workflows: readonly string[]): Promise<readonly string[]> => {

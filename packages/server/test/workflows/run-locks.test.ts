@@ -12,12 +12,10 @@ import { runLock } from "../../src/workflows/store/run.ts";
 import { nameOf } from "../../src/workflows/transactions/run-limits.ts";
 import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
+import { untilLockWaits } from "../lock-waits.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 
-/** Sessions that wait for a lock. */
-const WAITERS = sql`
-  select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
 const WAITING = { name: "x", steps: { pause: { wait: { forMs: 3_600_000 } } } };
 
 describe("a run that ends while another one starts that waited for a limit", () => {
@@ -62,7 +60,7 @@ describe("a run that ends while another one starts that waited for a limit", () 
           sql`update baton.timer set due_at = baton.clock() where run_id = ${endingId}`,
         );
       });
-      await until(async () => (await database.query(WAITERS)).length > 0);
+      await untilLockWaits(database);
       // Shorter than PostgreSQL needs to find a deadlock.
       await other.query(sql`set local lock_timeout = '500ms'`);
       await lockKey(other, later);

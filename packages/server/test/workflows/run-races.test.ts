@@ -12,17 +12,16 @@ import { pauseRun } from "../../src/workflows/transactions/change-runs.ts";
 import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";
+import { untilLockWaits } from "../lock-waits.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
+import { runEnd } from "./run-end.ts";
 import { NO_PARTS } from "./no-parts.ts";
 
 let database: Database;
 let engine: StartedEngine;
 let worker: PlayedWorker;
 
-/** Sessions that wait for a lock. */
-const WAITERS = sql`
-  select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
 /** Larger than what the state of a run keeps. */
 const LARGE = "x".repeat(2_000);
 /** An output with which the database refuses the state of a run, as no decision of today does by itself. */
@@ -49,10 +48,7 @@ describe("runs", () => {
     const definition = { name: "x", steps, ...different };
     return (await engine.operations.runStart({ definition, input })).runId;
   };
-  const over = async (runId: string): Promise<RunView> => {
-    await until(async () => (await engine.operations.runGet(runId)).state !== "running");
-    return engine.operations.runGet(runId);
-  };
+  const over = (runId: string): Promise<RunView> => runEnd(engine.operations, runId);
   const fail = async (): Promise<void> => {
     const { id: jobId, attempt } = await worker.job();
     const error = { code: "Error", message: "no money" };
@@ -283,7 +279,7 @@ describe("runs", () => {
     await database.transaction(async (tx) => {
       await runFinish(tx, [end]);
       retried = engine.operations.runRetry(runId);
-      await until(async () => (await database.query(WAITERS)).length > 0);
+      await untilLockWaits(database);
     });
     await retried;
     await worker.succeed(job);

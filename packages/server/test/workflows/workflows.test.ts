@@ -10,6 +10,7 @@ import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
+import { runEnd } from "./run-end.ts";
 
 let engine: StartedEngine;
 let worker: PlayedWorker;
@@ -21,10 +22,7 @@ describe("workflows", () => {
     worker = await aPlayedWorker(engine, { tasks: [{ name: "a" }, { name: "b" }] });
   });
 
-  const over = async (runId: string): Promise<RunView> => {
-    await until(async () => (await engine.operations.runGet(runId)).state !== "running");
-    return engine.operations.runGet(runId);
-  };
+  const over = (runId: string): Promise<RunView> => runEnd(engine.operations, runId);
 
   it("runs steps one after another, and gives the output of the last one", async () => {
     const definition = {

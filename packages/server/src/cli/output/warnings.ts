@@ -6,6 +6,11 @@ import { paint, printable } from "./terminal.ts";
 
 const told = new Set<string>();
 
+/** Begins a command, which tells each warning again. */
+export function forgetWarnings(): void {
+  told.clear();
+}
+
 /** Tells a person what may be wrong. */
 export function warn(message: string): void {
   if (told.has(message)) return;
