@@ -4,9 +4,7 @@ import { dirname, join } from "node:path";
 
 import { CAUSES, type Cause, type Cost, type Costs } from "../packages/server/test/cost.ts";
 import { budgetSecondsOf } from "./test-budgets.ts";
-import { isSlow } from "./test-files.ts";
 
-/** Files of the slow tier are always shown. */
 const COSTLIEST_FILES_SHOWN = 10;
 /** Has every file of the last run, with its causes. */
 const TABLE = "node_modules/.cache/test-costs.tsv";
@@ -32,8 +30,7 @@ export function costSections(byFile: ReadonlyMap<string, Costs>): readonly Secti
   return [
     [
       `CPU and idle seconds of the costliest files (all are in ${TABLE})`,
-      files
-        .filter(({ file }, place) => place < COSTLIEST_FILES_SHOWN || isSlow(file))
+      files.slice(0, COSTLIEST_FILES_SHOWN)
         .map(({ file, total }) => lineOf(total, file)),
     ],
     [
@@ -45,6 +42,12 @@ export function costSections(byFile: ReadonlyMap<string, Costs>): readonly Secti
     ],
     ["Warning: these files exceed their CPU budgets in scripts/test-budgets.ts", overBudget],
   ];
+}
+
+/** The line for a file that has just ended. */
+export function progressLine(file: string, costs: Costs): string {
+  const { cpuMs, idleMs } = sum(Object.values(costs));
+  return `${seconds(cpuMs).padStart(7)} s CPU ${seconds(idleMs).padStart(7)} s idle  ${file}`;
 }
 
 export function writeCostTable(root: string, byFile: ReadonlyMap<string, Costs>): void {

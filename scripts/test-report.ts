@@ -4,7 +4,8 @@ import type { TestEvent } from "node:test/reporters";
 import { inspect } from "node:util";
 
 import type { Costs } from "../packages/server/test/cost.ts";
-import { costSections, seconds, writeCostTable } from "./test-costs.ts";
+import { costSections, progressLine, seconds, writeCostTable } from "./test-costs.ts";
+import { isSlow } from "./test-files.ts";
 
 const TEST_PROCESS = "scripts/test-process.ts";
 /** Of the output of one process, which is shown only when the process fails. */
@@ -28,6 +29,7 @@ export class TestReport {
 
   addCosts(file: string, costs: Costs): void {
     this.#costs.set(file, costs);
+    if (isSlow(file)) console.log(progressLine(file, costs));
   }
 
   /** @param running the file that the event's process runs */
