@@ -30,7 +30,7 @@ import { WorkerDoor } from "./dispatch/workers/worker-door.ts";
 import { Workers } from "./dispatch/workers/workers.ts";
 import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
 import { partitionEnsure } from "./store/event.ts";
-import { leaseSettingsPut, type LeaseSettings } from "./store/server.ts";
+import type { LeaseSettings } from "./store/server.ts";
 import type { JobOwners } from "./transactions/job-owner.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
 
@@ -92,11 +92,6 @@ export async function startCore(options: EngineOptions): Promise<Core> {
     if (!isLockTimeout(error) && !isUnavailable(error)) throw error;
     onError(error);
   });
-  const { leaseSettings } = options;
-  if (leaseSettings !== undefined) {
-    const changed = await atStart(options, () => leaseSettingsPut(options.leases, leaseSettings));
-    if (changed) options.logger.warn(leaseSettings, "changed the lease times of the whole cluster");
-  }
   // A row that was inserted twice is never renewed, and soon declared dead.
   const lease = await atStart(options, () =>
     ServerLease.take(options.leases, options, now, () =>
@@ -105,6 +100,7 @@ export async function startCore(options: EngineOptions): Promise<Core> {
       ),
     ),
   );
+  await atStart(options, () => lease.storeSettings());
   const core: Core = {
     ...options,
     owners: {},

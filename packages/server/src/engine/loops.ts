@@ -1,11 +1,15 @@
 /** The engine's background loops. */
+import { isDeepStrictEqual } from "node:util";
+
 import type { DuePass } from "../base/due-service.ts";
 import { AppError } from "../base/errors.ts";
 import {
   DELIVERY_MS_MAX,
   REAP_INTERVAL_MS,
   REBALANCE_INTERVAL_MS,
+  SERVER_LEASE_MS_DEFAULT,
   SLOW_POLL_MS,
+  WORKER_LEASE_MS_DEFAULT,
 } from "../base/limits.ts";
 import { requireUnrestored, type Core, type Dispatch } from "./core.ts";
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
@@ -82,6 +86,7 @@ export function enginePasses(
 function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
   const { lease, logger, failed } = core;
   let isDraining = false;
+  let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
   const renewOnce = async (): Promise<void> => {
     if (!(await lease.renew())) {
       workerDoor.suspend("server_lease_lost");
@@ -103,6 +108,10 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
       if (isDraining) workerDoor.suspend("server_draining");
       else workerDoor.resume();
     }
+    await lease.storeSettings();
+    const times = { serverLeaseMs: lease.serverLeaseMs, workerLeaseMs: lease.workerLeaseMs };
+    if (!isDeepStrictEqual(times, logged)) logger.info(times, "lease times of the cluster");
+    logged = times;
     await workerDoor.dropSilentOnce();
     await workerDoor.dropReplacedOnce();
     await workerDoor.dropUnauthorizedOnce();

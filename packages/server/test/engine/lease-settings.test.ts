@@ -42,6 +42,25 @@ describe("the lease times of a cluster", () => {
     );
   });
 
+  it("are not changed by a server that is refused for its name, but by the successor of a dead one", async (t) => {
+    const db = await aDatabase(t);
+    const first = await ServerLease.take(db, { name: "one", version: "0" }, () => 0);
+    const leaseSettings = { workerLeaseMs: 2_000 };
+    const second = await ServerLease.take(
+      db,
+      { name: "one", version: "0", leaseSettings },
+      () => 0,
+    );
+
+    await second.storeSettings();
+    await first.renew();
+    assert.equal(first.workerLeaseMs, 7_000);
+
+    await first.giveUp();
+    await second.storeSettings();
+    assert.equal(second.workerLeaseMs, 2_000);
+  });
+
   it("never let a server count on more time than the others give it", async (t) => {
     const db = await aDatabase(t);
     let losesResponse = false;

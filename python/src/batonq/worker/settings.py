@@ -34,7 +34,7 @@ class _PlainOptions(TypedDict, total=False):
     name: Annotated[str, 1, 128]
     labels: Annotated[Mapping[str, str], 0, 32]
     lease: Annotated[Duration, 2_000, 600_000]
-    """How long it keeps its jobs without contact to a server. Default: the cluster's, at first 7 s."""
+    """How long it keeps its jobs without contact to a server. Default: the cluster's."""
     drain_timeout: Duration
     """Then a graceful shutdown stops the running jobs. Default: none."""
     source: str

@@ -47,15 +47,22 @@ export interface Renewal extends StoredLeases {
   readonly is_synchronous: boolean;
 }
 
-/** @returns whether a stored time has changed */
-export async function leaseSettingsPut(db: Db, settings: LeaseSettings): Promise<boolean> {
+export async function leaseSettingsPut(db: Db, settings: LeaseSettings): Promise<void> {
   const { serverLeaseMs = null, workerLeaseMs = null } = settings;
-  const rows = await db.query(sql`
+  await db.query(sql`
     update baton.lease_setting
        set server_lease_ms = coalesce(${serverLeaseMs}::integer, server_lease_ms),
            worker_lease_ms = coalesce(${workerLeaseMs}::integer, worker_lease_ms)
-     where server_lease_ms <> ${serverLeaseMs}::integer or worker_lease_ms <> ${workerLeaseMs}::integer
-    returning 1`);
+     where server_lease_ms <> ${serverLeaseMs}::integer or worker_lease_ms <> ${workerLeaseMs}::integer`);
+}
+
+/** Whether an earlier server of the same name has not stopped: it runs, or was killed and is not yet declared dead. */
+export async function serverHasNamesake(db: Db, serverId: number): Promise<boolean> {
+  const rows = await db.query(sql`
+    select
+      from baton.server as own
+      join baton.server as other on other.name = own.name and other.id < own.id
+     where own.id = ${serverId} and other.stopped_at is null`);
   return rows.length > 0;
 }
 
