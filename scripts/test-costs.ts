@@ -30,8 +30,7 @@ export function costSections(byFile: ReadonlyMap<string, Costs>): readonly Secti
   return [
     [
       `CPU and idle seconds of the costliest files (all are in ${TABLE})`,
-      files.slice(0, COSTLIEST_FILES_SHOWN)
-        .map(({ file, total }) => lineOf(total, file)),
+      files.slice(0, COSTLIEST_FILES_SHOWN).map(({ file, total }) => lineOf(total, file)),
     ],
     [
       "CPU and idle seconds by cause",

@@ -51,9 +51,9 @@ setTimeout(giveUp, EXIT_MS_MAX, EXIT_MS_MAX).unref();
  */
 async function loadTestRunner(): Promise<Pick<typeof NodeTest, "describe">> {
   const { createHook } = asyncHooks;
-  asyncHooks.createHook = ({ init }) => {
+  asyncHooks.createHook = (hooks) => {
     const testsOnly: asyncHooks.HookCallbacks["init"] = (asyncId, type, trigger, resource) => {
-      if (type === "Test") init?.(asyncId, type, trigger, resource);
+      if (type === "Test") hooks.init?.(asyncId, type, trigger, resource);
     };
     return createHook({ init: testsOnly, trackPromises: false });
   };

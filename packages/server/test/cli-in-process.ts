@@ -12,7 +12,9 @@ const NEEDS_A_PROCESS =
 const spawnedGroups = new Set<string | undefined>();
 let isBusy = false;
 
-export function canRunInProcess(args: readonly string[]): boolean {
+export function canRunInProcess(args: readonly string[], { env = {} }: CliOptions): boolean {
+  // Node itself reads others, such as TZ.
+  if (Object.keys(env).some((name) => !name.startsWith("BATON_"))) return false;
   const wasSpawned = spawnedGroups.has(args[0]);
   spawnedGroups.add(args[0]);
   return wasSpawned && !isBusy && !NEEDS_A_PROCESS.test(args.join(" "));

@@ -102,7 +102,7 @@ export async function runCli(
   options: CliOptions = {},
 ): Promise<CliResult> {
   const { canRunInProcess, runInProcess } = await import("./cli-in-process.ts");
-  if (canRunInProcess(args))
+  if (canRunInProcess(args, options))
     return runInProcess(args, { ...options, env: { ...cleanEnvironment(), ...options.env } });
   return charge("starting servers and the CLI", () => startCli(t, args, options).ended);
 }
