@@ -98,7 +98,6 @@ describe("the selection of suites", () => {
         "upgrade/from-3ad186d",
         "upgrade/from-7599a007",
         "upgrade/function-histories",
-        "upgrade/rolling",
         "upgrade/untidy-programs",
       ],
     );

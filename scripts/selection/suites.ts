@@ -185,6 +185,16 @@ export const SUITES: readonly Suite[] = [
     inputs: [`${SERVER}/compat/**`],
   },
   {
+    name: "rolling upgrades",
+    tests: ["test/upgrade/rolling.slow.test.ts"],
+    inputs: [
+      MIGRATIONS,
+      "proto/**",
+      `${SERVER}/{db/**,api/grpc/**,*/store/**,startup/**}`,
+      "scripts/revisions.ts",
+    ],
+  },
+  {
     name: "upgrades of features",
     tests: ["test/upgrade/{streams,values}.slow.test.ts"],
     inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`, MIGRATIONS, "proto/**"],
