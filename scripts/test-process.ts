@@ -33,10 +33,11 @@ for await (const line of createInterface({ input: pool })) {
   // Suites run in order: those of the file wait for this empty one, and the next empty one ends after them.
   const loaded = Promise.withResolvers<void>();
   void describe("", () => loaded.promise);
-  await charge("loading test files", () => import(pathToFileURL(file).href));
+  const loading = charge("loading test files", () => import(pathToFileURL(file).href));
+  // A file that cannot be loaded fails that suite.
+  await loading.then(loaded.resolve, loaded.reject);
   // Other processes then need not compile the same files.
   module.flushCompileCache();
-  loaded.resolve();
   await describe("");
   clearTimeout(deadline);
   for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
