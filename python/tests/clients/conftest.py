@@ -1,8 +1,7 @@
 import asyncio
 import inspect
-import json
 import os
-from contextlib import closing, nullcontext
+from contextlib import closing
 from urllib.parse import urlencode
 
 import pytest
@@ -60,9 +59,7 @@ def proxy(baton):
 
 @pytest.fixture(scope="session")
 def postgres():
-    """The server of the test runner, or one of its own."""
-    given = os.environ.get("BATON_TEST_POSTGRES")
-    with nullcontext(json.loads(given)) if given else typescript("postgres") as server:
+    with typescript("postgres") as server:
         yield {
             name: server[name] for name in ("host", "port", "user", "password") if name in server
         }
