@@ -5,7 +5,7 @@ import { pino } from "pino";
 import type { Operations } from "../src/app/operations.ts";
 import type { App } from "../src/app/start-app.ts";
 import { LEASE_MS_MAX } from "../src/base/limits.ts";
-import { LOCAL_ADMINISTRATOR } from "../src/base/scope.ts";
+import { LOCAL_ADMINISTRATOR, type Caller } from "../src/base/scope.ts";
 import type { Database } from "../src/db/db.ts";
 import type { WorkerConnection } from "../src/engine/dispatch/workers/worker-connection.ts";
 import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.ts";
@@ -65,6 +65,7 @@ export interface PlayedWorker {
 }
 
 export interface PlayedWorkerOptions {
+  readonly caller?: Caller;
   readonly tasks?: readonly TaskDefinition[];
   readonly queues?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
@@ -90,7 +91,10 @@ export async function aPlayedWorker(
   const stops = new Inbox<Stop>();
   const instance = options.instance ?? randomUUID();
   let welcome: WorkerWelcome | undefined;
-  const operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, options.namespace);
+  const operations = await engine.entrance.enterAs(
+    options.caller ?? LOCAL_ADMINISTRATOR,
+    options.namespace,
+  );
   const connection = await operations.workerConnect(
     {
       instance,

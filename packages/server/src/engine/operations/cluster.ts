@@ -2,7 +2,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../../base/errors.ts";
-import { GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { isUuid } from "../../base/job-id.ts";
+import {
+  GLOBAL,
+  IN_NAMESPACE,
+  itself,
+  itsName,
+  operation,
+  type AllowedTasks,
+} from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { WorkerWelcome } from "../dispatch/workers/worker-door.ts";
@@ -11,7 +19,7 @@ import type { NewRefusal, ServerView } from "../domain/views/server-view.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
 import { refusalList, refusalNote } from "../store/refusal.ts";
 import { serverList, writeCheck } from "../store/server.ts";
-import { workerList } from "../store/worker.ts";
+import { workerList, workerTasks } from "../store/worker.ts";
 import { changeLeader, drainServer } from "../transactions/change-cluster.ts";
 import type { EngineContext } from "./context.ts";
 
@@ -34,13 +42,13 @@ export const CLUSTER = {
    * Connects a worker. Its jobs go down `sink`; what its stream says goes to the connection.
    *
    * @param onWelcome called once, before the first job
-   * @throws AppError invalid_argument, resource_exhausted, connection_replaced, unavailable
+   * @throws AppError invalid_argument, permission_denied, resource_exhausted, connection_replaced, unavailable
    */
   workerConnect: operation({
     confirmsOnlyReplicated: true,
     permission: "workers:connect",
     namespace: "created",
-    tasks: { named: ({ tasks }) => tasks.map(({ name }) => name) },
+    tasks: { named: ({ tasks }) => tasks.map(({ name }) => name), owned: requireOwnWorker },
     object: itsName,
     payloads: "none",
     run: (
@@ -119,6 +127,22 @@ export const CLUSTER = {
     },
   }),
 };
+
+/**
+ * A connection gets the jobs of the worker whose id it shows, and viewers can read that id. So the id belongs to the callers that may
+ * run all of that worker's tasks. It cannot belong to one credential, which may be rotated while the worker holds jobs.
+ */
+async function requireOwnWorker(
+  { db, namespaceId }: EngineContext,
+  { instance }: WorkerHello,
+  allowed: AllowedTasks,
+): Promise<void> {
+  if (!isUuid(instance)) return;
+  const tasks = await withRetry(db, () => workerTasks(db, namespaceId, instance));
+  if (tasks.every((task) => allowed.has(task))) return;
+  const message = `Cannot connect as worker ${instance}: it runs tasks that this caller may not run. Use a new worker_id.`;
+  throw new AppError("permission_denied", message);
+}
 
 async function requireServer({ db, namespaceId }: EngineContext, id: string): Promise<ServerView> {
   const servers = await withRetry(db, () => serverList(db, namespaceId));

@@ -9,7 +9,7 @@ import { checkFilter, checkReason } from "../domain/check-spec.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import { jobOwner } from "../store/jobs/job-change.ts";
-import { jobPresent } from "../store/jobs/job-enqueue.ts";
+import { jobHolders } from "../store/jobs/job-enqueue.ts";
 import { ownerOf } from "../store/jobs/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
 import { releaseRequests, settleRequest, withRequestId } from "../transactions/request-ids.ts";
@@ -53,17 +53,21 @@ export const JOB_CHANGES = {
     permission: "jobs:submit",
     isChange: false,
     namespace: "existing",
-    // Only the caller that made a request knows its id.
+    // The handler checks them: they are known only from the receipt.
     tasks: "unrestricted",
     object: uuidOf,
     payloads: "none",
     run: async (
-      { db, namespaceId }: EngineContext,
+      { db, namespaceId, caller }: EngineContext,
       requestId: RequestId,
     ): Promise<readonly SubmitResult[]> => {
       const items = await settleRequest(db, namespaceId, requestId);
       const ids = items.map(({ id }) => id);
-      const jobs = await withRetry(db, () => jobPresent(db, ids));
+      const jobs = await withRetry(db, () => jobHolders(db, ids));
+      if (jobs.some(({ task }) => caller.tasks?.has(task) === false)) {
+        const message = `Request ${uuidOf(requestId)} has submitted jobs of tasks that this caller may not use.`;
+        throw new AppError("permission_denied", message);
+      }
       const states = new Map(jobs.map(({ id, state }) => [id, state]));
       return items.map(({ id, isDuplicate }) => ({
         jobId: id,

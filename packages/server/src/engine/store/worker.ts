@@ -70,6 +70,27 @@ export async function workerAttach(
   return key;
 }
 
+/** The tasks that the worker with this id offers, unless it has said good-bye, and those of the jobs that it holds. */
+export async function workerTasks(
+  db: Db,
+  namespaceId: number,
+  instance: string,
+): Promise<readonly string[]> {
+  const rows = await db.query<{ task: string }>(sql`
+    select task
+      from baton.worker
+     cross join lateral (
+             select unnest(worker.tasks) where worker.gone_at is null or worker.detached_at is not null
+              union
+             select lane.task
+               from baton.job
+               join baton.lane on lane.id = job.lane_id
+              where ${runsWith(sql`array[worker.id]`)}
+           ) as own (task)
+     where worker.namespace_id = ${namespaceId} and worker.instance = ${instance}`);
+  return rows.map(({ task }) => task);
+}
+
 /**
  * Returns those of a server's connections that are no longer attached to it: replaced, detached or gone. Each server runs
  * this once a second for all of its workers; for 1,000 workers it takes PostgreSQL 0.7 ms.
