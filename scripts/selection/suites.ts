@@ -119,7 +119,7 @@ export const SUITES: readonly Suite[] = [
     name: "outbox",
     tests: [`${SERVER_TESTS}/outbox/*.slow.test.ts`],
     inputs: [
-      `${SDK}/outbox/**`,
+      `${SDK}/{outbox/**,functions/step-transaction.ts}`,
       `${SERVER}/{cli/commands/jobs/outbox,engine/store/jobs/receipt}.ts`,
     ],
   },

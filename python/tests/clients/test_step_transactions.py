@@ -78,3 +78,29 @@ def test_a_context_manager_that_rolls_back_fails_the_step(play, database):
 
     assert "that commits" in error
     assert ledger == []
+
+
+def test_a_rollback_to_a_savepoint_fails_the_step(play, database):
+    @contextmanager
+    def begin():
+        with psycopg.connect(database) as tx:
+            tx.execute("savepoint own")
+            yield tx
+            tx.execute("rollback to own")
+
+    def book(tx, amount):
+        tx.execute("insert into ledger values (%s)", [amount])
+
+    error, ledger = play(begin, book)
+
+    assert "that commits" in error
+    assert ledger == []
+
+
+def test_the_commit_is_durable_where_the_default_is_not(play, database):
+    def book(tx, _amount):
+        tx.execute("insert into ledger select 1 where current_setting('synchronous_commit') = 'on'")
+
+    _, ledger = play(lambda: psycopg.connect(database, options="-c synchronous_commit=off"), book)
+
+    assert ledger == [(1,), (1,)]

@@ -1,5 +1,9 @@
 /** `ctx.transaction`: commits the writes of a step together with its result, in the application's PostgreSQL. */
+import { addAbortListener } from "node:events";
+
 import { jsonText } from "../base/json-text.ts";
+import { pause } from "../base/timeout.ts";
+import { tolerate } from "../base/untidy.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { firstId, type OutboxTransaction } from "../outbox/transaction.ts";
@@ -35,21 +39,54 @@ export async function runOnce(
   { idempotencyKey: key, signal }: Attempt,
   run: (tx: unknown, transactionId: string) => unknown,
 ): Promise<unknown> {
-  let text: string | undefined;
-  await transact(source, async (tx) => {
-    const transactionId = await firstId(tx, CHECK, []);
+  let finishedId: string | undefined;
+  const work: Work<unknown> = async (tx) => {
+    const transactionId = await firstId(tx, BEGIN, []);
     if (transactionId === undefined)
       throw misuse("needs the table baton_outbox.step_result; run baton outbox install");
+    let text: string | undefined;
     if ((await firstId(tx, CLAIM, [key, transactionId])) === undefined) {
       text = await firstId(tx, READ, [key]);
-      return;
+    } else {
+      const own = encode(await run(tx, transactionId));
+      signal.throwIfAborted();
+      text = await firstId(tx, WRITE, [own, key, transactionId]);
     }
-    const own = encode(await run(tx, transactionId));
-    signal.throwIfAborted();
-    text = await firstId(tx, WRITE, [own, key, transactionId]);
-  });
-  if (text === undefined) throw misuse("needs one transaction that stays open while its code runs");
-  return decode(text);
+    if (text !== undefined) finishedId = transactionId;
+  };
+  await transact(source, work, signal);
+  if (finishedId === undefined)
+    throw misuse("needs one transaction that stays open while its code runs");
+  const committed = await readCommitted(source, key, finishedId);
+  if (committed !== undefined) return decode(committed);
+  throw new Error(
+    "the transaction of ctx.transaction did not commit; its database must commit it, or throw",
+  );
+}
+
+/**
+ * Asks PostgreSQL, because libraries and wrappers can hide a failed commit. The status finds an outer transaction that is still
+ * open, and the row a rollback to a savepoint. An error here would fail a step that has written, so it is retried.
+ */
+async function readCommitted(
+  source: unknown,
+  key: string,
+  transactionId: string,
+): Promise<string | undefined> {
+  for (let tries = 0; ; tries += 1) {
+    let answer: { readonly text: string | undefined } | undefined;
+    try {
+      await transact(source, async (tx) => {
+        answer = { text: await firstId(tx, READ_COMMITTED, [key, transactionId]) };
+      });
+      return answer?.text;
+    } catch (error) {
+      if (answer !== undefined) return answer.text;
+      const delayMs = CHECK_DELAYS_MS[tries];
+      if (delayMs === undefined) throw error;
+      await pause(delayMs, undefined);
+    }
+  }
 }
 
 /** Undoes the transaction of a key if it has committed. Otherwise it claims that key, so that a late attempt writes nothing. */
@@ -70,12 +107,21 @@ function decode(text: string): unknown {
   return text === "" ? undefined : parseTrusted(text, "result");
 }
 
-const CHECK = `select pg_current_xact_id()::text as id where to_regclass('baton_outbox.step_result') is not null`;
+/** Together they outlast a restart of PostgreSQL. */
+const CHECK_DELAYS_MS = [0, 200, 1_000, 4_000, 10_000];
+/** The longest that a timer takes. */
+const NO_LIMIT_MS = 2 ** 31 - 1;
+
+/** The commit is durable whatever the session's setting: a crash must not take back a step that is recorded. */
+const BEGIN = `select pg_current_xact_id()::text as id,
+         set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
+   where to_regclass('baton_outbox.step_result') is not null`;
 const CLAIM = `with claimed as (
     insert into baton_outbox.step_result (key) select $1::text where pg_current_xact_id()::text = $2::text
         on conflict do nothing returning key)
   select key as id from claimed`;
 const READ = "select result as id from baton_outbox.step_result where key = $1::text";
+const READ_COMMITTED = `${READ} and pg_xact_status($2::text::xid8) = 'committed'`;
 const WRITE = `with written as (
     update baton_outbox.step_result set result = $1::text
      where key = $2::text and pg_current_xact_id()::text = $3::text returning result)
@@ -90,14 +136,18 @@ function encode(result: unknown): string {
   }
 }
 
-async function transact(source: unknown, work: Work<unknown>): Promise<unknown> {
-  if (has(source, "$transaction")) return call(source, "$transaction", work);
+async function transact(
+  source: unknown,
+  work: Work<unknown>,
+  signal?: AbortSignal,
+): Promise<unknown> {
+  if (has(source, "$transaction")) return transactInPrisma(source, work, signal);
   if (has(source, "begin")) return call(source, "begin", work);
   if (has(source, "executeQuery")) return call(call(source, "transaction"), "execute", work);
-  if (has(source, "transaction")) return call(source, "transaction", work);
+  if (has(source, "transaction")) return inTurn(source, () => call(source, "transaction", work));
   if (typeof source === "function") return Reflect.apply(source, undefined, [work]);
   // Concurrent steps would mix their transactions on a single client.
-  if (!has(source, "connect") || !("totalCount" in Object(source)))
+  if (!has(source, "connect") || isSingleClient(source))
     throw misuse(
       "needs a pool of pg, or a client of Kysely, Drizzle, Knex, Postgres.js, TypeORM or Prisma",
     );
@@ -117,6 +167,41 @@ async function transact(source: unknown, work: Work<unknown>): Promise<unknown> 
     call(client, "release", isBroken);
     call(client, "off", "error", onError);
   }
+}
+
+/** Prisma ends a transaction after 5 s by default. This one ends with its attempt, and Prisma then refuses its statements. */
+function transactInPrisma(source: unknown, work: Work<unknown>, signal?: AbortSignal): unknown {
+  const bounded: Work<unknown> = (tx) =>
+    new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const listener = signal && addAbortListener(signal, () => reject(signal.reason));
+      void work(tx)
+        .then(resolve, reject)
+        .finally(() => listener?.[Symbol.dispose]());
+    });
+  // Accelerate refuses timeouts beyond those of its plan.
+  const isAccelerated = Reflect.get(Object(source), "$accelerate") !== undefined;
+  const limits = isAccelerated ? {} : { timeout: NO_LIMIT_MS, maxWait: NO_LIMIT_MS };
+  return call(source, "$transaction", bounded, limits);
+}
+
+const turns = new WeakMap<object, Promise<unknown>>();
+
+/** Drizzle over a single client of pg runs all transactions on that connection, where one's rollback would undo the others. */
+function inTurn(source: unknown, start: () => unknown): unknown {
+  const client: object = Object(Reflect.get(Object(source), "$client"));
+  if (!isSingleClient(client)) return start();
+  tolerate(
+    "ctx.transaction needs Drizzle over a pool, got a single connection",
+    "Its steps run one at a time, and no other code may use that connection.",
+  );
+  const turn = Promise.allSettled([turns.get(client)]).then(start);
+  turns.set(client, turn);
+  return turn;
+}
+
+function isSingleClient(target: unknown): boolean {
+  return has(target, "connect") && !("totalCount" in Object(target));
 }
 
 function has(target: unknown, method: string): boolean {

@@ -71,9 +71,13 @@ export interface Library {
   readonly close?: () => Promise<unknown>;
 }
 
+export function drizzleOver(client: pg.Client): pg.Pool {
+  return load("drizzle-orm/node-postgres").drizzle(client);
+}
+
 export const LIBRARIES: Record<
   string,
-  (pool: pg.Pool, connection: pg.ClientConfig) => Promise<Library>
+  (pool: pg.Pool, connection: pg.ClientConfig, options?: object) => Promise<Library>
 > = {
   Kysely: async (pool) => {
     const db = Object(new Kysely({ dialect: new PostgresDialect({ pool }) }));
@@ -83,11 +87,11 @@ export const LIBRARIES: Record<
     const db = load("drizzle-orm/node-postgres").drizzle({ connection });
     return { db, transact: (work) => db.transaction(work), close: () => db.$client.end() };
   },
-  Prisma: async (_, connection) => {
+  Prisma: async (_, connection, options) => {
     const adapter = new (load("@prisma/adapter-pg").PrismaPg)(connection);
     const db = new (load("@prisma/client").PrismaClient)({
       adapter,
-      transactionOptions: { maxWait: 30_000, timeout: 30_000 },
+      transactionOptions: { maxWait: 30_000, timeout: 30_000, ...options },
     });
     return { db, transact: (work) => db.$transaction(work), close: () => db.$disconnect() };
   },

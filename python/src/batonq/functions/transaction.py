@@ -11,7 +11,10 @@ from ..outbox.transaction import Transaction
 from .attempt import current_step
 from .results import ResultType
 
-_CHECK = """select cast(pg_current_xact_id() as text)
+# The commit is durable whatever the session's setting: a crash must not take back a recorded step.
+_BEGIN = """select cast(pg_current_xact_id() as text),
+                   set_config('synchronous_commit',
+                              replace(current_setting('synchronous_commit'), 'off', 'on'), true)
              where to_regclass('baton_outbox.step_result') is not null"""
 _CLAIM = """insert into baton_outbox.step_result (key)
             select cast(%(key)s as text) where cast(pg_current_xact_id() as text) = %(id)s
@@ -19,7 +22,8 @@ _CLAIM = """insert into baton_outbox.step_result (key)
 _READ = "select result from baton_outbox.step_result where key = %(key)s"
 _WRITE = """update baton_outbox.step_result set result = %(result)s
              where key = %(key)s and cast(pg_current_xact_id() as text) = %(id)s returning result"""
-_STATUS = "select pg_xact_status(cast(cast(%(id)s as text) as xid8))"
+# The status finds an outer transaction that is still open, and the row a rollback to a savepoint.
+_READ_COMMITTED = _READ + " and pg_xact_status(cast(cast(%(id)s as text) as xid8)) = 'committed'"
 _SAME_KIND = "needs def with a blocking database, and async def with an asynchronous one"
 
 
@@ -68,7 +72,7 @@ class Database:
         key = step.idempotency_key
         async with AsyncExitStack() as stack:
             tx = await self._enter(stack)
-            if (id := await self._value(tx, _CHECK)) is None:
+            if (id := await self._value(tx, _BEGIN)) is None:
                 raise _misuse("needs the table baton_outbox.step_result; run baton outbox install")
             if await self._value(tx, _CLAIM, key=key, id=id) is None:
                 text = await self._value(tx, _READ, key=key)
@@ -80,7 +84,7 @@ class Database:
             raise _misuse("needs one transaction that stays open while its code runs")
         # `engine.connect` and `Session` look like `engine.begin`, but roll back without an error.
         async with AsyncExitStack() as stack:
-            if await self._value(await self._enter(stack), _STATUS, id=id) != "committed":
+            if await self._value(await self._enter(stack), _READ_COMMITTED, key=key, id=id) is None:
                 raise _misuse("needs a context manager that commits, such as engine.begin")
         return text
 
