@@ -265,7 +265,12 @@ export type {
   WorkflowContext,
   ReceivedMessage,
 } from "./functions/workflow-context.ts";
-export { createOutbox, type Outbox, type RelayOptions } from "./outbox/outbox.ts";
+export {
+  createOutbox,
+  type Outbox,
+  type PruneOptions,
+  type RelayOptions,
+} from "./outbox/outbox.ts";
 export { OUTBOX_SQL } from "./outbox/schema.ts";
 export type { OutboxEntry, OutboxPool } from "./outbox/store.ts";
 export type { InTransaction, OutboxHandle, OutboxTransaction } from "./outbox/transaction.ts";

@@ -10,6 +10,7 @@ import { readOptions } from "../time/time-options.ts";
 import { resolveConnection, type ConnectionOptions } from "../transport/connection.ts";
 import { openServices } from "../transport/services.ts";
 import { messageOf } from "../worker/job-error.ts";
+import { pruneStepResults } from "./prune.ts";
 import { runRelay } from "./relay.ts";
 import { OUTBOX_SQL } from "./schema.ts";
 import { entryDiscard, entryList, entryRetry, type OutboxEntry, type OutboxPool } from "./store.ts";
@@ -21,6 +22,11 @@ export interface RelayOptions extends ConnectionOptions, Durations<"pollInterval
   readonly pollIntervalMs?: number | undefined;
   /** @default warnings and errors to stderr */
   readonly logger?: WorkerLogger | undefined;
+}
+
+export interface PruneOptions extends ConnectionOptions, Durations<"olderThan"> {
+  /** Younger results stay. Keep it above the age of Baton's backups, whose runs need them. @default 30 days */
+  readonly olderThanMs?: number | undefined;
 }
 
 /** Except for `relay`, the methods cover all namespaces, and throw the pool's errors. */
@@ -43,9 +49,16 @@ export interface Outbox {
   retry(ids: readonly string[] | "all"): Promise<number>;
   /** Deletes entries that were set aside. @returns how many */
   discard(ids: readonly string[] | "all"): Promise<number>;
+  /**
+   * Deletes the old results of `ctx.transaction` whose runs Baton no longer has.
+   *
+   * @returns how many
+   * @throws BatonError permission_denied: the key cannot read the runs of all namespaces
+   */
+  prune(options?: PruneOptions): Promise<number>;
 }
 
-const RELAY_OPTION_NAMES = optionNames<RelayOptions>({
+const CONNECTION_OPTIONS = {
   address: true,
   namespace: true,
   apiKey: true,
@@ -53,6 +66,10 @@ const RELAY_OPTION_NAMES = optionNames<RelayOptions>({
   tls: true,
   credentials: true,
   codec: true,
+} as const;
+const PRUNE_OPTION_NAMES = optionNames<PruneOptions>({ ...CONNECTION_OPTIONS, olderThanMs: true });
+const RELAY_OPTION_NAMES = optionNames<RelayOptions>({
+  ...CONNECTION_OPTIONS,
   signal: true,
   pollIntervalMs: true,
   logger: true,
@@ -91,5 +108,11 @@ export function createOutbox(pool: OutboxPool): Outbox {
     },
     retry: async (ids) => entryRetry(pool, ids === "all" ? null : [...ids]),
     discard: async (ids) => entryDiscard(pool, ids === "all" ? null : [...ids]),
+    prune: async (given = {}) => {
+      const { olderThanMs = 30 * 86_400_000, ...options } = readOptions(given, PRUNE_OPTION_NAMES);
+      if (olderThanMs >= 0) return pruneStepResults(pool, options, olderThanMs);
+      const message = `option olderThanMs must be at least 0, got ${shown(olderThanMs)}`;
+      throw new BatonError("invalid_argument", message, { option: "olderThanMs" });
+    },
   };
 }

@@ -166,6 +166,33 @@ export async function entryDiscard(
   return row?.count ?? 0;
 }
 
+/** A key begins with the id of its run. */
+export interface StepResultKey {
+  readonly key: string;
+  readonly runId: string;
+}
+
+/** The next page of results that are older than `ageMs`, by key. */
+export function stepResultList(
+  pool: OutboxPool,
+  ageMs: number,
+  afterKey: string,
+): Promise<readonly StepResultKey[]> {
+  return rowsOf<StepResultKey>(
+    pool,
+    `select key, split_part(key, ':', 1) as "runId"
+       from baton_outbox.step_result
+      where key > $2 and created_at < now() - $1::float8 * interval '1 ms'
+      order by key
+      limit 1000`,
+    [ageMs, afterKey],
+  );
+}
+
+export async function stepResultDelete(pool: OutboxPool, keys: readonly string[]): Promise<void> {
+  await pool.query("delete from baton_outbox.step_result where key = any($1::text[])", [keys]);
+}
+
 async function rowsOf<Row>(
   pool: OutboxPool,
   text: string,

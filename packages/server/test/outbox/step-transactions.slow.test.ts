@@ -211,14 +211,11 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
     const url = databaseUrl(site.connection);
 
     const { stdout } = await runCli(t, [
-      ...["outbox", "prune", "--database-url", url, "--address", address, "--json"],
+      ...["outbox", "prune", "--database-url", url, "--address", address],
     ]);
 
     const { rows } = await site.pool.query("select key from baton_outbox.step_result");
-    assert.deepEqual(
-      [JSON.parse(stdout), rows.map(({ key }) => key).sort()],
-      [{ count: 1201 }, kept],
-    );
+    assert.deepEqual([stdout, rows.map(({ key }) => key).sort()], ["Pruned: 1201\n", kept]);
   });
 
   it("has nothing pruned by a key that cannot see all runs", async (t) => {

@@ -1,4 +1,4 @@
-import { createOutbox, OUTBOX_SQL, type Outbox, type OutboxEntry } from "@baton/sdk";
+import { BatonError, createOutbox, OUTBOX_SQL, type Outbox, type OutboxEntry } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { reasonOf } from "../../../base/error-reason.ts";
@@ -89,6 +89,15 @@ export function createCommand(): Command {
         await (flags.json ? writeJson({ count }) : writeLine(`${done}: ${count}`));
       });
   }
+  withConnectionOptions(
+    onDatabase("prune", "Deletes old results of ctx.transaction whose runs Baton no longer has."),
+  )
+    .option("--older-than <duration>", "keep younger results (default: 30d)", parseDuration)
+    .action(async (flags: Flags & ConnectionFlags & { readonly olderThan?: number }) => {
+      const options = { ...(await connectionOf(flags)), olderThanMs: flags.olderThan };
+      const count = await useOutbox(flags, (own) => own.prune(options));
+      await writeLine(`Pruned: ${count}`);
+    });
   return outbox;
 }
 
@@ -96,7 +105,7 @@ async function relay(
   flags: Flags & ConnectionFlags & { readonly pollIntervalMs?: number },
 ): Promise<void> {
   const { address, namespace, pollIntervalMs } = flags;
-  const connection = { address, namespace, apiKey: await apiKeyFor(address), tls: tlsOf(flags) };
+  const connection = await connectionOf(flags);
   const log = createLogger("info");
   const pool = poolOf(flags);
   const lifetime = openLifetime(() => process.exit(1));
@@ -113,6 +122,11 @@ async function relay(
     lifetime.release();
     await pool.close();
   }
+}
+
+async function connectionOf(flags: ConnectionFlags) {
+  const { address, namespace } = flags;
+  return { address, namespace, apiKey: await apiKeyFor(address), tls: tlsOf(flags) };
 }
 
 function poolOf({ databaseUrl }: Flags): ReturnType<typeof openPlainPool> {
@@ -134,6 +148,7 @@ async function useOutbox<Result>(
   try {
     return await work(createOutbox(pool));
   } catch (error) {
+    if (error instanceof BatonError) throw error;
     const message = `Cannot use the outbox: ${reasonOf(error)}. Check ${URL_VARIABLE}, and that the outbox is installed there.`;
     throw new CliError("database_unusable", message, {}, { cause: error });
   } finally {
