@@ -12,6 +12,7 @@ import {
 import { stderrLogger } from "./base/logger.ts";
 import { checkOptionNames, optionNames } from "./base/option-names.ts";
 import { redactJson, Redactor, type RedactedValue } from "./base/redactor.ts";
+import { checkSecretsInText, secret } from "./base/secret.ts";
 import { checkedTimeoutMs } from "./base/timeout.ts";
 import { toView } from "./base/view.ts";
 import { Warnings } from "./base/warnings.ts";
@@ -46,7 +47,7 @@ import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "
 import { SubmittedBatch, type BatchCalls, type JobBatch } from "./jobs/job-batch.ts";
 import type { JobHandle } from "./jobs/job-handle.ts";
 import { makeJobLimits } from "./jobs/job-limits.ts";
-import { toJobSpec, toWireTaskDefinition, type JobRequest } from "./jobs/job-spec.ts";
+import { toJobSpec, toWireTaskDefinition, withSecrets, type JobRequest } from "./jobs/job-spec.ts";
 import type { SearchOptions, SearchPage } from "./jobs/search.ts";
 import { search } from "./jobs/search.ts";
 import { makeSecrets } from "./jobs/secrets.ts";
@@ -114,6 +115,7 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   logger: true,
   parseJson: true,
   middleware: true,
+  secretsInText: true,
 });
 
 /** A misspelt quota would remove the real one. */
@@ -188,7 +190,11 @@ export class BatonClient implements Client {
     const timeoutMs = checkedTimeoutMs(options.timeoutMs ?? CALL_TIMEOUT_MS_DEFAULT);
     const connection = resolveConnection(options);
     const { middleware = [], logger = stderrLogger } = options;
-    this.#throughMiddleware = clientMiddleware(middleware, connection.namespace, logger);
+    const secretsInText = checkSecretsInText(options.secretsInText);
+    const through = clientMiddleware(middleware, connection.namespace, logger);
+    // After the middleware, which can add text.
+    this.#throughMiddleware = (jobs, submit) =>
+      through(jobs, (specs) => submit(specs.map((spec) => withSecrets(spec, secretsInText))));
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
     this.#once = { timeoutMs, connectTimeoutMs, repeat: "once" };
@@ -235,7 +241,7 @@ export class BatonClient implements Client {
       explainWait,
     };
     this.bulkChanges = makeBulkChanges(calls);
-    this.schedules = makeSchedules(calls);
+    this.schedules = makeSchedules(calls, secretsInText);
     this.calendars = makeCalendars(calls);
     this.channels = makeChannels(calls);
     this.streams = makeStreams(calls);
@@ -308,7 +314,11 @@ export class BatonClient implements Client {
     const { task, options } = request;
     const spec = await toJobSpec(request);
     if (secrets.length > 0 && isJson(options?.inputContentType)) {
-      spec.input = Buffer.from(redactJson(String(spec.input), new Redactor(secrets).input));
+      const tagged = secrets.map((one) => ({
+        ...one,
+        reference: one.reference || secret(one.name),
+      }));
+      spec.input = Buffer.from(redactJson(String(spec.input), new Redactor(tagged).input));
     }
     const [submitted] = await this.#throughMiddleware([spec], async ([job = spec]) => [
       await this.#withDefinitions([task], () => submitJob(this.#services, job, this.#once)),

@@ -1,6 +1,7 @@
 /** `@baton/sdk/fetch`: a client for runtimes without gRPC. Nothing that it imports may import Node or a package. See docs/fetch.md. */
 import { refuse } from "./base/errors.ts";
 import type { JsonOf } from "./base/json-type.ts";
+import { checkSecretsInText } from "./base/secret.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import type { Task } from "./jobs/task.ts";
 import type { Job } from "./jobs/views.ts";
@@ -18,6 +19,7 @@ import { bodyOf, segment } from "./web/request-text.ts";
 import { makeRunTokens, type RunTokens } from "./workflows/run-tokens.ts";
 
 export { BatonError, JobFailedError } from "./base/errors.ts";
+export { secret } from "./base/secret.ts";
 export { stream } from "./streams/stream.ts";
 export type { FetchRunHandle } from "./web/fetch-runs.ts";
 export { named } from "./web/named.ts";
@@ -30,6 +32,8 @@ export interface FetchClientOptions extends HttpOptions {
   readonly namespace?: string | undefined;
   /** Encrypts payloads, as for the gRPC client. @default the environment's BATON_CODEC_KEYS */
   readonly codec?: Codec | string | undefined;
+  /** False: only `secret(name)` names a secret, as for the gRPC client. */
+  readonly secretsInText?: boolean | undefined;
 }
 
 /** Each method does what that of the gRPC client does. A call is repeated until `timeoutMs`, and takes effect at most once. */
@@ -53,11 +57,20 @@ export interface FetchClient {
 
 /** Requests nothing until it is used, and needs no closing. @throws BatonError invalid_argument */
 export function createFetchClient(given: FetchClientOptions): FetchClient {
-  const options = readOptions(given, ["url", "apiKey", "namespace", "fetch", "timeoutMs", "codec"]);
+  const options = readOptions(given, [
+    "url",
+    "apiKey",
+    "namespace",
+    "fetch",
+    "timeoutMs",
+    "codec",
+    "secretsInText",
+  ]);
   const { apiKey = "", namespace = "default" } = options;
   // The error of `fetch` would quote the key.
   if (/[^ -~]/.test(apiKey.trim() + namespace))
     refuse("apiKey and namespace must be printable ASCII");
+  const secretsInText = checkSecretsInText(options.secretsInText);
   const codec = readCodec(options.codec);
   const headers = {
     ...(codec && { [VALUES_HEADER]: "references" }),
@@ -73,7 +86,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       task: Task | Named<unknown> | string,
       input?: unknown,
       own?: EnqueueOptions,
-    ) => enqueue<Output>(http, task, input, own),
+    ) => enqueue<Output>(http, { task, input, secretsInText }, own),
     job,
     getJob: async <Output>(id: string) => job<Output>(id).get(),
     runs: makeFetchRuns(http),

@@ -105,6 +105,7 @@ export type {
 } from "./jobs/holds.ts";
 export type { WantedLabels } from "./jobs/option.ts";
 export type { WorkerWants } from "./jobs/wants.ts";
+export { secret } from "./base/secret.ts";
 export type { SecretOptions, Secrets, SecretView } from "./jobs/secrets.ts";
 export type { InputIssue } from "./base/schema.ts";
 export type {

@@ -57,6 +57,7 @@ if TYPE_CHECKING:
     from .gen.options import JobOptions as JobOptions
     from .gen.options import RetryPolicy as RetryPolicy
     from .gen.options import RunOptions as RunOptions
+    from .secret_text import secret as secret
     from .tasks import Call as Call
     from .tasks import Limit as Limit
     from .tasks import Task as Task
@@ -84,6 +85,7 @@ else:
         "functions.step": "StepFuture",
         "functions.workflow": "RunCall Workflow workflow",
         "gen.options": "JobOptions RetryPolicy RunOptions",
+        "secret_text": "secret",
         "tasks": "Call Limit Task task",
         "worker.chunks": "StreamWriter",
         "worker.worker": "Worker",

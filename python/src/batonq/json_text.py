@@ -4,6 +4,7 @@ import json
 from typing import Any
 
 from .errors import BatonError
+from .secret_text import with_references
 
 _MASK = "**********"
 
@@ -13,6 +14,11 @@ def to_json(name: str, value: object) -> bytes:
 
     Raises `invalid_argument` with the `name` of the value, such as `input`.
     """
+    return with_references(tagged_json(name, value), secrets_in_text=True)
+
+
+def tagged_json(name: str, value: object) -> bytes:
+    """The same for an input, in which each `secret(name)` keeps its tag until its job is sent."""
     try:
         try:
             text = _encode(value)

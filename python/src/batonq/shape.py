@@ -5,7 +5,7 @@ from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any
 
 from .errors import BatonError
-from .json_text import check_unmasked, not_json, to_json
+from .json_text import check_unmasked, not_json, tagged_json, to_json
 
 if TYPE_CHECKING:
     from pydantic import ConfigDict, TypeAdapter, ValidationError
@@ -34,8 +34,9 @@ class Shape:
 
     def dump(self, name: str, value: object) -> bytes:
         """Raises `invalid_argument` if the value has no JSON."""
+        write = tagged_json if name == "input" else to_json
         if self._adapter is None or value is None:
-            return to_json(name, value)
+            return write(name, value)
         try:
             plain = self._adapter.dump_python(
                 value, mode="json", by_alias=True, round_trip=True, warnings=False
@@ -43,7 +44,7 @@ class Shape:
             check_unmasked(value, plain)
         except (TypeError, ValueError, RecursionError) as error:
             raise not_json(name, error) from None
-        return to_json(name, plain)
+        return write(name, plain)
 
     def load(self, name: str, text: bytes) -> Any:
         """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""

@@ -16,6 +16,7 @@ from typing_extensions import NotRequired, TypedDict
 
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
+from .secret_text import with_references
 from .shape import CONFIG, Shape, check_fields, shape_of
 
 
@@ -173,5 +174,5 @@ class Signature:
 
 def _checked(shape: Shape, sent: object) -> Any:
     text = shape.dump("input", sent)
-    check_fields("input", sent, shape.load("input", text))
+    check_fields("input", sent, shape.load("input", with_references(text, secrets_in_text=True)))
     return json.loads(text)

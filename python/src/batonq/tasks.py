@@ -85,6 +85,7 @@ class Task(Generic[P, R, Direct]):
         self.schedules: dict[str, dict[str, Any]] = {}
         self.options: JobOptions = {}
         self._client: Client | AsyncClient | None = None
+        self._takes_only_text = False
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> Direct:
         return self.function(*args, **kwargs)

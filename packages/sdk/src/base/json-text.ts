@@ -3,6 +3,7 @@ import { refuseTransactionIn } from "../outbox/misplaced.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { BatonError } from "./errors.ts";
 import { types } from "./runtime.ts";
+import { withReferences } from "./secret.ts";
 import { shown } from "./shown.ts";
 import { tolerate } from "./untidy.ts";
 
@@ -28,8 +29,17 @@ export function jsonText(
   value: unknown,
   details: Readonly<Record<string, unknown>> = { field: name },
 ): string {
+  return withReferences(taggedJson(name, value, details), true);
+}
+
+/** The same for the input of a job, in which each `secret(name)` keeps its tag until the job is sent. */
+export function taggedJson(
+  name: string,
+  value: unknown,
+  details: Readonly<Record<string, unknown>> = { field: name },
+): string {
   refuseTransactionIn(name, value);
-  const { text, emptied, nulled } = writeJson(name, value, details);
+  const { text, emptied, nulled } = withLosses(name, value, stringify(name, value, details));
   if (emptied !== undefined) throw new BatonError("invalid_argument", emptied, details);
   if (nulled !== undefined) tolerate(nulled, "It is sent as null.", details);
   return text;
@@ -40,6 +50,14 @@ export function lossyJson(
   name: string,
   value: unknown,
   details: Readonly<Record<string, unknown>> = {},
+): string {
+  return withReferences(stringify(name, value, details), true);
+}
+
+function stringify(
+  name: string,
+  value: unknown,
+  details: Readonly<Record<string, unknown>>,
 ): string {
   let text: string | undefined;
   let cause: unknown;
@@ -60,7 +78,10 @@ export function writeJson(
   value: unknown,
   details: Readonly<Record<string, unknown>> = {},
 ): WrittenJson {
-  const text = lossyJson(name, value, details);
+  return withLosses(name, value, lossyJson(name, value, details));
+}
+
+function withLosses(name: string, value: unknown, text: string): WrittenJson {
   const find = (lossOf: Loss): string | undefined =>
     hasLoss(value, lossOf) ? findFault({ place: name, key: "", value }, [], lossOf) : undefined;
   // Most values have neither text, and need no second look.

@@ -41,6 +41,11 @@ export function emitWarning(message: string, code: string): void {
   else node?.emitWarning?.(message, { code });
 }
 
-export function environmentVariable(name: string): string | undefined {
-  return node?.env?.[name];
+/** @param ifDenied is called where the runtime forbids reading it, as Deno does without `--allow-env` */
+export function environmentVariable(name: string, ifDenied?: () => never): string | undefined {
+  try {
+    return node?.env?.[name];
+  } catch {
+    return ifDenied?.();
+  }
 }

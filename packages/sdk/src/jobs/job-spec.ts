@@ -1,7 +1,8 @@
 /** From what a producer says to the message that is sent. */
 import { BatonError } from "../base/errors.ts";
-import { jsonText } from "../base/json-text.ts";
+import { taggedJson } from "../base/json-text.ts";
 import { invalidInput, type Validation } from "../base/schema.ts";
+import { SECRET_BEGIN, withReferences } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import { activeTraceParent } from "../base/tracing.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
@@ -64,12 +65,19 @@ export function toJobSpec(
   if (!isTask(request.task) || !stepsOf(request.task).hasSchema) return spec;
   // The validator sees what the worker will see: a Date, for instance, arrives as a string.
   const arriving: unknown = isJson(options.inputContentType)
-    ? JSON.parse(spec.input.toString("utf8"))
+    ? JSON.parse(withReferences(spec.input.toString("utf8"), true))
     : spec.input;
   const answer = stepsOf(request.task).validate(arriving);
   return answer instanceof Promise
     ? answer.then((validation) => validated(spec, validation, details))
     : validated(spec, answer, details);
+}
+
+/** The last step before a job is sent. @see withReferences */
+export function withSecrets(spec: JobSpec, secretsInText: boolean | undefined): JobSpec {
+  if (!isJson(spec.inputContentType || undefined) || !spec.input.includes(SECRET_BEGIN))
+    return spec;
+  return { ...spec, input: Buffer.from(withReferences(String(spec.input), secretsInText)) };
 }
 
 const NO_OPTIONS: ReadEnqueueOptions = {};
@@ -120,7 +128,7 @@ export function encodeInput(
 ): Buffer {
   if (!isJson(contentType)) return encodeBytes(task, input, contentType, details);
   if (input instanceof Uint8Array) throw bytesWithoutType(input, { ...details, task });
-  return Buffer.from(jsonText("input", input ?? null, { ...details, task }));
+  return Buffer.from(taggedJson("input", input ?? null, { ...details, task }));
 }
 
 /** As JSON they would become an object with a property for each byte. */

@@ -17,7 +17,7 @@ export interface SecretOptions {
   readonly tasks?: readonly string[] | undefined;
 }
 
-/** Values that a job's input can name as `${secret.name}`. Its worker gets them; they are never stored with the job. */
+/** Values that a job's input can name with `secret(name)`. Its worker gets them; they are never stored with the job. */
 export interface Secrets {
   list(): Promise<readonly SecretView[]>;
   /** Creates or replaces a secret of 4 to 65,536 characters. @throws BatonError secret_key_missing, invalid_argument (also: the server ignored `tasks`) */

@@ -1,4 +1,5 @@
 /** The part of the client that is about notifications. docs/notifications.md lists the fields of channels and rules. */
+import { lossyJson } from "../base/json-text.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/channel.ts";
 import { pagesOf } from "../transport/pages.ts";
@@ -49,7 +50,7 @@ export function makeChannels({ services: { channels }, ask, once }: Calls): Chan
     apply: async (wanted) =>
       toChannelsAndRules(
         await ask(channels.apply, {
-          channels: wanted.channels.map((one) => JSON.stringify(one)),
+          channels: wanted.channels.map((one) => lossyJson("channel", one)),
           rules: wanted.rules.map((one) => JSON.stringify(one)),
         }),
       ),

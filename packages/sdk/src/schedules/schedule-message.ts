@@ -12,7 +12,7 @@ import type {
 } from "../gen/baton/v1/schedule.ts";
 import { isEmpty } from "../jobs/filter.ts";
 import { present, type ParseJson } from "../jobs/from-wire.ts";
-import { toJobSpec } from "../jobs/job-spec.ts";
+import { toJobSpec, withSecrets } from "../jobs/job-spec.ts";
 import { isTask, stepsOf, type Task } from "../jobs/task.ts";
 import { optionsAt } from "../jobs/option-table.ts";
 import { pickOptions } from "../jobs/option.ts";
@@ -37,13 +37,17 @@ export interface ScheduleRequest extends TaskSchedule {
 }
 
 /** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
-export async function toWireSchedule({ task, ...given }: ScheduleRequest): Promise<WireSpec> {
+export async function toWireSchedule(
+  { task, ...given }: ScheduleRequest,
+  secretsInText: boolean | undefined,
+): Promise<WireSpec> {
   const schedule = readScheduleOptions(given);
   const options = pickOptions(JOB_ROWS, schedule);
   const { input } = schedule;
   // What references become is known at each tick only, so that a validator would judge their text.
   const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
-  const job = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
+  const spec = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
+  const job = withSecrets(spec, secretsInText);
   escapeFields(job);
   return {
     name: schedule.name,

@@ -98,17 +98,16 @@ export interface Calendars {
   delete(name: string): Promise<void>;
 }
 
-export function makeSchedules({
-  services: { schedules, parseJson },
-  ask,
-  once,
-  job,
-}: Calls): Schedules {
+export function makeSchedules(
+  { services: { schedules, parseJson }, ask, once, job }: Calls,
+  secretsInText: boolean | undefined,
+): Schedules {
   const toView = (schedule: WireSchedule) => toSchedule(schedule, parseJson);
   return {
-    put: async (schedule) => toView(await ask(schedules.put, await toWireSchedule(schedule))),
+    put: async (schedule) =>
+      toView(await ask(schedules.put, await toWireSchedule(schedule, secretsInText))),
     apply: (requests, source) =>
-      applySchedules((request) => ask(schedules.apply, request), requests, source),
+      applySchedules((request) => ask(schedules.apply, request), requests, source, secretsInText),
     get: async (name) => toView(await ask(schedules.get, { name })),
     list: async function* ({ namePrefix = "", source = "", isPaused } = {}) {
       const filter = { namePrefix, source, isPaused };
@@ -170,7 +169,8 @@ export async function applySchedules(
   call: (request: ApplySchedulesRequest) => Promise<ApplySchedulesResponse>,
   requests: readonly ScheduleRequest[],
   { source, version = "", isPruning = false }: ScheduleSource,
+  secretsInText: boolean | undefined,
 ): Promise<readonly AppliedSchedule[]> {
-  const schedules = await Promise.all(requests.map(toWireSchedule));
+  const schedules = await Promise.all(requests.map((one) => toWireSchedule(one, secretsInText)));
   return (await call({ source, version, schedules, isPruning })).schedules;
 }

@@ -90,7 +90,10 @@ async function deriveKey(
 
 /** The option `codec`. @throws BatonError invalid_argument */
 export function readCodec(given: Codec | string | undefined): Codec | undefined {
-  const codec = given ?? (environmentVariable("BATON_CODEC_KEYS") || undefined);
+  // Keys that are set but unreadable must not lead to payloads in clear.
+  const denied = (): never =>
+    refuse("cannot read BATON_CODEC_KEYS; on Deno, add --allow-env=BATON_CODEC_KEYS");
+  const codec = given ?? (environmentVariable("BATON_CODEC_KEYS", denied) || undefined);
   if (codec === undefined) return undefined;
   if (typeof codec === "string") return aesCodec(codec);
   const methods = ["encode", "decode", "fingerprint"];

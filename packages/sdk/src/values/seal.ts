@@ -1,5 +1,6 @@
 /** From users' JSON to a payload: encodes it, and stores what is too large for a message. */
 import { BatonError } from "../base/errors.ts";
+import { SECRET_BEGIN } from "../base/secret.ts";
 import { bytesOf, textOf, toBase64, toHex } from "./bytes.ts";
 import type { Codec } from "./codec.ts";
 import { membersOf, replaceMembers, type Member } from "./json-scanner.ts";
@@ -25,7 +26,6 @@ export interface Sealing extends ValueLimits {
 /** An opaque value without its content is shorter. */
 const REFERENCE_BYTES_MAX = 330;
 const MEMBERS_STORED_MAX = 16;
-const SECRET_BEGIN = "${secret.";
 
 /** Members of requests that are users' JSON, and those that have such members. */
 const PAYLOAD_NAMES: ReadonlySet<unknown> = new Set(["input", "payload", "value"]);

@@ -1,7 +1,8 @@
 /** The part of the fetch client that is about jobs. */
 import { JobFailedError, BatonError, lacksDefinition, refuse } from "../base/errors.ts";
-import { jsonText } from "../base/json-text.ts";
+import { taggedJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
+import { withReferences } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import {
   readEnqueueOptions,
@@ -26,12 +27,17 @@ export interface FetchJobHandle<Output = unknown> extends Omit<JobHandle<Output>
 
 type Submitted = Pick<JobHandle, "id" | "isDuplicate" | "state">;
 
+interface NewJob {
+  readonly task: Task | Named<unknown> | string;
+  readonly input: unknown;
+  readonly secretsInText: boolean | undefined;
+}
+
 const FINAL: readonly JobState[] = ["succeeded", "dead", "cancelled"];
 
 export async function enqueue<Output>(
   http: Http,
-  task: Task | Named<unknown> | string,
-  input: unknown,
+  { task, input, secretsInText }: NewJob,
   given: EnqueueOptions = {},
 ): Promise<FetchJobHandle<Output>> {
   const options = readEnqueueOptions(given);
@@ -42,8 +48,9 @@ export async function enqueue<Output>(
   if (isJson && input instanceof Uint8Array)
     refuse("input must be JSON; to send bytes, set the option inputContentType");
   const bytes = isJson ? undefined : inputBytes(input);
-  const json = bytes ? `"${toBase64(bytes)}"` : jsonText("input", input ?? null);
-  const validation = own && (await stepsOf(own).validate(bytes ?? JSON.parse(json)));
+  const json = bytes ? `"${toBase64(bytes)}"` : taggedJson("input", input ?? null);
+  const validation =
+    own && (await stepsOf(own).validate(bytes ?? JSON.parse(withReferences(json, true))));
   if (validation?.kind === "invalid") throw invalidInput(name, validation);
   const fields = {
     ...options,
@@ -52,7 +59,7 @@ export async function enqueue<Output>(
     debounce: toWireDebounce(options.debounce),
     requestId: newId(),
   };
-  const body = bodyOf(fields, { input: json });
+  const body = bodyOf(fields, { input: withReferences(json, secretsInText) });
   const submit = () => http.call<Submitted>("POST", "/jobs", { body });
   const submitted = await submit().catch(async (error: unknown) => {
     if (own === undefined || !lacksDefinition(error, "task")) throw error;

@@ -67,3 +67,13 @@ describe("the clients over fetch", () => {
     });
   }
 });
+
+it("names the permission where the runtime forbids reading the codec's keys", (t) => {
+  const denied = new Proxy({}, { get: () => assert.fail("NotCapable") });
+  const env = t.mock.property(process, "env", denied);
+  const create = (codec?: string) => () => createFetchClient({ url, codec });
+
+  assert.throws(create(), { code: "invalid_argument", message: /--allow-env=BATON_CODEC_KEYS/ });
+  assert.doesNotThrow(create(`a:${Buffer.alloc(32).toString("base64")}`));
+  env.mock.restore();
+});

@@ -16,6 +16,8 @@ export async function sendSchedules(settings: WorkerSettings): Promise<void> {
       (request) => callUnary(services, services.schedules.apply, request, REPEATED),
       schedules,
       { source, version },
+      // They are part of the code, like the steps of a workflow.
+      true,
     );
     for (const { name, result } of applied) {
       if (result === "foreign") {

@@ -109,6 +109,8 @@ export async function useClient<Result>(
     namespace,
     apiKey: await apiKeyFor(address),
     tls: tlsOf(flags),
+    // Arguments and files have no other way to name a secret.
+    secretsInText: true,
     connectTimeoutMs,
     timeoutMs,
     logger: warningLogger,

@@ -49,7 +49,7 @@ class RemoteJob(Remote):
 async def enqueue(
     api: Api, task: Task[..., Any] | str, input: Any, options: Mapping[str, Any]
 ) -> RemoteJob:
-    job = job_of(task, input, options)
+    job = job_of(task, input, options, api.settings.secrets_in_text)
     announce(job.name)
     [sealed] = await api.seal(job.input)
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
@@ -73,7 +73,7 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]]) -> list[RemoteJob]:
         refuse(f"enqueue_many takes at most {_BULK_JOBS_MAX} jobs; split them into several calls")
     if not calls:
         return []
-    jobs = [job_of_call(call) for call in calls]
+    jobs = [job_of_call(call, api.settings.secrets_in_text) for call in calls]
     announce(jobs[0].name)
     items = b",".join(
         body_of({"task": job.name, **job.options}, input=sealed)

@@ -1,11 +1,13 @@
 """The operations on schedules that a program makes while it runs."""
 
+import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..errors import BatonError
-from ..json_text import to_json
+from ..json_text import tagged_json, to_json
 from ..schedule import read_schedule
+from ..secret_text import with_references
 from ..tasks import Task
 from ..values import escape
 from .api import Api, segment
@@ -25,6 +27,8 @@ async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -
     else:
         task = target.name if isinstance(target, Task) else f"workflow:{workflow_name(target)}"
         schedule = read_schedule(task, {**target.options, **options})
+    text = tagged_json("input", schedule["job"]["input"])
+    schedule["job"]["input"] = json.loads(with_references(text, api.settings.secrets_in_text))
     request = Request("PUT", _path(name), escape(to_json("input", schedule)))
     return view_of(Schedule, await api.call(request))
 

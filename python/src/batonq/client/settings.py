@@ -7,6 +7,7 @@ from typing import NamedTuple
 from ..duration import Duration
 from ..endpoint import CallerOptions, read_credential, read_namespace, read_tls_files
 from ..errors import milliseconds, refuse
+from ..secret_text import read_secrets_in_text
 from ..values import VALUES_HEADER, Codec, read_codec
 from .tls import Tls
 
@@ -28,6 +29,11 @@ class ClientOptions(CallerOptions, total=False):
     """Of one call, retries included. Default: 30 s."""
     connect_timeout: Duration | None
     """How long to retry while no server can be reached. Default: 10 s, enough for a restart."""
+    secrets_in_text: bool | None
+    """False: only `secret(name)` names a secret. True: so does the text `${secret.name}`.
+
+    Default: `BATON_SECRETS_IN_TEXT`, or else True with a warning.
+    """
 
 
 class Server(NamedTuple):
@@ -51,6 +57,7 @@ class Settings:
         tls = None if files is None else Tls(files)
         self.servers = [_server_of(url.strip(), tls) for url in str(urls).split(",")]
         self.codec = read_codec(options.get("codec"))
+        self.secrets_in_text = read_secrets_in_text(options.get("secrets_in_text"))
         self.timeout_seconds = _seconds("timeout", options.get("timeout"), default=30, ms_min=1)
         self.connect_timeout_seconds = _seconds(
             "connect_timeout", options.get("connect_timeout"), default=10, ms_min=0

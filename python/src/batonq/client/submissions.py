@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import refuse, shown
 from ..gen.options import JobOptions, RunOptions
-from ..json_text import to_json
+from ..json_text import tagged_json, to_json
 from ..options import read_options
+from ..secret_text import with_references
 from ..tasks import Call, Task
 from .api import Payload
 
@@ -42,9 +43,12 @@ def announce(name: str) -> None:
         observer(name)
 
 
-def job_of(task: Task[..., Any] | str, input: Any, given: Mapping[str, Any]) -> Submission:
+def job_of(
+    task: Task[..., Any] | str, input: Any, given: Mapping[str, Any], secrets_in_text: bool | None
+) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
     if isinstance(task, Task):
+        secrets_in_text = False if task._takes_only_text else secrets_in_text
         given = {"queue": task.definition().get("queue"), **task.options, **given}
     elif not isinstance(task, str):
         refuse(f"expected a task made by batonq.task or a task's name, got {shown(task)}")
@@ -56,17 +60,18 @@ def job_of(task: Task[..., Any] | str, input: Any, given: Mapping[str, Any]) -> 
     elif isinstance(input, bytes | bytearray):
         refuse("input must be JSON; to send bytes, set the option input_content_type")
     else:
-        text = to_json("input", input)
+        text = tagged_json("input", input)
         if isinstance(task, Task):
-            task.signature.arguments_of(text)
+            task.signature.arguments_of(with_references(text, secrets_in_text=True))
+        text = with_references(text, secrets_in_text)
     payload = Payload("input", text, "idempotencyKey" in options, names_secrets=True)
     return Submission(task if isinstance(task, str) else task.name, payload, options)
 
 
-def job_of_call(call: object) -> Submission:
+def job_of_call(call: object, secrets_in_text: bool | None) -> Submission:
     if not isinstance(call, Call):
         refuse(f"expected the result of task.prepare(...), got {shown(call)}")
-    return job_of(call.task, call.input, call.options)
+    return job_of(call.task, call.input, call.options, secrets_in_text)
 
 
 def run_of(

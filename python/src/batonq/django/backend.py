@@ -47,7 +47,10 @@ class BatonBackend(BaseTaskBackend):
             }
             if options.get("isolate"):
                 raise InvalidTask("isolate needs a task that is defined with batonq.task.")
-            TASKS[task.module_path] = Task(handler_of(task), options)
+            own: Task[..., Any] = Task(handler_of(task), options)
+            # Apps that were written for `django.tasks` know nothing of references to secrets.
+            own._takes_only_text = True
+            TASKS[task.module_path] = own
 
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Raises `BatonError` outside of a transaction, if Baton does not take the job."""

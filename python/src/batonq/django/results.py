@@ -19,6 +19,8 @@ from ..client import default_client
 from ..client.http.driver import block
 from ..client.views import Failure, Job
 from ..errors import BatonError
+from ..json_text import to_json
+from ..secret_text import replace_references
 from . import outbox
 
 OUTBOX_PREFIX = "outbox-"
@@ -78,11 +80,19 @@ def read_result(alias: str, result_id: str) -> Any:
     return _of_job(alias, result_id, job)
 
 
+def _as_given(call: Any) -> Any:
+    """A stored input has the escapes of text that looks like a secret, unless it is encrypted."""
+    codec = default_client()._api.settings.codec
+    if codec is not None and codec.key_id is not None:
+        return call
+    return json.loads(replace_references(to_json("input", call), lambda one: one[0][len(one[1]) :]))
+
+
 def _of_entry(alias: str, result_id: str, entry: outbox.Undelivered) -> Any:
     options = json.loads(entry.options)
     task = _task(entry.name, alias, options.get("priority"), options.get("queue"))
     call = block(default_client()._api.parse(entry.input.encode()))
-    result = new_result(task, result_id, call, enqueued_at=_written_at(result_id))
+    result = new_result(task, result_id, _as_given(call), enqueued_at=_written_at(result_id))
     if entry.is_quarantined:
         error = TaskError(exception_class_path=_OWN_ERROR, traceback=entry.error or "")
         update(result, status=TaskResultStatus.FAILED, errors=[error])
@@ -99,7 +109,7 @@ def _of_job(alias: str, result_id: str, job: Job) -> Any:
     return new_result(
         _task(job.task, alias, job.priority, job.queue),
         result_id,
-        job.input,
+        _as_given(job.input),
         status=_STATUSES.get(job.state, TaskResultStatus.READY),
         enqueued_at=job.created_at,
         started_at=min(starts, default=job.started_at),

@@ -1,13 +1,13 @@
 """From what a caller submits to rows of the outbox. No server is needed."""
 
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Literal, NamedTuple
 
 from ..client.api import Payload, new_id
 from ..client.runs import Message, key_fields
 from ..client.settings import Settings
-from ..client.submissions import Key, Submission, job_of, run_of, start_of
+from ..client.submissions import Key, Submission, job_of, job_of_call, run_of, start_of
 from ..errors import BatonError, refuse, shown
 from ..tasks import Call, Task
 from ..values.opaque import Opaque
@@ -35,7 +35,12 @@ def job_entry(
         if input is not None:
             refuse("a prepared call has its input already")
         input, options, task = task.input, {**task.options, **options}, task.task
-    return entry_of(settings, "job", job_of(task, input, options))
+    return entry_of(settings, "job", job_of(task, input, options, settings.secrets_in_text))
+
+
+def call_entries(settings: Settings, calls: Iterable[Call[Any]]) -> list[NewEntry]:
+    jobs = [job_of_call(call, settings.secrets_in_text) for call in calls]
+    return [entry_of(settings, "job", job) for job in jobs]
 
 
 def run_entry(

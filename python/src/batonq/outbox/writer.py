@@ -10,8 +10,8 @@ from typing_extensions import Unpack
 from ..client import AsyncClient, Client, default_client
 from ..client.http.driver import block
 from ..client.runs import Message
-from ..client.submissions import Key, job_of_call
-from .entries import NewEntry, entry_of, job_entry, message_entry, run_entry, signal_entry
+from ..client.submissions import Key
+from .entries import NewEntry, call_entries, job_entry, message_entry, run_entry, signal_entry
 from .transaction import Transaction
 
 if TYPE_CHECKING:
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 class Outbox:
     """Writes in the transaction of a psycopg connection, or a SQLAlchemy Session or Connection.
 
-    `client` gives the namespace and the codec. Methods return ids of entries: a job has no id
-    until a relay has delivered it.
+    `client` gives the namespace, the codec and `secrets_in_text`. Methods return ids of entries:
+    a job has no id until a relay has delivered it.
     """
 
     def __init__(self, tx: Any, client: Client | AsyncClient | None = None) -> None:
@@ -41,7 +41,7 @@ class Outbox:
 
     def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[str]:
         """Submits prepared calls. Baton accepts or refuses each by itself."""
-        return self._insert([entry_of(self._settings, "job", job_of_call(call)) for call in calls])
+        return self._insert(call_entries(self._settings, calls))
 
     def start(
         self,
@@ -83,7 +83,7 @@ class AsyncOutbox:
 
     async def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[str]:
         """Submits prepared calls. Baton accepts or refuses each by itself."""
-        entries = [entry_of(self._settings, "job", job_of_call(call)) for call in calls]
+        entries = call_entries(self._settings, calls)
         return await self._transaction.insert(entries)
 
     async def start(

@@ -6,6 +6,7 @@ from heapq import nlargest
 from typing import NamedTuple
 
 from ..errors import BatonError
+from ..secret_text import replace_references
 from .codec import Codec
 from .members import members_of, replace_members
 from .opaque import Opaque, escape, has_marker
@@ -16,7 +17,6 @@ PAYLOAD_BYTES_MAX_DEFAULT = 1024 * 1024
 
 _REFERENCE_BYTES_MAX = 330  # An opaque value without its content is shorter.
 _MEMBERS_STORED_MAX = 16
-_SECRET = re.compile(rb'\$?\$\{secret\.[^{}"\\\s]+\}')
 _PAYLOAD_NAMES = ("input", "payload", "value")
 _CONTAINER_NAMES = (None, "jobs", "runs", "to", "start")
 
@@ -101,13 +101,13 @@ class Sealer(NamedTuple):
 def without_secret_escapes(json: bytes) -> bytes:
     """Does what the server cannot do in an opaque input: `$${secret.name}` loses a dollar."""
 
-    def replace(match: re.Match[bytes]) -> bytes:
-        if match[0].startswith(b"$$"):
+    def replace(match: re.Match[str]) -> str:
+        if match[1]:
             return match[0][1:]
         raise BatonError(
             "opaque_value",
-            f"the server cannot fill {match[0].decode()[:200]} into a value that is encrypted or "
+            f"the server cannot fill {match[0][:200]} into a value that is encrypted or "
             "stored by reference; name it in a small member of an input without a codec",
         )
 
-    return _SECRET.sub(replace, json) if b"${secret." in json else json
+    return replace_references(json, replace)

@@ -16,7 +16,7 @@ from django.tasks.exceptions import TaskResultDoesNotExist
 from django.test import Client
 from django.utils import timezone
 from shop.models import Order
-from shop.tasks import Declined, break_connection, count, refund, ship, tally
+from shop.tasks import Declined, break_connection, count, refund, repeat, ship, tally
 
 from batonq import default_client
 from batonq.django import DjangoOutbox
@@ -55,6 +55,7 @@ def main():
                 ship.get_result(unknown)
         a_failure_shows_its_line()
         options_and_async_tasks_work()
+        arguments_are_text()
         native_tasks_work()
         process.terminate()
         assert process.wait() == 0
@@ -80,6 +81,17 @@ def options_and_async_tasks_work():
     assert (job.state, job.priority, job.queue) == ("scheduled", 9, "mail")
     assert finished(asyncio.run(urgent.aenqueue(state="shipped"))).return_value == 1
     assert "proto" in finished(refused).errors[0].traceback
+
+
+def arguments_are_text():
+    text = "I wrote ${secret.token} and $${secret.token}"
+    with transaction.atomic():
+        written = repeat.enqueue(text)
+        assert repeat.get_result(written.id).args == [text]
+
+    for result in (written, repeat.enqueue(text)):
+        assert finished(result).return_value == text
+        assert repeat.get_result(result.id).args == [text]
 
 
 def native_tasks_work():

@@ -32,6 +32,11 @@ def refund(amount):
 
 
 @task
+def repeat(text):
+    return text
+
+
+@task
 async def count(*, state):
     return await Order.objects.filter(state=state).acount()
 

@@ -1,0 +1,158 @@
+/** What names a secret in an input, and what is only text. */
+import assert from "node:assert/strict";
+import { before, describe, it, type TestContext } from "node:test";
+
+import { createClient, createWorker, secret, task, workflow } from "@baton/sdk";
+import type { Client, ClientOptions } from "@baton/sdk";
+import { createFetchClient } from "@baton/sdk/fetch";
+import { z } from "zod";
+
+import { anOutbox, logger } from "../outbox/an-outbox.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+
+const VALUE = "tangerine-value";
+/** What users can type. The last is a guess of the tag. */
+const TEXTS = [
+  "hello ${secret.key}",
+  "$${secret.key} $$${secret.key}${secret.unknown}",
+  "${secret.${secret.key}} ${secret.a\u00A0b} \\${secret.key} ${secret.",
+  `\${secret.key#${"0".repeat(32)}}`,
+];
+
+describe("a client with secretsInText: false", () => {
+  const cleanup = suiteCleanup();
+  const received: unknown[] = [];
+  const take = task({
+    name: "take",
+    maxAttempts: 1,
+    run: (input: unknown) => received.push(input),
+  });
+  const forward = task({
+    name: "forward",
+    maxAttempts: 1,
+    run: async (input: unknown, ctx) => (await ctx.enqueue(take, input)).id,
+  });
+  const input = { texts: TEXTS, [TEXTS[0] ?? ""]: `Bearer ${secret("key")}` };
+  const expected = { texts: TEXTS, [TEXTS[0] ?? ""]: `Bearer ${VALUE}` };
+  let site: Awaited<ReturnType<typeof anOutbox>>;
+  let client: Client;
+  const connect = (options: ClientOptions, t: Pick<TestContext, "after"> | typeof cleanup) => {
+    const own = createClient({ address: site.server.address, logger, ...options });
+    t.after(async () => own.close());
+    return own;
+  };
+  const nextInput = async (): Promise<unknown> => {
+    await until(async () => received.length > 0);
+    return received.shift();
+  };
+  before(async () => {
+    const settings = { BATON_SECRETS_KEY: "0a".repeat(32), BATON_VALUE_BYTES_MAX: "9000000" };
+    site = await anOutbox(cleanup, settings);
+    client = connect({ secretsInText: false }, cleanup);
+    await client.secrets.set("key", VALUE);
+    const worker = createWorker({ address: site.server.address, tasks: [take, forward], logger });
+    cleanup.after(() => worker.stop());
+    await worker.start();
+  });
+
+  const ways: Record<string, () => Promise<unknown>> = {
+    enqueue: () => client.enqueue(take, input),
+    enqueueMany: () => client.enqueueMany(take, [input]),
+    submitStream: () => client.submitStream([{ task: take, input }]),
+    "the outbox": async () => {
+      await site.inTransaction((tx) => client.enqueue(take, input, { tx }));
+      await site.relayUntil();
+    },
+    fetch: () => {
+      const url = `http://127.0.0.1:${site.server.httpPort}`;
+      return createFetchClient({ url, secretsInText: false }).enqueue(take, input);
+    },
+  };
+  for (const [way, send] of Object.entries(ways)) {
+    it(`sends text as text, and secret() as the secret: ${way}`, async () => {
+      await send();
+
+      assert.deepEqual(await nextInput(), expected);
+    });
+  }
+
+  it("does so in the input of a schedule", async () => {
+    const given = [TEXTS[0], secret("key")];
+    await client.schedules.put({ name: "daily", task: take, cron: "0 0 1 1 *", input: given });
+
+    await client.schedules.run("daily");
+
+    assert.deepEqual(await nextInput(), [TEXTS[0], VALUE]);
+  });
+
+  it("does so beside a value that is stored by reference", async () => {
+    const large = TEXTS.join("x".repeat(500_000));
+
+    await client.enqueue(take, { large, key: secret("key") });
+
+    assert.deepEqual(await nextInput(), { large, key: VALUE });
+  });
+
+  it("does so with what middleware adds", async (t) => {
+    const adding = connect(
+      {
+        secretsInText: false,
+        middleware: [
+          {
+            enqueue: (jobs, _context, next) =>
+              next(jobs.map((job) => ({ ...job, input: [job.input, input] }))),
+          },
+        ],
+      },
+      t,
+    );
+
+    await adding.enqueue(take, input);
+
+    assert.deepEqual(await nextInput(), [expected, expected]);
+  });
+
+  it("is what ctx.enqueue uses under BATON_SECRETS_IN_TEXT=false", async (t) => {
+    process.env["BATON_SECRETS_IN_TEXT"] = "False";
+    t.after(() => delete process.env["BATON_SECRETS_IN_TEXT"]);
+
+    const childId = await (await client.enqueue(forward, input)).result();
+
+    assert.deepEqual(await nextInput(), expected);
+    assert.doesNotMatch(JSON.stringify(await client.getJob(childId)), /tangerine/);
+  });
+
+  it("stores and validates secret() as the plain reference", async () => {
+    const short = task({ name: "short", input: z.literal("${secret.key}"), run: () => 0 });
+
+    const job = await client.enqueue(short, Object(secret("key")).valueOf());
+
+    assert.equal((await job.get()).input, "${secret.key}");
+  });
+
+  it("leaves secret() in a workflow's steps to the server", async () => {
+    const graph = workflow({
+      name: "graph",
+      steps: (flow) => flow.task("a", take, `Bearer ${secret("key")}`).output,
+    });
+
+    await client.runs.start(graph, null);
+
+    assert.equal(await nextInput(), `Bearer ${VALUE}`);
+  });
+
+  it("refuses what would silently mean something else", async () => {
+    const refused = { code: "invalid_argument" };
+
+    await assert.rejects(client.enqueue(take, `$${secret("key")}`), refused);
+    assert.throws(() => secret("a b"), refused);
+    assert.throws(() => createClient(Object({ secretsInText: "false" })), refused);
+  });
+
+  it("is not the default, which fills text too", async (t) => {
+    await connect({}, t).enqueue(take, ["${secret.key}", "$${secret.key}", secret("key")]);
+
+    assert.deepEqual(await nextInput(), [VALUE, "${secret.key}", VALUE]);
+  });
+});

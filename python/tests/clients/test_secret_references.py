@@ -1,0 +1,87 @@
+"""What names a secret in an input, and what is only text."""
+
+import logging
+from queue import SimpleQueue
+from typing import Annotated
+
+import pytest
+from pydantic import Field
+
+from batonq import BatonError, Client, secret, task
+from batonq.client.http.driver import block
+from batonq.client.http.transport import Request
+from batonq.outbox import OUTBOX_SQL, Outbox, Relay
+from batonq.secret_text import _warn_once
+
+VALUE = "tangerine-value"
+TEXTS = [
+    "hello ${secret.key}",
+    "$${secret.key} $$${secret.key}${secret.unknown}",
+    "${secret.${secret.key}} ${secret.a\xa0b} ${secret.\x85} \\${secret.key} ${secret.",
+    "${secret.key#" + "0" * 32 + "}",
+]
+received = SimpleQueue()
+
+
+@task(max_attempts=1)
+def take(texts: list[str], key: Annotated[str, Field(max_length=25)]) -> None:
+    received.put((texts, key))
+
+
+@pytest.fixture(autouse=True)
+def _worker(baton):
+    baton.worker([take])
+    body = b'{"value":"%b"}' % VALUE.encode()
+    block(baton.client._api.call(Request("PUT", "/secrets/key", body)))
+
+
+def test_text_is_only_text_and_secret_is_the_secret(connect):
+    client, call = connect(secrets_in_text=False), take.prepare(TEXTS, f"Bearer {secret('key')}")
+
+    client.enqueue(take, call.input).result(60)
+    client.enqueue_many([call])[0].result(60)
+
+    assert [received.get_nowait() for _ in range(2)] == [(TEXTS, f"Bearer {VALUE}")] * 2
+
+
+def test_the_outbox_follows_its_client_and_that_the_environment(database, monkeypatch):
+    psycopg = pytest.importorskip("psycopg")
+    monkeypatch.setenv("BATON_SECRETS_IN_TEXT", "False")
+    call = take.prepare(TEXTS, secret("key"))
+    with psycopg.connect(database) as tx:
+        tx.execute(OUTBOX_SQL)
+        Outbox(tx, Client()).enqueue(call)
+        Outbox(tx, Client()).enqueue_many([call])
+
+    with Relay(database):
+        assert [received.get(timeout=60) for _ in range(2)] == [(TEXTS, VALUE)] * 2
+
+
+def test_a_schedule_stores_text_escaped():
+    client, input = Client(secrets_in_text=False), {"texts": TEXTS[:1], "key": secret("key")}
+
+    client.schedules.put("yearly", take, cron="0 0 1 1 *", input=input)
+
+    stored = block(client._api.get("/schedules/yearly"))["job"]["input"]
+    assert stored == {"texts": ["hello $${secret.key}"], "key": "${secret.key}"}
+
+
+def test_by_default_text_names_a_secret_with_one_warning(caplog):
+    _warn_once.cache_clear()
+
+    with caplog.at_level(logging.WARNING, "batonq.client"):
+        for _ in range(2):
+            take.enqueue(["$${secret.key}"], "${secret.key}").result(60)
+
+    assert [received.get_nowait() for _ in range(2)] == [(["${secret.key}"], VALUE)] * 2
+    assert caplog.text.count("secret(name)") == 1
+
+
+def test_what_would_silently_mean_something_else_is_refused():
+    for wrong in (
+        lambda: take.enqueue([], "$" + secret("key")),
+        lambda: secret("a b"),
+        lambda: Client(secrets_in_text="false"),
+    ):
+        with pytest.raises(BatonError, match="secret"):
+            wrong()
