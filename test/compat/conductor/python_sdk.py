@@ -23,6 +23,14 @@ def main() -> None:
     workflow >> task
     workflow.output_parameters({"result": task.output("result")})
     workflow.register(True)
+    # As at a program's second start. On a POST, this client writes its flags as `True`.
+    clients = OrkesClients(configuration=configuration)
+    clients.get_metadata_client().register_workflow_def(workflow.to_workflow_def())
+    runs = clients.get_workflow_client()
+    id = runs.start_workflow_by_name("greetings", {"name": "Bob"}, 1)
+    for repair in (runs.restart_workflow, runs.retry_workflow):
+        runs.terminate_workflow(id)
+        repair(id, True)
     with TaskHandler(configuration=configuration) as workers:
         workers.start_processes()
         run = executor.execute(

@@ -2,7 +2,7 @@
 import { z } from "zod";
 
 import { isJsonNumber, rounded } from "../../../base/json/exact-json.ts";
-import { Payload } from "./json-schemas.ts";
+import { flag, Payload } from "./json-schemas.ts";
 
 /** Conductor converts between texts, numbers and booleans where it can. */
 const Text = z.preprocess(
@@ -11,7 +11,6 @@ const Text = z.preprocess(
 );
 const Name = Text.pipe(z.string().min(1));
 const text = Text.nullish();
-const flag = z.preprocess(asFlag, z.boolean().nullish()).optional();
 const whole = (schema: z.ZodType<number>): z.ZodOptional<z.ZodType<number | null | undefined>> =>
   z.preprocess(asInteger, schema.nullish()).optional();
 const count = whole(z.int().min(0));
@@ -22,12 +21,6 @@ const references = z
   .transform((all) => all.filter((one) => typeof one === "string"))
   .nullish();
 const object = Payload.nullish();
-
-function asFlag(value: unknown): unknown {
-  if (Number.isInteger(value)) return value !== 0;
-  if (value === "") return null;
-  return typeof value === "string" && /^(true|false)$/i.test(value) ? /^t/i.test(value) : value;
-}
 
 function asInteger(value: unknown): unknown {
   if (value === "") return null;

@@ -3,7 +3,7 @@ import { z } from "zod";
 
 import { canonicalJson, isJsonNumber, isJsonObject } from "../../../base/json/exact-json.ts";
 import { findByPath, parseJsonPath } from "./json-path.ts";
-import { Domains, option, Payload } from "./json-schemas.ts";
+import { flag, Domains, option, Payload } from "./json-schemas.ts";
 import { resolveParameters } from "./parameters.ts";
 import { parseJson } from "./system-output.ts";
 
@@ -40,7 +40,7 @@ export const EventAction = z
     // Accepted for compatibility, but not supported.
     update_workflow_variables: values,
     start_agent: values,
-    expandInlineJSON: z.boolean().default(false),
+    expandInlineJSON: flag.transform(Boolean),
   })
   .refine((action) => action[action.action], "needs the object that its action names");
 export type EventAction = z.infer<typeof EventAction>;
@@ -54,7 +54,7 @@ export const EventHandler = z.looseObject({
     .array(EventAction)
     .min(1, "No actions specified. Please specify at-least one action")
     .max(100),
-  active: z.boolean().default(false),
+  active: flag.transform(Boolean),
 });
 export type EventHandler = z.infer<typeof EventHandler>;
 

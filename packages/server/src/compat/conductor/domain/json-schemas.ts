@@ -8,6 +8,18 @@ export function option(schema: z.ZodType<number>): z.ZodType<number> {
   return z.preprocess(rounded, schema);
 }
 
+/** A boolean of a body or a query. Python writes it as `True`. */
+export const flag = z.preprocess(asFlag, z.boolean().nullish()).optional();
+
+function asFlag(value: unknown): unknown {
+  if (Number.isInteger(value)) return value !== 0;
+  if (value === "") return null;
+  return typeof value === "string" && /^(true|false)$/i.test(value) ? /^t/i.test(value) : value;
+}
+
+/** For parameters that a release took for false whatever other text they had. */
+export const looseFlag = flag.catch(false);
+
 /** An input or an output. An exact number is no object. */
 export const Payload = z.preprocess(rounded, z.record(z.string(), z.unknown()));
 
@@ -18,5 +30,4 @@ export const Domains = z.record(z.string(), z.string());
 export const Named = z.object({ name: z.string() });
 export const Id = z.object({ id: z.string() });
 export const Reason = z.object({ reason: z.string().optional() });
-export const flag = z.enum(["true", "false"]).optional();
 export const NamedVersion = Named.extend({ version: z.coerce.number().pipe(z.int32()) });

@@ -6,7 +6,7 @@ import { workflowOf } from "../../../engine/domain/job-target.ts";
 import type { ScheduleRule } from "../../../schedules/domain/rule.ts";
 import type { ScheduleRequest } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
-import { option, Payload } from "./json-schemas.ts";
+import { flag, option, Payload } from "./json-schemas.ts";
 import { asObject } from "./system-output.ts";
 
 const optionalText = z.string().nullish();
@@ -21,8 +21,8 @@ export const ConductorSchedule = z.object({
   cronExpression: optionalText,
   zoneId: optionalText,
   cronSchedules: z.array(CronSchedule).nullish(),
-  runCatchupScheduleInstances: z.boolean().nullish(),
-  paused: z.boolean().nullish(),
+  runCatchupScheduleInstances: flag,
+  paused: flag,
   pausedReason: optionalText,
   scheduleStartTime: ms,
   scheduleEndTime: ms,

@@ -4,6 +4,7 @@ import { z } from "zod";
 import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
+import { looseFlag } from "../domain/json-schemas.ts";
 import { messageOf, read } from "./conductor-error.ts";
 import { restart, resume, retry, terminate } from "./recovery.ts";
 import { bulkResponse } from "./metadata.ts";
@@ -12,7 +13,7 @@ const IDS_MAX = 1_000;
 const Ids = z.array(z.string()).min(1, "WorkflowIds list cannot be null.").max(IDS_MAX);
 const Options = z.object({
   reason: z.string().optional(),
-  useLatestDefinitions: z.string().optional(),
+  useLatestDefinitions: looseFlag,
 });
 type Options = z.infer<typeof Options>;
 
@@ -25,7 +26,7 @@ const CHANGES: readonly (readonly ["PUT" | "POST", string, Change])[] = [
     "POST",
     "restart",
     (operations, id, { useLatestDefinitions }) =>
-      restart(operations, id, useLatestDefinitions === "true"),
+      restart(operations, id, useLatestDefinitions === true),
   ],
   ["POST", "retry", (operations, id) => retry(operations, id)],
   ["POST", "terminate", (operations, id, { reason }) => terminate(operations, id, reason)],

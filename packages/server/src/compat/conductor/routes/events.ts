@@ -6,10 +6,10 @@ import type { DoorRecord } from "../../../app/domain/door-record.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { EventHandler } from "../domain/event-handler.ts";
-import { Named } from "../domain/json-schemas.ts";
+import { flag, Named } from "../domain/json-schemas.ts";
 import { read } from "./conductor-error.ts";
 
-const ActiveQuery = z.object({ activeOnly: z.enum(["true", "false"]).default("true") });
+const ActiveQuery = z.object({ activeOnly: flag });
 
 export function eventRoutes(app: HttpApp): void {
   app.get("/event", async ({ operations }) =>
@@ -19,7 +19,7 @@ export function eventRoutes(app: HttpApp): void {
     const { name: event } = read(Named, params);
     const { activeOnly } = read(ActiveQuery, query);
     const found = await handlersOf(operations, event);
-    return found.filter(({ active }) => active || activeOnly === "false");
+    return found.filter(({ active }) => active || activeOnly === false);
   });
   app.post("/event", async ({ operations, body }, reply) => {
     const handler = read(EventHandler, body);

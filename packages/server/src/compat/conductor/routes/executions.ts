@@ -70,19 +70,19 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: 
     return reply.type("text/plain").send(runId);
   });
   app.get("/workflow/:id", async (request) => {
-    const hasTasks = read(GetQuery, request.query).includeTasks !== "false";
+    const hasTasks = read(GetQuery, request.query).includeTasks !== false;
     return readExecution(request.operations, runOf(request), hasTasks);
   });
   app.get("/workflow/:id/status", async (request) => {
     const { includeOutput, includeVariables } = read(StatusQuery, request.query);
     // Clients ask for this again and again while they wait.
-    const run = await readStatus(request.operations, runOf(request), includeVariables === "true");
+    const run = await readStatus(request.operations, runOf(request), includeVariables === true);
     return {
       workflowId: run.id,
       correlationId: run.correlationId,
       status: workflowStatus(run),
-      ...(includeOutput === "true" && { output: outputOf(run) }),
-      ...(includeVariables === "true" && { variables: run.variables }),
+      ...(includeOutput === true && { output: outputOf(run) }),
+      ...(includeVariables === true && { variables: run.variables }),
     };
   });
   app.delete("/workflow/:id", async (request, reply) => {
@@ -108,7 +108,7 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: 
     return reply.send();
   });
   app.post("/workflow/:id/retry", async (request, reply) => {
-    const isInChild = read(RetryQuery, request.query).resumeSubworkflowTasks === "true";
+    const isInChild = read(RetryQuery, request.query).resumeSubworkflowTasks === true;
     await retry(request.operations, runOf(request), isInChild);
     return reply.code(204).send();
   });
@@ -120,7 +120,7 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: 
     return reply.code(204).send();
   });
   app.post("/workflow/:id/restart", async (request, reply) => {
-    const isLatest = read(RestartQuery, request.query).useLatestDefinitions === "true";
+    const isLatest = read(RestartQuery, request.query).useLatestDefinitions === true;
     await restart(request.operations, runOf(request), isLatest);
     return reply.code(204).send();
   });

@@ -23,7 +23,7 @@ import {
   SchemaRef,
   typeOf,
 } from "../domain/definition.ts";
-import { Named, NamedVersion } from "../domain/json-schemas.ts";
+import { looseFlag, Named, NamedVersion } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { outlineWorkflow } from "../domain/outline.ts";
 import { memberOf } from "../domain/references.ts";
@@ -34,7 +34,7 @@ import type { Leniency } from "./leniency.ts";
 import { allPages } from "./search-query.ts";
 
 const Version = z.object({ version: z.coerce.number().pipe(z.int32()).optional() });
-const Overwrite = z.object({ overwrite: z.string().optional() });
+const Overwrite = z.object({ overwrite: looseFlag });
 const NamedWorkflow = ConductorWorkflow.pick({ name: true });
 
 export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
@@ -43,7 +43,7 @@ export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
     const definition = await translated(operations, body);
     const version = versionOf(body);
     const found = await findWorkflow(operations, definition.name, version);
-    if (found !== undefined && read(Overwrite, query).overwrite !== "true") {
+    if (found !== undefined && read(Overwrite, query).overwrite !== true) {
       const message = `Workflow with ${definition.name}.${version} already exists!`;
       throw new AppError("unique_conflict", message);
     }

@@ -27,6 +27,16 @@ describe("executions of Conductor", () => {
     assert.equal((await door.call("DELETE", `/workflow/${id}/remove`)).status, 404);
   });
 
+  it("can be removed while they run, unless they are to be archived", async () => {
+    const [one, other] = [await start(), await start()];
+
+    await door.json("DELETE", `/workflow/${one}/remove?archiveWorkflow=False`);
+    await door.json("DELETE", "/workflow/bulk/remove?archiveWorkflow=false", [other]);
+
+    for (const id of [one, other])
+      assert.equal((await door.call("GET", `/workflow/${id}`)).status, 404);
+  });
+
   it("can be terminated and removed in bulk", async () => {
     const ids = [await start(), await start()];
     const { bulkSuccessfulResults: done } = await door.json<{

@@ -60,7 +60,7 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
     const found = (await workflowSchedules(operations, workflowName))
       .filter(({ name }) => scheduleName === undefined || name.includes(scheduleName))
       .filter(({ name }) => freeText === "*" || name.includes(freeText))
-      .filter(({ pause }) => paused === undefined || String(pause !== undefined) === paused)
+      .filter(({ pause }) => paused !== (pause === undefined))
       .flatMap((view) => scheduleJson(view) ?? [])
       .toSorted(comparing(wanted.sort));
     return { totalHits: found.length, results: found.slice(start, start + size) };

@@ -90,7 +90,7 @@ export function searchRoutes(app: HttpApp): void {
   });
   app.post("/workflow/bulk/search", async ({ operations, query, body }) => {
     const { includeTasks } = read(CorrelatedQuery, query);
-    return inBulk(body, (id) => readExecution(operations, id, includeTasks !== "false"));
+    return inBulk(body, (id) => readExecution(operations, id, includeTasks !== false));
   });
   app.get("/workflow/running/:name", async ({ operations, params, query }) => {
     const { name: workflow } = read(Named, params);
@@ -141,9 +141,9 @@ async function correlated(
   query: unknown,
 ): Promise<readonly object[]> {
   const { includeClosed, includeTasks } = read(CorrelatedQuery, query);
-  const states = includeClosed === "true" ? undefined : (["running"] as const);
+  const states = includeClosed === true ? undefined : (["running"] as const);
   const found = (await list(operations, { ...filter, states })).slice(0, SHOWN_MAX);
-  return Promise.all(found.map(({ id }) => readExecution(operations, id, includeTasks === "true")));
+  return Promise.all(found.map(({ id }) => readExecution(operations, id, includeTasks === true)));
 }
 
 async function list(operations: Operations, filter: RunFilter): Promise<readonly RunSummary[]> {

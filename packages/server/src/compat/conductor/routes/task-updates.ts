@@ -8,7 +8,7 @@ import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../../engine/domain/outcome.ts";
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
-import { option, Payload } from "../domain/json-schemas.ts";
+import { flag, option, Payload } from "../domain/json-schemas.ts";
 import {
   outputSoFar,
   reportedError,
@@ -47,7 +47,7 @@ export const TaskResult = z.object({
   // Clients send back that of a WAIT, which can be longer than any delay of a job.
   callbackAfterSeconds: option(z.number().min(0).max(Number.MAX_SAFE_INTEGER)).nullish(),
   workerId: z.string().nullish(),
-  extendLease: z.boolean().nullish(),
+  extendLease: flag,
   logs: z
     .array(z.object({ log: z.string().nullish(), createdTime: option(z.number()).nullish() }))
     .nullish(),
