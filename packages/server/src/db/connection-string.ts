@@ -21,6 +21,7 @@ export interface Host {
 }
 
 const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^@/?#]*@)?)([^@/?#]*)(.*)$/s;
+const CREDENTIALS = /^postgres(?:ql)?:\/\/[^/]*@|[?&]password=[^&]*/g;
 const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
 /** The CA bundles of Debian, of Red Hat, and of Alpine and macOS. */
 const SYSTEM_CA_FILES = [
@@ -35,9 +36,11 @@ const SYSTEM_CA_FILES = [
  * @throws AppError invalid_config
  */
 export function hostsOf(
-  connectionString: string,
+  given: string,
   environment: NodeJS.ProcessEnv = process.env,
 ): readonly Host[] {
+  // For the driver, a `#` would end the URL.
+  const connectionString = given.replaceAll(CREDENTIALS, (part) => part.replaceAll("#", "%23"));
   const [, start = "", hosts = "", end = ""] = URL_PARTS.exec(connectionString) ?? [];
   const urls = hosts.includes(",")
     ? hosts.split(",").map((host) => `${start}${host}${end}`)

@@ -5,9 +5,12 @@ import { parseEnv } from "node:util";
 import { reasonOf } from "../../base/error-reason.ts";
 import { decodeText } from "../../config/decode-text.ts";
 import { CliError, usageError } from "../failure.ts";
+import { warn } from "../output/warnings.ts";
 
 export const ENV_FILE_OPTION = "--env-file";
 const SETTING = /^(?:BATON_|DATABASE_URL$)/;
+/** A noncharacter, which stands for `#` while Node parses. */
+const HASH = "\uFFFF";
 
 /**
  * Sets the variables of each `--env-file`, before any option is read. The environment wins, and then the last file.
@@ -28,14 +31,14 @@ export function loadEnvFiles(argv: readonly string[]): readonly string[] {
           ? given.next().value
           : argument.slice(ENV_FILE_OPTION.length + 1);
       if (!file) throw usageError(`${ENV_FILE_OPTION} needs the name of a file.`);
-      Object.assign(variables, variablesOf(file));
+      Object.assign(variables, variablesOf(file, warn));
     }
   }
   for (const [name, value] of Object.entries(variables)) process.env[name] ??= value;
   return rest;
 }
 
-function variablesOf(file: string): NodeJS.ProcessEnv {
+function variablesOf(file: string, onDoubt?: (message: string) => void): NodeJS.ProcessEnv {
   let text: string;
   try {
     text = decodeText(readFileSync(file));
@@ -47,7 +50,16 @@ function variablesOf(file: string): NodeJS.ProcessEnv {
       { cause },
     );
   }
-  const variables = parseEnv(text);
+  // Node ends a value at any `#`, which cuts passwords. A shell does so only after a space.
+  const cut = parseEnv(text);
+  const variables = parseEnv(text.replaceAll(/(?<=\S)#/g, HASH));
+  for (const [name, value] of Object.entries(variables)) {
+    variables[name] = value?.replaceAll(HASH, "#");
+    if (variables[name] !== cut[name])
+      onDoubt?.(
+        `${file}: the # in ${name} is read as part of its value. Put the value in quotes, or a space before a comment.`,
+      );
+  }
   // Node skips a line that it cannot read, or takes it into the next name.
   const line = text.split("\n").findIndex((one) => {
     const name = /^\s*(?:export\s+)?(\w+)/.exec(one)?.[1] ?? "";

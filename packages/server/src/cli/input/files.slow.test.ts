@@ -137,6 +137,51 @@ describe("files", () => {
     assert.equal(read.stderr, "");
   });
 
+  it("give options from a header as people spell it", async (t) => {
+    const baton = inFolder(t, {
+      "whole.csv": 'Queue,PRIORITY,Delay,Max Attempts,Input\nmail,5,5m,2,"{""A"":1}"\n',
+      "members.csv": "Task,queue,Priority,delay_ms,max-attempts,INPUT.A\necho,mail,5,300000,2,1\n",
+    });
+    const job = { task: "echo", queue: "mail", priority: 5, delayMs: 300_000, maxAttempts: 2 };
+
+    for (const line of ["echo --file whole.csv", "--file members.csv"]) {
+      const { stdout } = await baton(`submit ${line} --dry-run`);
+
+      assert.deepEqual(JSON.parse(stdout), { ...job, input: { A: 1 } });
+    }
+  });
+
+  it("keep a column Input among other data as data, and refuse a field that has two columns", async (t) => {
+    const baton = inFolder(t, {
+      "data.csv": "Queue,Input,Expected\nmail,1,2\n",
+      "twice.csv": "Max Attempts,maxAttempts,input\n1,2,3\n",
+    });
+
+    const data = await baton("submit echo --file data.csv --key-column queue --dry-run");
+    const twice = await baton("submit echo --file twice.csv --dry-run");
+
+    assert.deepEqual(JSON.parse(data.stdout), {
+      task: "echo",
+      input: { Queue: "mail", Input: 1, Expected: 2 },
+      idempotencyKey: "mail",
+    });
+    assert.match(data.stderr, /"Input" is read as a member of the input/);
+    assert.match(twice.stderr, /one column for "maxAttempts"/);
+  });
+
+  it("of variables keep a # that no space precedes, as a shell does", async (t) => {
+    const baton = inFolder(t, {
+      env: '## names\r\nBATON_SERVER_NAME=node#1 # the first\r\nBATON_LOG_LEVEL="warn"#quiet\r\n',
+    });
+
+    const { stdout, stderr } = await baton("config --env-file env");
+
+    assert.match(stdout, /^server_name +node#1 /m);
+    assert.match(stdout, /^log_level +warn /m);
+    assert.match(stderr, /^warning: env: .*BATON_SERVER_NAME[^\n]*\n$/);
+    assert.doesNotMatch(stderr, /node/);
+  });
+
   it("of cron keep their schedules apart, and lose them only when pruned", async (t) => {
     const line = (folder: string) => `0 3 29 2 * cd /srv/${folder} && echo nightly\n`;
     const baton = inFolder(t, { shop: line("shop"), blog: line("blog") }, { TZ: "Europe/Berlin" });

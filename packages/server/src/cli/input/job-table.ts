@@ -3,6 +3,7 @@ import { readTable, TableError, type ReadTable, type TableOptions } from "@baton
 
 import { show } from "../../base/names.ts";
 import { readNumber } from "../../base/json/exact-json.ts";
+import { memberNamed } from "../../base/json/typed-values.ts";
 import { CliError, usageError } from "../failure.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { warn } from "../output/warnings.ts";
@@ -68,7 +69,9 @@ async function tableOf(
     piped === undefined ? readChunks(path) : [piped];
   // Options of jobs are read by their own rules: a key such as 1.10 is no number.
   const textColumns = (names: readonly string[]): readonly string[] =>
-    hasJobColumns(names, defaults) ? names.filter((name) => !name.startsWith(INPUT_PREFIX)) : [];
+    hasJobColumns(names, defaults)
+      ? names.filter((name) => !fieldOf(name).startsWith(INPUT_PREFIX))
+      : [];
   const { signal } = new AbortController();
   return readTable({ format, bytes, options: optionsOf(flags), nameOf, textColumns, signal });
 }
@@ -110,11 +113,56 @@ function optionsOf(flags: TableFlags): Partial<Record<keyof TableOptions, unknow
 
 const INPUT_PREFIX = "input.";
 
-/** Otherwise every column is a member of the input. */
-function hasJobColumns(names: readonly string[], { task }: LineDefaults): boolean {
+/** A duration has a name with `Ms`, and one without. */
+const FIELDS = Object.keys(JOB_SCHEMA.properties ?? {}).flatMap((name) => [
+  name,
+  name.replace(/Ms$/, ""),
+]);
+
+/** The field that a header names in any spelling, such as `Max Attempts` or `Input.zip`; otherwise the header. */
+function fieldOf(header: string): string {
   return (
-    task === undefined || names.some((name) => name === "input" || name.startsWith(INPUT_PREFIX))
+    memberNamed(FIELDS, header.replaceAll(/[\s_-]/g, "")) ??
+    header.replace(/^input\./i, INPUT_PREFIX)
   );
+}
+
+function isInput(field: string): boolean {
+  return field === "input" || field.startsWith(INPUT_PREFIX);
+}
+
+/** Otherwise every column is a member of the input. Data can have a column `Input` too, so it counts only beside options alone. */
+function hasJobColumns(names: readonly string[], { task }: LineDefaults): boolean {
+  const others = names.map(fieldOf).filter((field) => !isInput(field));
+  const isBesideOptions =
+    others.length > 0 &&
+    others.length < names.length &&
+    others.every((one) => FIELDS.includes(one));
+  return task === undefined || names.some(isInput) || isBesideOptions;
+}
+
+/** The job's field for each column. @throws CliError invalid_usage */
+function fieldsOf(
+  names: readonly string[],
+  defaults: LineDefaults,
+  known: string,
+): readonly string[] {
+  if (!hasJobColumns(names, defaults)) {
+    const like = names.find((name) => isInput(fieldOf(name)));
+    if (like !== undefined)
+      warn(
+        `The column ${show(like)} is read as a member of the input, like all others. To give options in columns, name it ${show(fieldOf(like))}.`,
+      );
+    return names.map((name) => INPUT_PREFIX + name);
+  }
+  const fields = names.map(fieldOf);
+  const twice = fields.find((field, index) => fields.indexOf(field) < index);
+  if (twice !== undefined) throw usageError(`Expected one column for ${show(twice)}. ${known}`);
+  if (defaults.task === undefined && !fields.includes("task"))
+    throw usageError(`Expected the name of a task before --file, or a column "task". ${known}`);
+  if (fields.includes("input") && fields.some((field) => field.startsWith(INPUT_PREFIX)))
+    throw usageError(`Expected a column "input" or columns such as "input.name", got both.`);
+  return fields;
 }
 
 type Values = readonly (string | null)[];
@@ -126,21 +174,17 @@ function objectMaker(
   defaults: LineDefaults,
 ): (line: number, values: Values) => object {
   const names = columns.map(({ name }) => name);
-  const isOfJobs = hasJobColumns(names, defaults);
-  const keyAt = keyColumn === undefined ? undefined : names.indexOf(keyColumn);
+  const keyAt =
+    keyColumn === undefined ? undefined : names.indexOf(memberNamed(names, keyColumn) ?? keyColumn);
   const known = `The columns are ${names.slice(0, 50).map(show).join(", ")}.`;
   if (keyAt === -1) throw usageError(`--key-column names ${show(keyColumn ?? "")}. ${known}`);
-  if (defaults.task === undefined && !names.includes("task"))
-    throw usageError(`Expected the name of a task before --file, or a column "task". ${known}`);
-  if (names.includes("input") && names.some((name) => name.startsWith(INPUT_PREFIX)))
-    throw usageError(`Expected a column "input" or columns such as "input.name", got both.`);
+  const fields = fieldsOf(names, defaults, known);
   return (line, values) => {
     const input: [string, unknown][] = [];
     const job: [string, unknown][] = [];
-    for (const [index, { name, type }] of columns.entries()) {
-      const text = values[index] ?? null;
-      if (!isOfJobs) input.push([name, jsonOf(text, type)]);
-      else if (name.startsWith(INPUT_PREFIX))
+    for (const [index, { type }] of columns.entries()) {
+      const [name = "", text = null] = [fields[index], values[index]];
+      if (name.startsWith(INPUT_PREFIX))
         input.push([name.slice(INPUT_PREFIX.length), jsonOf(text, type)]);
       else if (text !== null) job.push([name, memberOf(name, text, line)]);
     }
