@@ -80,6 +80,11 @@ export function chooseTypes(
     const hasGaps = profile.valueCount < context.rowCount;
     const serial = kind === undefined ? serialDoubt(name, profile, context.nameOf) : undefined;
     if (serial !== undefined) warn(serial, false);
+    if (profile.cut !== undefined && kind !== "number")
+      warn(
+        `has ${place(profile.cut)}, which has probably lost digits in a spreadsheet. Save the column as text, or set ${context.nameOf("types")} to number for it.`,
+        false,
+      );
     const [first] = fits;
     if (first === undefined) {
       const reason = kind === "text" ? undefined : whyText(profile, context.nameOf);

@@ -24,6 +24,8 @@ export interface Fit {
 /** After so many misses, and more misses than hits, a reading is no longer tried. */
 const MISSES_MAX = 20;
 const MISSING_KINDS_MAX = 10;
+/** How a spreadsheet saves an id of 12 to 20 digits: it keeps six. */
+const CUT_NUMBER = /^\d(?:[.,]\d{1,5})?E\+1[1-9]$/;
 
 export class ColumnProfile {
   /** The readings that may still be meant. */
@@ -37,6 +39,8 @@ export class ColumnProfile {
   valueCount = 0;
   /** A number near the top that a spreadsheet may have written for a date. */
   serial: Cell | undefined;
+  /** The first number that a spreadsheet has probably cut. */
+  cut: Cell | undefined;
   /** How the column says that a value is missing. */
   readonly missing = new Set<string>();
 
@@ -58,6 +62,7 @@ export class ColumnProfile {
   add(text: string, line: number): void {
     this.valueCount += 1;
     if (this.valueCount <= MISSES_MAX && readSerial(text)) this.serial ??= { line, text };
+    if (CUT_NUMBER.test(text)) this.cut ??= { line, text };
     let before: string | undefined;
     for (const fit of this.fits) {
       const value = fit.reading.read(text);

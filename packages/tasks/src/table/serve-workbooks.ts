@@ -18,8 +18,11 @@ export interface SheetText {
   /** The other sheets that are not empty. */
   readonly others: readonly string[];
   readonly hasUnsavedFormulas: boolean;
+  /** The first cell that would be a number with a decimal comma. */
+  readonly commaCell: string | undefined;
 }
 
+const COMMA_NUMBER = /^-?\d[\d. ]*,\d+$/;
 /** About three million cells. */
 const XML_BYTES_MAX = 128 * 1024 * 1024;
 /** The value of a formula that gives text may be empty. */
@@ -48,11 +51,13 @@ serve(async ({ bytes, sheet, decimal }: WorkbookRequest): Promise<SheetText> => 
     const names = all.map((one) => JSON.stringify(one.sheet)).join(", ");
     throw new Refused("analysis_failed", `it has no sheet ${JSON.stringify(sheet)}, only ${names}`);
   }
+  const rows = found.data.map((row) => row.map(cellText));
   return {
-    csv: Papa.unparse(
-      found.data.map((row) => row.map(cellText)),
-      { newline: "\n" },
-    ),
+    csv: Papa.unparse(rows, { newline: "\n" }),
+    commaCell: rows
+      .values()
+      .flatMap((row) => row)
+      .find((cell) => COMMA_NUMBER.test(cell)),
     name: found.sheet,
     others: filled.filter((one) => one !== found).map((one) => one.sheet),
     hasUnsavedFormulas,

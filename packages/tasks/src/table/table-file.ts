@@ -57,6 +57,11 @@ async function sheetAsCsv(request: TableRequest): Promise<Omit<TableFile, "text"
       "The workbook has formulas without saved values, which are read as empty. Save it with a spreadsheet program.";
     warnings.push({ message, isAmbiguity: true });
   }
+  // Not detected as in CSV: a comma would then make thousands of the cell with the number 1.234.
+  if (request.options.decimal === undefined && read.commaCell !== undefined) {
+    const message = `The workbook has the text ${shown(read.commaCell)}, whose comma is not read as a decimal separator. Set ${request.nameOf("decimal")} to "," or ".".`;
+    warnings.push({ message, isAmbiguity: false });
+  }
   const csv = Buffer.from(read.csv);
   const dialect = { delimiter: ",", quote: '"', escape: '"', encoding: "utf-8", decimal };
   async function* bytes(): AsyncGenerator<Uint8Array> {

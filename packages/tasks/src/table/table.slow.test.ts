@@ -379,6 +379,20 @@ describe("a large table", () => {
   });
 });
 
+describe("a long number that a spreadsheet has cut", () => {
+  for (const cell of ["4.00638E+12", "4,00638E+12", "5E+11"]) {
+    it(`gets a warning: ${cell}`, async () => {
+      const text = `name;ean\nnut;4006381333931\nbolt;${cell}\n`;
+      const warningsOf = async (types: object) =>
+        (await analyse(text, { csv: { types } })).warnings.join("\n");
+
+      assert.match(await warningsOf({}), /line 3, .*lost digits/);
+      assert.match(await warningsOf({ ean: "text" }), /lost digits/);
+      assert.equal(await warningsOf({ ean: "number" }), "");
+    });
+  }
+});
+
 describe("a workbook", () => {
   const day = { value: new Date("2026-01-05T10:20:30Z"), type: Date, format: "m/d/yy h:mm" };
   const orders = [["Orders"], [], ["zip", "price", "at", "paid"], ["01234", 1.234, day, true]];
@@ -408,6 +422,17 @@ describe("a workbook", () => {
 
     assert.partialDeepStrictEqual(await ask("Notes"), { rows: [{ note: "a, b" }], warnings: [] });
     await assert.rejects(ask("Other"), refused(/no sheet "Other", only "Orders", "Notes"/));
+  });
+
+  it("names the option for text cells with a decimal comma", async () => {
+    const data = [["price"], ["39,95"], ["1149,5"]];
+    const workbook = await writeExcelFile([{ sheet: "Prices", data }]).toBuffer();
+
+    const { warnings } = await analyse(workbook, { format: "xlsx" });
+    const asked = await analyse(workbook, { format: "xlsx", csv: { decimal: "," } });
+
+    assert.match(warnings.join("\n"), /"39,95".*csv.decimal/);
+    assert.deepEqual([column(asked), asked.warnings], [[39.95, 1149.5], []]);
   });
 
   it("shows errors and formulas without a value", async () => {
