@@ -680,13 +680,18 @@ describe("npm test", () => {
       says: /missing\.ts[^]*zz-planted/,
     },
     "a file without a test": { text: "export {};\n", says: /zz-planted.*no test ran/ },
+    "a skipped suite in a complete run": {
+      text: 'import { describe } from "node:test";\ndescribe("a", { skip: "needs b" }, () => {});\n',
+      says: /zz-planted.*needs b.*must not skip/,
+    },
     "nothing to run": { text: undefined, says: /No test file matches zz-planted/ },
   };
   for (const [name, { text, says }] of Object.entries(cases)) {
     it(`fails for ${name}`, async () => {
       const path = join(clone, SERVER, "zz-planted.test.ts");
       if (text !== undefined) writeFileSync(path, text);
-      const runner = "env -u NODE_TEST_CONTEXT node --conditions=source scripts/test.ts zz-planted";
+      const runner =
+        "env -u NODE_TEST_CONTEXT BATON_TEST_COMPLETE=true node --conditions=source scripts/test.ts zz-planted";
 
       const result = await runTool(clone, ["sh", "-c", runner]);
 

@@ -27,6 +27,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "test/troubled-workers.slow.test.ts": 85,
   "packages/server/src/cli/commands/worker.slow.test.ts": 80,
   "test/conformance/bank.slow.test.ts": 75,
+  "packages/server/test/values/s3.slow.test.ts": 75,
   "packages/server/test/access/leaks.slow.test.ts": 75,
   "packages/server/test/engine/limits-model.slow.test.ts": 75,
   "packages/dashboard/test/live.slow.test.ts": 70,

@@ -4,6 +4,7 @@ import type { TestEvent } from "node:test/reporters";
 import { inspect } from "node:util";
 
 import type { Costs } from "../packages/server/test/cost.ts";
+import { forbiddenSkips } from "./skips.ts";
 import { costSections, progressLine, seconds, writeCostTable } from "./test-costs.ts";
 import { isSlow } from "./test-files.ts";
 
@@ -61,7 +62,7 @@ export class TestReport {
       if (!this.#costs.has(file)) return [`${file}: did not run to its end`];
       return isFiltered || this.#filesWithTests.has(file) ? [] : [`${file}: no test ran`];
     });
-    const failures = [...this.#failures, ...incomplete];
+    const failures = [...this.#failures, ...incomplete, ...forbiddenSkips(this.#skips)];
     if (this.#passedCount + this.#skips.length + failures.length === 0)
       failures.push("no test ran");
     printList("Skipped", this.#skips);

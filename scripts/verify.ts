@@ -18,6 +18,7 @@ import {
   type SelectionFlags,
 } from "./selection/selection-flags.ts";
 import { INSTALL_SUITE } from "./selection/suites.ts";
+import { forbiddenSkips } from "./skips.ts";
 
 interface Flags extends SelectionFlags {
   readonly tests: boolean;
@@ -70,10 +71,14 @@ async function runGates(waiting: Gate[]): Promise<readonly string[]> {
   const work = async (): Promise<void> => {
     for (let gate = waiting.shift(); gate !== undefined; gate = waiting.shift()) {
       const startedAtMs = performance.now();
-      const { isOk, output } = await runGate(root, gate);
+      const result = await runGate(root, gate);
+      const skips = result.output.match(/^skipped .*/gim) ?? [];
+      const forbidden = forbiddenSkips(skips);
+      const isOk = result.isOk && forbidden.length === 0;
+      const output = [result.output, ...forbidden].join("\n");
       const seconds = ((performance.now() - startedAtMs) / 1_000).toFixed(1);
       console.log(`${isOk ? "✔" : "✖"} ${gate.name} (${seconds} s)`);
-      for (const line of output.match(/^Skipped .*/gm) ?? []) console.log(`  ${line}`);
+      for (const line of skips) console.log(`  ${line}`);
       if (!isOk) failures.push({ name: gate.name, output });
     }
   };

@@ -326,7 +326,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["scripts/gates.slow.test.ts"],
     inputs: [
       "scripts/{gates,contracts,docs,schema}/**",
-      "scripts/{contracts,docs-check,gen,house-check,lock,python-check,release,schema-dump,test-*}.ts",
+      "scripts/{contracts,docs-check,gen,house-check,lock,python-check,release,schema-dump,skips,test-*}.ts",
       "node_modules/{oxlint,oxlint-tsgolint,oxfmt,knip,typescript,publint,@bufbuild/buf}",
       "{.oxlintrc,.oxfmtrc,knip,tsconfig,packages/dashboard/tsconfig}.json",
       "proto/buf*.yaml",

@@ -21,7 +21,7 @@ describe("pytest", { skip: lacksPython(), concurrency: true }, () => {
       assert.ok(isOk, output);
       // So that the report counts them, and shows what was skipped.
       for (const [, outcome, name] of output.matchAll(/^(PASSED|SKIPPED) (.*)/gm))
-        await t.test(name, { skip: outcome === "SKIPPED" }, () => undefined);
+        await t.test(`${version}: ${name}`, { skip: outcome === "SKIPPED" }, () => undefined);
     });
   }
 });
