@@ -383,6 +383,12 @@ const SETTINGS = {
     .describe(
       "Region of the bucket. Default: AWS_REGION; otherwise us-east-1 with BATON_S3_ENDPOINT, and the AWS profile's without.",
     ),
+  BATON_S3_ADDRESSING: z
+    .enum(["path", "virtual"])
+    .optional()
+    .describe(
+      "Whether requests name the bucket in the path or in the host name, which Alibaba OSS and Tencent COS need. Default: path with BATON_S3_ENDPOINT, otherwise virtual.",
+    ),
   BATON_ATTEMPT_TIMEOUT_MS: duration(TIMEOUT_MS_MAX)
     .default(ATTEMPT_TIMEOUT_MS_DEFAULT)
     .meta({

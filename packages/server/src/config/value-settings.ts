@@ -29,5 +29,6 @@ export function valueBucketOf(
   const [bucket = "", ...folders] = store.slice("s3://".length).replace(/\/$/, "").split("/");
   // A signature needs a region, although most S3-compatible servers have none.
   const region = settings.BATON_S3_REGION ?? (endpoint && (awsRegion || "us-east-1"));
-  return { bucket, prefix: folders.join("/"), endpoint, region };
+  const addressing = settings.BATON_S3_ADDRESSING;
+  return { bucket, prefix: folders.join("/"), endpoint, region, ...(addressing && { addressing }) };
 }

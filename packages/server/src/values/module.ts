@@ -1,6 +1,7 @@
 /** Large values, which payloads refer to. See docs/adr/0016-live-work.md. */
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
+import { bucketCheck } from "./dispatch/bucket-check.ts";
 import { openBucket, type BucketSettings } from "./dispatch/bucket.ts";
 import { ValueStore } from "./dispatch/value-store.ts";
 import { VALUES } from "./operations/values.ts";
@@ -13,7 +14,7 @@ export interface ValueOptions {
 }
 
 export async function valueModule(
-  { core: { db, payloadBytesMax, logger } }: Engine,
+  { core: { db, payloadBytesMax, logger, stopping } }: Engine,
   { valueBytesMax = 0, valueBucket }: ValueOptions,
 ): Promise<Module> {
   const onError = (err: unknown): void =>
@@ -27,7 +28,10 @@ export async function valueModule(
   const values = new ValueStore(db, bucket, onError);
   return {
     operations: provide(VALUES, { values, payloadBytesMax, valueBytesMax }),
-    prune: () => ({ stored_value: () => values.sweep() }),
+    prune: () => ({
+      stored_value: () => values.sweep(),
+      bucket_check: bucketCheck(db, bucket, stopping.signal),
+    }),
     close: async () => bucket?.close(),
   };
 }

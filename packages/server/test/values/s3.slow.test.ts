@@ -1,14 +1,16 @@
 /** Large values in a real S3 server, and the bucket's answers to a faulty one. */
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
+import dns from "node:dns";
 import type { RequestListener } from "node:http";
 import { before, describe, it, type TestContext } from "node:test";
 import { inspect } from "node:util";
 
-import { task, workflow } from "@baton/sdk";
+import { task, workflow, type Client } from "@baton/sdk";
 
 import { lacksCondaPrograms } from "../../../../test/conda-program.ts";
 import { localServer } from "../../../tasks/test/local-server.ts";
+import { readConfig } from "../../src/config/config.ts";
 import { sql } from "../../src/db/sql.ts";
 import { openBucket, type Bucket } from "../../src/values/dispatch/bucket.ts";
 import { suiteCleanup, testCleanup } from "../suite.ts";
@@ -149,6 +151,60 @@ describe("large values in S3", { skip: lacksCondaPrograms("weed") }, () => {
     assert.deepEqual([state, output, effects], ["succeeded", true, ["charge"]]);
   });
 
+  it("are read and kept after a restore, if the bucket has versioning", async (t) => {
+    const Bucket = "versioned";
+    await store.s3.createBucket({ Bucket });
+    await store.s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Enabled" } });
+    const site = await aBucketSite(t, store, Bucket);
+    const first = await site.start();
+    await first.client.tasks.put(append);
+    const { id } = await first.client.enqueue(append, LARGE);
+    const keys = await site.keys();
+    await first.client.enqueue(append, LARGE, { queue: "unserved" });
+    const all = await site.keys();
+
+    // What the sweep does between a backup and its restore.
+    for (const Key of keys) await store.s3.deleteObject({ Bucket, Key });
+    assert.ok((await first.client.getJob(id)).input === LARGE);
+    const { client, work } = await site.start();
+
+    // They are current again, so that no lifecycle rule expires them.
+    await until(async () => (await site.keys()).length === 4);
+    assert.deepEqual(await site.keys(), all);
+    assert.deepEqual(await lostValues(client), []);
+    await work({ tasks: [append] });
+    assert.ok((await client.job(id).result()) === `${LARGE}!`);
+    const intact = all.find((key) => !keys.includes(key));
+    const { Versions } = await store.s3.listObjectVersions({ Bucket, Prefix: intact });
+    assert.equal(Versions?.length, 1);
+  });
+
+  it("are named by the doctor while they are missing from the bucket", async (t) => {
+    const site = await aBucketSite(t, store);
+    const first = await site.start();
+    await first.client.tasks.put(append);
+    const { id } = await first.client.enqueue(append, LARGE);
+    const object = { Bucket: BUCKET, Key: (await site.keys())[1] };
+    const Body = await (await store.s3.getObject(object)).Body?.transformToByteArray();
+    assert.ok(Body !== undefined);
+    await first.client.enqueue(append, `${LARGE}?`);
+    const other = first.connect({ namespace: "other" });
+    await other.tasks.put(append);
+    await other.enqueue(append, LARGE);
+    const startUntilLost = async (count: number, settings = {}) => {
+      const { client } = await site.start(settings);
+      await until(async () => (await lostValues(client)).length === count);
+      return lostValues(client);
+    };
+
+    await store.s3.deleteObject(object);
+    assert.match(String(await startUntilLost(1)), new RegExp(`1 of 1.* default .*${id}`));
+    await startUntilLost(3, { BATON_VALUE_STORE: "postgresql", BATON_S3_ENDPOINT: "" });
+    await store.s3.putObject({ ...object, Body });
+
+    assert.deepEqual(await startUntilLost(0), []);
+  });
+
   it("stay readable in PostgreSQL after a switch to S3", async (t) => {
     const site = await aBucketSite(t, store);
     const first = await site.start({ BATON_VALUE_STORE: "postgresql", BATON_S3_ENDPOINT: "" });
@@ -183,6 +239,55 @@ describe("a bucket on a faulty server", () => {
     assert.deepEqual(headers, ["content-md5"]);
   });
 
+  it("lists past an empty page", async (t) => {
+    const bucket = await answering(t, (request, response) => {
+      const query = new URL(request.url ?? "", "http://host").searchParams;
+      const body = query.has("continuation-token")
+        ? `<Contents><Key>${query.get("prefix")}b</Key></Contents>`
+        : "<IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>";
+      response.end(`<ListBucketResult>${body}</ListBucketResult>`);
+    });
+
+    assert.deepEqual(await bucket.list("1/", "1/a"), ["1/b"]);
+  });
+
+  it("takes an object for missing when its versions may not be listed", async (t) => {
+    const bucket = await answering(t, ({ method, url = "" }, response) => {
+      response.statusCode = method === "HEAD" ? 200 : url.includes("versions") ? 403 : 404;
+      response.end(
+        `<Error><Code>${url.includes("versions") ? "AccessDenied" : "NoSuchKey"}</Code></Error>`,
+      );
+    });
+
+    assert.equal(await bucket.get("a"), undefined);
+  });
+
+  it("names the bucket in the host with BATON_S3_ADDRESSING=virtual", async (t) => {
+    useTestCredentials(t);
+    const seen: string[] = [];
+    const server = await localServer(({ headers, url }, response) => {
+      seen.push(`${headers.host?.split(":")[0]} ${url?.split("?")[0]}`);
+      response.end();
+    });
+    t.after(() => server[Symbol.asyncDispose]());
+    const { lookup } = dns;
+    t.mock.method(dns, "lookup", (_name: string, ...rest: unknown[]) =>
+      Reflect.apply(lookup, dns, ["127.0.0.1", ...rest]),
+    );
+    const { valueBucket } = readConfig({
+      BATON_VALUE_STORE: "s3://values/baton",
+      BATON_S3_ENDPOINT: server.origin.replace("127.0.0.1", "localhost"),
+      BATON_S3_ADDRESSING: "virtual",
+    });
+    assert.ok(valueBucket);
+    const bucket = await openBucket(valueBucket);
+    t.after(() => bucket.close());
+
+    await bucket.put("a", Uint8Array.of(1));
+
+    assert.deepEqual(seen, ["values.localhost /baton/a"]);
+  });
+
   it("names the setting, and not what the server quotes", async (t) => {
     const bucket = await answering(t, (_request, response) => {
       response.statusCode = 400;
@@ -215,17 +320,22 @@ async function aBucket(t: TestContext, endpoint: string, name = BUCKET): Promise
   return bucket;
 }
 
+async function lostValues(client: Client): Promise<readonly string[]> {
+  const { findings } = await client.diagnose();
+  return findings.filter(({ check }) => check === "values").map(({ message }) => message);
+}
+
 /** A database, a prefix and a proxy for one test. */
-async function aBucketSite(t: TestContext, { endpoint, s3 }: Seaweedfs) {
+async function aBucketSite(t: TestContext, { endpoint, s3 }: Seaweedfs, Bucket = BUCKET) {
   const cleanup = testCleanup(t);
   const prefix = `${randomUUID()}/`;
   const proxy = await aCuttableProxy(cleanup, endpoint);
   const { db, start } = await aSite(cleanup, {
-    BATON_VALUE_STORE: `s3://${BUCKET}/${prefix}`,
+    BATON_VALUE_STORE: `s3://${Bucket}/${prefix}`,
     BATON_S3_ENDPOINT: proxy.endpoint,
   });
   const keys = async (): Promise<readonly string[]> => {
-    const { Contents: objects = [] } = await s3.listObjectsV2({ Bucket: BUCKET, Prefix: prefix });
+    const { Contents: objects = [] } = await s3.listObjectsV2({ Bucket, Prefix: prefix });
     // SeaweedFS can list empty folders.
     return objects.flatMap(({ Key, Size }) => (Key === undefined || Size === 0 ? [] : [Key]));
   };

@@ -71,3 +71,26 @@ export function restoreFindings(polledJobIds: readonly string[]): readonly Findi
     remedy: "If its worker has finished, report the task again, or as FAILED to run it again now.",
   }));
 }
+
+export interface LostValue {
+  readonly id: string;
+  readonly namespaceId: number;
+  readonly namespace: string;
+  /** Some of the jobs and runs that refer to it. */
+  readonly ownerIds: readonly string[];
+  /** Of all lost values. */
+  readonly lostCount: number;
+}
+
+export function lostValueFindings(values: readonly LostValue[]): readonly Finding[] {
+  return values.map(({ id, namespaceId, namespace, ownerIds, lostCount }, index) => ({
+    severity: "error",
+    check: "values",
+    message:
+      `The stored value ${id} (${index + 1} of ${lostCount}) in namespace ${namespace} is missing from the bucket. ` +
+      `Jobs and runs that refer to it: ${ownerIds.join(", ") || "none"}.`,
+    remedy:
+      "Check BATON_VALUE_STORE on every server, and the permissions s3:ListBucketVersions and s3:GetObjectVersion. " +
+      `Otherwise restore the objects below ${namespaceId}/${id}/ from a backup, or cancel that work.`,
+  }));
+}

@@ -4,6 +4,7 @@ import { checkDatabase } from "../../db/check-database.ts";
 import { read } from "../../db/read.ts";
 import {
   loopFindings,
+  lostValueFindings,
   restoreFindings,
   setAsideFindings,
   workerFindings,
@@ -11,6 +12,7 @@ import {
 import type { DiagnosisView, LoopView } from "../domain/views/health-view.ts";
 import { laneUnserved } from "../store/hold.ts";
 import { jobsPolledBeforeRestore } from "../store/lineage.ts";
+import { lostValueList } from "../store/lost-value.ts";
 import { setAsideCounts, setAsideList } from "../store/set-aside.ts";
 import type { EngineContext } from "./context.ts";
 
@@ -45,6 +47,7 @@ export const HEALTH = {
           ...loopFindings(await loopReports.list()),
           ...setAsideFindings(await setAsideCounts(reads)),
           ...restoreFindings(await jobsPolledBeforeRestore(reads, TASKS_MAX)),
+          ...lostValueFindings(await lostValueList(reads, TASKS_MAX)),
           ...workerFindings(await laneUnserved(reads, TASKS_MAX)),
         ];
         return {

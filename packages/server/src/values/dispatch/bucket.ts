@@ -13,13 +13,21 @@ export interface BucketSettings {
   readonly endpoint?: string | undefined;
   /** Absent: that of the AWS configuration. */
   readonly region?: string | undefined;
+  /** Where requests name the bucket. Absent: in the path for an endpoint, and in the host for AWS. */
+  readonly addressing?: "path" | "virtual" | undefined;
 }
 
 /** Keys are relative to the prefix. A call that fails, or takes over 10 s, throws AppError unavailable. */
 export interface Bucket {
   put(key: string, data: Uint8Array): Promise<void>;
-  /** @returns undefined if the bucket exists and the object does not */
+  /**
+   * Also reads a deleted object that a bucket with versioning still has: a restored database can refer to it.
+   *
+   * @returns undefined if the bucket exists and the object does not
+   */
   get(key: string): Promise<Uint8Array | undefined>;
+  /** The next keys in a folder, in order. Empty at the end. */
+  list(folder: string, afterKey: string): Promise<readonly string[]>;
   /** Ignores missing objects. After a failure, some of the objects may be deleted. */
   delete(keys: readonly string[]): Promise<void>;
   /** Writes, reads and deletes a probe. */
@@ -33,12 +41,16 @@ const OBJECT_BYTES_MAX = 2 * 1024 * 1024;
 /** The limit of S3 for one request. */
 const DELETE_KEYS_MAX = 1_000;
 
+/** The server has no versioning, the credentials may not use it, or the version has just expired. */
+const NO_VERSION_STATUSES: ReadonlySet<unknown> = new Set([400, 403, 404, 405, 501]);
+
 const CREDENTIALS = "the AWS credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
 /** What to check, by the cause of a failure. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/Credentials|AccessKey|Signature|Token/, CREDENTIALS],
   [/AccessDenied/, "the permissions s3:PutObject, s3:GetObject, s3:DeleteObject and s3:ListBucket"],
   [/Region|Redirect|AuthorizationHeaderMalformed/, "BATON_S3_REGION"],
+  [/PathStyle|SecondLevelDomain/, "BATON_S3_ADDRESSING"],
   [/NoSuchBucket/, "that the bucket exists"],
 ];
 
@@ -46,8 +58,10 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
 export async function openBucket(settings: BucketSettings): Promise<Bucket> {
   const s3 = await import("@aws-sdk/client-s3");
   const { bucket, prefix, endpoint, region } = settings;
+  const { addressing = endpoint === undefined ? "virtual" : "path" } = settings;
   const client = new s3.S3Client({
-    ...(endpoint !== undefined && { endpoint, forcePathStyle: true }),
+    forcePathStyle: addressing === "path",
+    ...(endpoint !== undefined && { endpoint }),
     ...(region !== undefined && { region }),
     // Many S3-compatible servers refuse the CRC checksums that are sent by default.
     requestChecksumCalculation: "WHEN_REQUIRED",
@@ -74,8 +88,42 @@ export async function openBucket(settings: BucketSettings): Promise<Bucket> {
           // Credentials for one prefix may not ask about the whole bucket.
           if (!(failure instanceof Error) || statusOf(failure) !== 403) throw failure;
         });
-      return undefined;
+      return getDeleted(key, abortSignal);
     }
+  }
+
+  async function getDeleted(
+    key: string,
+    abortSignal: AbortSignal,
+  ): Promise<Uint8Array | undefined> {
+    const Key = pathOf(key);
+    try {
+      const listing = new s3.ListObjectVersionsCommand({ Bucket: bucket, Prefix: Key });
+      // The newest comes first.
+      const { Versions: versions = [] } = await client.send(listing, { abortSignal });
+      const VersionId = versions.find((version) => version.Key === Key)?.VersionId;
+      if (VersionId === undefined) return undefined;
+      const command = new s3.GetObjectCommand({ Bucket: bucket, Key, VersionId });
+      return await readBody((await client.send(command, { abortSignal })).Body, abortSignal);
+    } catch (error) {
+      if (error instanceof Error && NO_VERSION_STATUSES.has(statusOf(error))) return undefined;
+      throw error;
+    }
+  }
+
+  async function list(
+    folder: string,
+    afterKey: string,
+    abortSignal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const input = { Bucket: bucket, Prefix: pathOf(folder), StartAfter: pathOf(afterKey) };
+    // Among many delete markers, a page can be empty although more follow.
+    for await (const page of s3.paginateListObjectsV2({ client }, input, { abortSignal })) {
+      const keys = page.Contents?.map(({ Key = "" }) => Key.slice(pathOf("").length)) ?? [];
+      const later = keys.filter((key) => key > afterKey).sort();
+      if (later.length > 0) return later;
+    }
+    return [];
   }
 
   async function remove(keys: readonly string[], abortSignal: AbortSignal): Promise<void> {
@@ -108,6 +156,7 @@ export async function openBucket(settings: BucketSettings): Promise<Bucket> {
   return {
     put: (key, data) => call(settings, "write to", (signal) => put(key, data, signal)),
     get: (key) => call(settings, "read from", (signal) => get(key, signal)),
+    list: (folder, afterKey) => call(settings, "list", (signal) => list(folder, afterKey, signal)),
     delete: (keys) => call(settings, "delete from", (signal) => remove(keys, signal)),
     check: () => call(settings, "use", check),
     close: () => client.destroy(),

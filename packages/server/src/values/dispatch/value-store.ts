@@ -109,7 +109,7 @@ export class ValueStore {
   }
 }
 
-function objectKey({ namespaceId, id, index }: store.PartKey): string {
+export function objectKey({ namespaceId, id, index }: store.PartKey): string {
   return `${namespaceId}/${id}/${index}`;
 }
 
