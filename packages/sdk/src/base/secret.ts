@@ -9,11 +9,12 @@ import { shown } from "./shown.ts";
 export const SECRET_BEGIN = "${secret.";
 /** As the server finds them: with a second dollar it is text. */
 const REFERENCE = /(\$?)\$\{secret\.([^{}"\\\s]+?)(?:#([\da-f]{32}))?\}/g;
+const TAGS = Symbol.for("@baton/sdk secret tags");
 const VARIABLE = "BATON_SECRETS_IN_TEXT";
 
 /** By name, so that a tag which was logged gives no other secret away. All copies of this package share them. */
-const shared: { [key: symbol]: Map<string, string> | undefined } = Object(globalThis);
-const tags = (shared[Symbol.for("@baton/sdk secret tags")] ??= new Map<string, string>());
+const shared: typeof globalThis & { [TAGS]?: Map<string, string> } = globalThis;
+const tags = (shared[TAGS] ??= new Map<string, string>());
 let hasWarned = false;
 
 /**

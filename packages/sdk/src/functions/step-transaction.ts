@@ -1,5 +1,5 @@
 /** `ctx.transaction`: commits the writes of a step together with its result, in the application's PostgreSQL. */
-import { addAbortListener } from "node:events";
+import { once } from "node:events";
 
 import { jsonText } from "../base/json-text.ts";
 import { pause } from "../base/timeout.ts";
@@ -171,14 +171,17 @@ async function transact(
 
 /** Prisma ends a transaction after 5 s by default. This one ends with its attempt, and Prisma then refuses its statements. */
 function transactInPrisma(source: unknown, work: Work<unknown>, signal?: AbortSignal): unknown {
-  const bounded: Work<unknown> = (tx) =>
-    new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      const listener = signal && addAbortListener(signal, () => reject(signal.reason));
-      void work(tx)
-        .then(resolve, reject)
-        .finally(() => listener?.[Symbol.dispose]());
-    });
+  const bounded: Work<unknown> = async (tx) => {
+    if (signal === undefined) return work(tx);
+    signal.throwIfAborted();
+    const ended = new AbortController();
+    const aborted = once(signal, "abort", { signal: ended.signal });
+    try {
+      return await Promise.race([work(tx), aborted.then(() => signal.throwIfAborted())]);
+    } finally {
+      ended.abort();
+    }
+  };
   // Accelerate refuses timeouts beyond those of its plan.
   const isAccelerated = Reflect.get(Object(source), "$accelerate") !== undefined;
   const limits = isAccelerated ? {} : { timeout: NO_LIMIT_MS, maxWait: NO_LIMIT_MS };
@@ -189,7 +192,7 @@ const turns = new WeakMap<object, Promise<unknown>>();
 
 /** Drizzle over a single client of pg runs all transactions on that connection, where one's rollback would undo the others. */
 function inTurn(source: unknown, start: () => unknown): unknown {
-  const client: object = Object(Reflect.get(Object(source), "$client"));
+  const client: unknown = Reflect.get(Object(source), "$client");
   if (!isSingleClient(client)) return start();
   tolerate(
     "ctx.transaction needs Drizzle over a pool, got a single connection",
@@ -200,7 +203,7 @@ function inTurn(source: unknown, start: () => unknown): unknown {
   return turn;
 }
 
-function isSingleClient(target: unknown): boolean {
+function isSingleClient(target: unknown): target is object {
   return has(target, "connect") && !("totalCount" in Object(target));
 }
 

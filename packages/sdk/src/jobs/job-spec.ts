@@ -151,7 +151,7 @@ function encodeBytes(
 ): Buffer {
   if (typeof input === "string") {
     checkText("input", input, details);
-    return Buffer.from(input);
+    return Buffer.from(withReferences(input, true));
   }
   if (input instanceof Uint8Array)
     return Buffer.from(input.buffer, input.byteOffset, input.byteLength);

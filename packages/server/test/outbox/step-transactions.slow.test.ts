@@ -215,7 +215,7 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
     ]);
 
     const { rows } = await site.pool.query("select key from baton_outbox.step_result");
-    assert.deepEqual([stdout, rows.map(({ key }) => key).sort()], ["Pruned: 1201\n", kept]);
+    assert.deepEqual([stdout, rows.map(({ key }) => String(key)).sort()], ["Pruned: 1201\n", kept]);
   });
 
   it("has nothing pruned by a key that cannot see all runs", async (t) => {

@@ -33,7 +33,8 @@ export function readTyped(
     if (isJsonObject(value)) readTyped(choice, value, problems, path);
   if (schema.enum !== undefined) return memberNamed(schema.enum, value) ?? value;
   // Still text, which only a query may give for a boolean.
-  if (schema.type === "boolean") return memberNamed(["true", "false"], value) ?? value;
+  if (Reflect.get(schema, "type") === "boolean")
+    return memberNamed(["true", "false"], value) ?? value;
   if (items !== undefined) {
     if (!Array.isArray(value)) return readTyped(items, value, problems, path);
     for (const [index, item] of value.entries())

@@ -55,11 +55,12 @@ async function listedKeys(
   values: readonly store.BucketValue[],
 ): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
+  if (bucket === undefined) return keys;
   for (const [namespaceId, own] of Map.groupBy(values, (value) => value.namespaceId)) {
     const end = `${namespaceId}/${own.at(-1)?.id}~`;
     // Not the whole id: SeaweedFS would start behind that folder.
     let after: string | undefined = `${namespaceId}/${own[0]?.id.slice(0, -1)}`;
-    while (bucket !== undefined && after !== undefined && after < end) {
+    while (after !== undefined && after < end) {
       const page: readonly string[] = await bucket.list(`${namespaceId}/`, after);
       for (const key of page) keys.add(key);
       after = page.at(-1);
