@@ -1207,6 +1207,7 @@ create table baton.stored_value (
   written_at timestamp with time zone default baton.clock() not null,
   object_count integer not null,
   is_abandoned boolean default false not null,
+  is_lost boolean default false not null,
   constraint stored_value_pkey PRIMARY KEY (id)
 );
 
