@@ -1,7 +1,7 @@
 /** Checks of the shape of requests by JSON Schema, and messages that name the field and what came. */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { AppError } from "../../base/errors.ts";
-import { faultPath, faultText } from "../../base/json/schema-fault.ts";
+import { faultPath, faultText, takeFaults } from "../../base/json/schema-fault.ts";
 import { readTyped } from "../../base/json/typed-values.ts";
 import type { SpecProblem } from "../../base/names.ts";
 
@@ -77,17 +77,15 @@ function faultAsTyped(
   const problems: SpecProblem[] = [];
   if (typeof check.schema === "object") readTyped(check.schema, value, problems);
   const [problem] = problems;
+  const faults = check(value) ? [] : takeFaults(check);
   if (problem !== undefined)
     return new AppError("invalid_argument", problem.message, { field: problem.field });
-  return check(value) ? undefined : shapeError(check.errors, part);
+  return faults.length === 0 ? undefined : shapeError(faults, part);
 }
 
 /** The mistake that a check found. */
-export function shapeError(
-  errors: readonly ErrorObject[] | null | undefined,
-  part: RequestPart = "body",
-): AppError {
-  const error = errors?.[0];
+export function shapeError(errors: readonly ErrorObject[], part: RequestPart = "body"): AppError {
+  const error = errors[0];
   if (error === undefined) return new AppError("invalid_argument", `the ${part} has a wrong shape`);
   // Fastify shows a body that is not there as null.
   if (part === "body" && error.instancePath === "" && error.data === null) {

@@ -170,3 +170,10 @@ function listOf(values: unknown): string {
   if (!Array.isArray(values)) return String(values);
   return values.filter((value) => value !== null).join(", ");
 }
+
+/** The faults of a check's last run. They refer to the checked value, which the check would keep in memory until its next run. */
+export function takeFaults<Fault>(check: { errors?: readonly Fault[] | null }): readonly Fault[] {
+  const faults = check.errors ?? [];
+  check.errors = null;
+  return faults;
+}

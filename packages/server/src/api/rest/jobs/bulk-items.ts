@@ -3,7 +3,7 @@ import type { ValidateFunction } from "ajv";
 
 import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
-import { show } from "../../../base/json/schema-fault.ts";
+import { show, takeFaults } from "../../../base/json/schema-fault.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { compileShape, requireShape, shapeError } from "../../http/shape.ts";
 import { readEach, type ReadSpecs } from "../../read-each.ts";
@@ -18,7 +18,7 @@ export function listCompiler(
   const schema = { type: "object", properties, required: [name], additionalProperties: false };
   return () => {
     const check = compileShape(schema);
-    return (body) => check(body) || { error: shapeError(check.errors) };
+    return (body) => check(body) || { error: shapeError(takeFaults(check)) };
   };
 }
 

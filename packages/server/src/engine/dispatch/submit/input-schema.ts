@@ -3,7 +3,7 @@ import { Ajv2020, type ErrorObject, type Options, type ValidateFunction } from "
 
 import { readJson } from "../../../base/json/exact-json.ts";
 import { partAt, withDefaults } from "../../../base/json/schema-defaults.ts";
-import { faultPath, faultText, mainFault } from "../../../base/json/schema-fault.ts";
+import { faultPath, faultText, mainFault, takeFaults } from "../../../base/json/schema-fault.ts";
 import { secretNames } from "../../../base/secret-text.ts";
 
 /** Characters of a schema that is used; compiling so many takes about 0.4 s. */
@@ -85,11 +85,11 @@ function compile(text: string): InputSchema {
   validate(null);
   let validateAll: ValidateFunction | undefined;
   const faultsOf = (value: unknown, isJob: boolean): readonly ErrorObject[] => {
-    const faults = validate(value) ? [] : (validate.errors ?? []);
+    const faults = validate(value) ? [] : takeFaults(validate);
     if (!isJob || !faults.some(needsSecret)) return faults;
     validateAll ??= new Ajv2020({ ...options, allErrors: true }).compile(schema);
     validateAll(value);
-    return (validateAll.errors ?? []).filter((fault) => !needsSecret(fault));
+    return takeFaults(validateAll).filter((fault) => !needsSecret(fault));
   };
   const judge = (input: string, isJob = false): Verdict => {
     const fault = mainFault(faultsOf(JSON.parse(input), isJob));
