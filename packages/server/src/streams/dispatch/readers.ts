@@ -68,6 +68,7 @@ export class Readers {
     const key = cursor.ownerId + cursor.name;
     const peers = this.#byStream.get(key) ?? new Set();
     this.#byStream.set(key, peers.add(reader));
+    let wasLarge = false;
     const wake = (): void => reader.wake?.();
     signal.addEventListener("abort", wake);
     try {
@@ -79,7 +80,9 @@ export class Readers {
           throw new AppError("unavailable", "The stream was deleted with its owner.");
         const endState = state === "running" ? undefined : state;
         const isLast = endState !== undefined || after > until || (after === until && !!state);
-        if (entries.length > 0 || isLast) {
+        // Suspended generators keep their last page. An empty one takes the place of a large one before the reader waits.
+        if (entries.length > 0 || isLast || wasLarge) {
+          wasLarge = reader.bytes >= PAGE_BYTES;
           reader.entries = [];
           reader.bytes = 0;
           yield { entries, endState, isLast };
@@ -130,9 +133,19 @@ export class Readers {
     for (const reader of polled) reader.dueAt = nextTick(now, this.#intervalMs(reader, now));
     try {
       const db = this.#db;
+      // Readers at one position share a page.
+      const groups = [
+        ...Map.groupBy(
+          polled,
+          ({ ownerId, name, after }) => `${ownerId} ${after} ${name}`,
+        ).values(),
+      ];
+      const cursors = groups.flatMap((group) => group.slice(0, 1).map((one) => ({ ...one })));
       const pages =
-        due.length === 0 ? [] : await withPatientRetry(db, () => streamPages(db, polled));
-      polled.forEach((reader, index) => takePage(reader, pages[index] ?? { entries: [] }, now));
+        due.length === 0 ? [] : await withPatientRetry(db, () => streamPages(db, cursors));
+      groups.forEach((group, index) => {
+        for (const reader of group) takePage(reader, pages[index] ?? { entries: [] }, now);
+      });
     } catch (error) {
       for (const reader of polled) reader.failure = { error };
     }
