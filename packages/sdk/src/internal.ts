@@ -52,6 +52,6 @@ export {
   VALUES_HEADER,
 } from "./values/opaque.ts";
 export { open, storedBytesOf } from "./values/open.ts";
-export { sealMembers, tooLarge, type ValueLimits } from "./values/seal.ts";
+export { seal, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
 export { TRANSFER_MS_MAX } from "./base/limits.ts";

@@ -68,7 +68,7 @@ export function createEntrance({ db, provided, identify, audit }: EntranceParts)
       const named = Object.entries(declarations as Record<string, AnyDeclaration>);
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);
     });
-    return operationsOf(new Map(pipelines));
+    return operationsOf(new Map(pipelines), scope.caller.name);
   };
   const open = (caller: Caller, namespace: string, namespaceId: number): Operations => {
     const own = entered.get(caller) ?? new Map<string, Operations>();
@@ -102,7 +102,7 @@ export function createEntrance({ db, provided, identify, audit }: EntranceParts)
   };
 }
 
-function operationsOf(pipelines: ReadonlyMap<string, Pipeline>): Operations {
+function operationsOf(pipelines: ReadonlyMap<string, Pipeline>, callerName: string): Operations {
   const calls = [...pipelines].map(([name, pipeline]) => [
     name,
     (...given: unknown[]) => pipeline.call(given),
@@ -115,5 +115,5 @@ function operationsOf(pipelines: ReadonlyMap<string, Pipeline>): Operations {
     return refusal;
   };
   // oxlint-disable-next-line typescript/no-unsafe-return -- the keys are those of DECLARATIONS, see `startApp`
-  return { ...Object.fromEntries(calls), refusalOf };
+  return { ...Object.fromEntries(calls), refusalOf, callerName };
 }

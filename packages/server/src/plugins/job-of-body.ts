@@ -17,7 +17,7 @@ export function jobOfBody(job: object): JobSpec {
   if (json.kind === "invalid") throw new AppError(json.code, json.message);
   const { value: body } = json;
   requireShape(checkBody, body);
-  return jobSpecOf(body, memberOf(exactJson(body, json.text), "input"));
+  return jobSpecOf(body, JSON.stringify(memberOf(exactJson(body, json.text), "input")));
 }
 
 /** @throws TypeError for what is no JSON */

@@ -8,6 +8,7 @@ import type { FastifyInstance } from "fastify";
 import { pino } from "pino";
 
 import { createHttpApp } from "../../src/api/http/http.ts";
+import { MemoryBudget } from "../../src/api/memory-budget.ts";
 import { limitedEntrance } from "../../src/app/limited-entrance.ts";
 import type { Operations } from "../../src/app/operations.ts";
 import { readJson } from "../../src/base/json/exact-json.ts";
@@ -42,6 +43,7 @@ interface Answer {
 describe("a webhook", () => {
   const cleanup = suiteCleanup();
   const log: string[] = [];
+  const memory = new MemoryBudget(100 * MIB);
   const apps: FastifyInstance[] = [];
   let db: Database;
   let engine: StartedEngine;
@@ -53,7 +55,7 @@ describe("a webhook", () => {
     for (const name of ["one", "two"]) {
       const options = { name, logger, secretKeys: SECRET_KEYS, access: {}, audit: "database" };
       engine = await anEngine(db, cleanup, options);
-      const app = createHttpApp({ entrance: engine.entrance, logger, version: "0.0.0" });
+      const app = createHttpApp({ entrance: engine.entrance, logger, memory, version: "0.0.0" });
       cleanup.after(() => app.close());
       apps.push(app);
     }
@@ -365,7 +367,7 @@ describe("a webhook", () => {
     const large = await send(name, { text: "x".repeat(20 * MIB) }, "large");
 
     assert.deepEqual([refused.statusCode, small.status, large.status], [429, 200, 200]);
-    assert.match(JSON.stringify(await deliveries(name)), /Too many large bodies/);
+    assert.match(JSON.stringify(await deliveries(name)), /Too many large requests/);
   });
 
   for (const [target, otherTarget] of [

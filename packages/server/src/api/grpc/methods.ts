@@ -3,7 +3,8 @@
  * status and the `baton-error` trailer, and encode the answer themselves, so that one that does not fit is an error
  * like any other.
  */
-import { once } from "node:events";
+import { addAbortListener, once } from "node:events";
+import type { Writable } from "node:stream";
 import { hasMarker } from "@baton/sdk/internal";
 import type {
   Server,
@@ -17,6 +18,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
+import { PROCESS_BUDGET, TEXT_FACTOR } from "../memory-budget.ts";
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";
@@ -78,6 +80,8 @@ export function unary<Request, Response>(
     let operations: Operations | undefined;
     try {
       operations = await context.entrance.enter(requestOf(call));
+      using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
+      claim.resize(request.bytes * TEXT_FACTOR);
       const bytes = encodeFor(call, operations, definition, await start(request, call, operations));
       callback(null, bytes instanceof Promise ? await bytes : bytes);
       context.calls.count(path, OK, performance.now() - startMs);
@@ -91,14 +95,14 @@ export function unary<Request, Response>(
   return (server) => {
     context.unaries.set(
       path,
-      (bytes, call, reply) => void answer(new Received(decode(bytes)), call, reply),
+      (bytes, call, reply) => void answer(new Received(decode(bytes), bytes.length), call, reply),
     );
     server.register<Received<Request>, Buffer>(
       path,
       (call: UnaryCall<Request>, callback: sendUnaryData<Buffer>) =>
         void answer(call.request, call, callback),
       asIs,
-      (bytes) => new Received(decode(bytes)),
+      (bytes) => new Received(decode(bytes), bytes.length),
       "unary",
     );
   };
@@ -128,10 +132,15 @@ export function serverStream<Request, Response>(
     try {
       const { signal } = stop;
       operations = await context.entrance.enter(requestOf(call));
+      using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
       for await (const response of handle(messageOf(call.request, path), operations, signal)) {
         signal.throwIfAborted();
         const bytes = await encodeFor(call, operations, definition, response);
-        if (!call.write(bytes)) await once(call, "drain", { signal });
+        claim.resize(bytes.length * (TEXT_FACTOR + 1 + call.writableLength));
+        // The stream would buffer 16 messages of any size.
+        if (bytes.length > BUFFERED_BYTES_MAX) await written(call, bytes, signal);
+        else if (!call.write(bytes)) await once(call, "drain", { signal });
+        claim.resize(0);
       }
       signal.throwIfAborted();
       call.end();
@@ -198,6 +207,16 @@ export function clientStream<Request, Response>(
 }
 
 const OK = "OK";
+/** Of a message: the initial window of an HTTP/2 stream. */
+const BUFFERED_BYTES_MAX = 64 * 1024;
+
+/** Resolves when the caller's window has taken the message, or the signal aborts. */
+async function written(call: Writable, bytes: Buffer, signal: AbortSignal): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<unknown>();
+  using _ = addAbortListener(signal, resolve);
+  call.write(bytes, resolve);
+  await promise;
+}
 
 function failed(
   { calls, logger }: MethodContext,
@@ -219,9 +238,11 @@ interface UnaryCall<Request> extends IncomingCall {
  * what its jobs were read from would outlive several collections of the young generation.
  */
 class Received<Request> {
+  readonly bytes: number;
   #decoded: Decoded<Request> | undefined;
 
-  constructor(decoded: Decoded<Request>) {
+  constructor(decoded: Decoded<Request>, bytes: number) {
+    this.bytes = bytes;
     this.#decoded = decoded;
   }
 

@@ -16,6 +16,7 @@ import {
 } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
 import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.ts";
+import { PROCESS_BUDGET, type MemoryBudget } from "../memory-budget.ts";
 import { accessRoutes } from "../rest/access.ts";
 import { approvalRoutes } from "../rest/approvals.ts";
 import { auditRoutes } from "../rest/audit.ts";
@@ -63,13 +64,13 @@ import { frontPage } from "./front-page.ts";
 import { healthDoor } from "./health.ts";
 import { inlineValues } from "../values/inline-values.ts";
 import { acceptJson } from "./json-body.ts";
-import { acceptLargeBodies } from "../values/large-body.ts";
 import { LongRequests } from "./long-requests.ts";
 import { createNodeServer } from "./node-server.ts";
 import { serveOpenApi } from "./openapi.ts";
 import { answerError, answerRouteNotFound } from "./problem.ts";
 import { checkQueryText } from "./query-text.ts";
 import { refuseFirst } from "./refuse-first.ts";
+import { chargeRequests } from "./request-memory.ts";
 import type { RouteOptions } from "./routes.ts";
 import { validatorCompiler } from "./shape.ts";
 import { serializerCompiler } from "./view-json.ts";
@@ -92,6 +93,8 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly allowedHosts?: readonly string[] | undefined;
   /** Event streams and waits for results at a time. @default WATCHERS_PER_SERVER_MAX */
   readonly longRequestsMax?: number | undefined;
+  /** @default PROCESS_BUDGET */
+  readonly memory?: MemoryBudget | undefined;
   /** @default EVENT_STREAM_HEARTBEAT_MS */
   readonly heartbeatMs?: number | undefined;
   /** @default EVENT_STREAM_STALL_MS_MAX */
@@ -122,13 +125,14 @@ const SECURITY_HEADERS = {
  */
 export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   const { logger, compat, receiveMsMax } = options;
+  const { payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT, valueBytesMax = 0 } = options;
   const app = fastify({
     ...(logger === undefined ? { logger: false } : { loggerInstance: logger }),
     logController: new LogController({
       disableRequestLogging: true,
       requestIdLogLabel: "requestId",
     }),
-    bodyLimit: (options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT) + REQUEST_ENVELOPE_BYTES,
+    bodyLimit: payloadBytesMax + REQUEST_ENVELOPE_BYTES,
     serverFactory: (handler) => createNodeServer(handler, options.tls, receiveMsMax),
     exposeHeadRoutes: false,
     // A machine that is busy is slow to add routes, and that is no reason to fail.
@@ -148,6 +152,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   app.setErrorHandler(answerError);
   app.setNotFoundHandler(answerRouteNotFound);
   app.decorateRequest("bodyText", "");
+  app.decorateRequest("payloads");
   // An input stands one level below its request's body.
   acceptJson(app, 1);
   for (const schema of [...SHARED_SCHEMAS, ...(compat?.schemas ?? [])]) app.addSchema(schema);
@@ -188,14 +193,13 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     setTimeout(() => app.server.closeAllConnections(), closeMsMax).unref();
   });
   inlineValues(app);
+  chargeRequests(app, options.memory ?? PROCESS_BUDGET, { payloadBytesMax, valueBytesMax });
   serveOpenApi(app, options.version);
   addPart(app, (scope) => frontPage(scope, options.version));
   addPart(app, (scope) => healthDoor(scope, options.entrance));
   addPart(app, dashboard);
   addPart(app, (scope) => approvalPage(scope, options.entrance));
-  addPart(app, (scope) =>
-    webhookReceiver(scope, options.entrance, options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT),
-  );
+  addPart(app, (scope) => webhookReceiver(scope, options.entrance));
   addPart(app, (scope) => compat?.ownRoutes(scope, { ...options, longRequests }), "/api");
   addPart(app, (scope) => sessionRoutes(scope, options.entrance, options), "/api/v1");
   const routeOptions = {
@@ -207,9 +211,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   addPart(app, (scope) => {
     enterNamespaces(scope, options.entrance);
     const native = (api: HttpApp): void => {
-      const { payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT, valueBytesMax = 0 } = options;
       refuseFirst(api);
-      acceptLargeBodies(api, { payloadBytesMax, valueBytesMax });
       nativeApi(api, routeOptions);
       settingsRoutes(api, options);
     };

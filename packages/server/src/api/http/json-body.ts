@@ -2,18 +2,22 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
+import { parsedBytesOf } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { asData } from "../../base/json/opaque-json.ts";
+import { TEXT_FACTOR } from "../memory-budget.ts";
+import { payloadText, type WithPayloads } from "../values/body-payloads.ts";
 import { wantsReferences } from "../values/inline-values.ts";
 
 declare module "fastify" {
   interface FastifyRequest {
-    /** The text of a JSON body; "" without one. */
+    /** The text of a JSON body, with placeholders for `payloads`; "" without one. */
     bodyText: string;
-    /** Its large payloads have been stored. */
-    isBodySealed?: true;
   }
 }
+
+/** As its text, and as the strings of its value. */
+const BODY_COPIES = 2;
 
 /**
  * Makes a scope accept `application/json` and nothing else. Other types are refused even when their
@@ -29,14 +33,21 @@ export function acceptJson(app: FastifyInstance, depthAround: number): void {
     if (bytes.length === 0) return done(null, undefined);
     const fault = encodingFault(request);
     if (fault !== undefined) return done(fault);
+    let textBytes = bytes.length * BODY_COPIES;
+    for (const payload of request.payloads?.values() ?? []) textBytes += payload.length;
+    try {
+      request.memory.resize(textBytes * TEXT_FACTOR, parsedBytesOf(bytes));
+    } catch (error) {
+      if (error instanceof AppError) return done(error);
+      throw error;
+    }
     const json = parseJsonText(bytes, { bytesMax: bytes.length, depthAround });
     if (json.kind === "invalid") {
       return done(new AppError(json.code, `the body must be valid JSON: ${json.message}`));
     }
     // Fastify shows a body that is not there as null too.
     if (json.value === null) return done(NULL_BODY);
-    const isData = !request.isBodySealed && !wantsReferences(request);
-    request.bodyText = isData ? asData(json.text) : json.text;
+    request.bodyText = wantsReferences(request) ? json.text : asData(json.text);
     return done(null, request.bodyText === json.text ? json.value : JSON.parse(request.bodyText));
   });
 }
@@ -82,9 +93,9 @@ export function memberOf(value: unknown, key: string | number): unknown {
 
 /** A field of a body as JSON text, with its numbers as they were written. */
 export function memberText(
-  { body, bodyText }: { readonly body: unknown; readonly bodyText: string },
+  request: WithPayloads & { readonly body: unknown },
   name: string,
 ): string | undefined {
-  const member = memberOf(exactJson(body, bodyText), name);
-  return member === undefined ? undefined : JSON.stringify(member);
+  const member = memberOf(exactJson(request.body, request.bodyText), name);
+  return member === undefined ? undefined : payloadText(request, member);
 }

@@ -1,6 +1,6 @@
 /**
- * Answers a caller without permission with that, not with what is wrong in its body. The body is checked before an operation is
- * called.
+ * Answers a caller without permission with that, not with what is wrong in its body. A large body is refused unread. A small one
+ * is read first, so that the audit log can name what was asked for.
  */
 import type { FastifyRequest } from "fastify";
 import type { OperationName, Operations } from "../../app/operations.ts";
@@ -25,7 +25,8 @@ export function refuseFirst(app: HttpApp): void {
   });
 }
 
-function refusalOf(request: FastifyRequest): AppError | undefined {
+/** Why the caller may not use the route, whatever the body is. */
+export function refusalOf(request: FastifyRequest): AppError | undefined {
   const { calls } = request.routeOptions.config;
   // Absent for a request that was refused before its namespace was known.
   const operations: Operations | undefined = request.operations;

@@ -10,7 +10,11 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { EVENT_STREAM_RETRY_MS } from "../../base/limits.ts";
 import { inlined, needsInlining } from "../values/inline-values.ts";
 import { asAppError, problemJson } from "./problem.ts";
+import { DOWNLOAD_BYTES } from "./request-memory.ts";
 import type { RouteOptions } from "./routes.ts";
+
+/** Until its reader has taken it, an event is in its source, in its text and in the socket. */
+const EVENT_COPIES = 4;
 
 export interface ServerSentEvent {
   readonly event: string;
@@ -38,6 +42,7 @@ export async function sendEvents(
   { heartbeatMs, stallMsMax }: RouteOptions,
 ): Promise<void> {
   const { raw } = reply.hijack();
+  const { memory } = reply.request;
   // The client may go at any time, also between two writes.
   raw.on("error", () => raw.destroy());
   raw.writeHead(200, {
@@ -57,13 +62,16 @@ export async function sendEvents(
     for await (const event of events) {
       if (signal.aborted) break;
       const text = typeof event === "string" ? event : eventText(event);
-      if (needsInlining(reply.request, text)) {
+      const isInlined = needsInlining(reply.request, text);
+      memory.resize(text.length * EVENT_COPIES + (isInlined ? DOWNLOAD_BYTES : 0));
+      if (isInlined) {
         for await (const part of inlined(reply.request, text)) {
           state.isInEvent = true;
           if (!raw.write(part)) await drained(raw, signal, stallMsMax);
         }
         state.isInEvent = false;
       } else if (!raw.write(text)) await drained(raw, signal, stallMsMax);
+      memory.resize(0);
     }
   } catch (error) {
     if (state.isInEvent) raw.destroy();

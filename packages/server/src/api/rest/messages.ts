@@ -11,6 +11,7 @@ import { memberOf } from "../http/json-body.ts";
 import type { RouteOptions } from "../http/routes.ts";
 import { viewOf } from "../http/view-json.ts";
 import { readOptions } from "../read-options.ts";
+import { payloadText, type WithPayloads } from "../values/body-payloads.ts";
 import { traceOf } from "./jobs/job-submit.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
@@ -100,13 +101,13 @@ export function messageRoutes(app: HttpApp, options: RouteOptions): void {
 }
 
 function messageOf(
-  { body, bodyText }: { readonly body: Static<typeof MessageBody>; readonly bodyText: string },
+  request: WithPayloads & { readonly body: Static<typeof MessageBody> },
   trace: ReturnType<typeof traceOf>,
 ): Message {
-  const { to, name, id } = body;
-  const exact = exactJson(body, bodyText);
+  const { to, name, id } = request.body;
+  const exact = exactJson(request.body, request.bodyText);
   const textAt = (...path: string[]): string =>
-    JSON.stringify(path.reduce<unknown>(memberOf, exact) ?? null);
+    payloadText(request, path.reduce<unknown>(memberOf, exact));
   const message = { name, payload: textAt("payload"), id: id ?? undefined };
   if (typeof to === "string") return { ...message, to };
   const start = to.start && {

@@ -23,6 +23,7 @@ import { textOf, viewOf } from "../http/view-json.ts";
 import { readOptions } from "../read-options.ts";
 import { runTargetOf } from "../run-target.ts";
 import { execution } from "./approvals.ts";
+import { payloadText, type WithPayloads } from "../values/body-payloads.ts";
 import { listCompiler, readList } from "./jobs/bulk-items.ts";
 import { reason } from "./jobs/job-change.ts";
 import { eventStream } from "./jobs/job-events.ts";
@@ -59,14 +60,18 @@ const RunBody = closed({
 const isRunBody = compileShape<Static<typeof RunBody>>(RunBody);
 
 /** @param exact the body with the numbers of its payloads as they were written */
-function runRequestOf(body: Static<typeof RunBody>, exact: unknown): RunRequest {
+function runRequestOf(
+  request: WithPayloads,
+  body: Static<typeof RunBody>,
+  exact: unknown,
+): RunRequest {
   return {
     ...runTargetOf({
       workflow: body.workflow ?? undefined,
       version: body.version ?? undefined,
       definition: memberOf(exact, "definition") ?? undefined,
     }),
-    input: JSON.stringify(memberOf(exact, "input") ?? null),
+    input: payloadText(request, memberOf(exact, "input")),
     ...readOptions(RUN_OPTIONS, body, "body"),
   };
 }
@@ -81,7 +86,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     response: { 200: Started, 201: Started, ...refusals(400, 404, 409, 413, 415, 429) },
     handler: async (request, reply) => {
       const body = exactJson(request.body, request.bodyText);
-      const run = { ...runRequestOf(request.body, body), ...traceOf(request) };
+      const run = { ...runRequestOf(request, request.body, body), ...traceOf(request) };
       const [started] = await writeOnce(request, {
         write: async (id) => [await request.operations.runStart(run, id)],
         recover: (id) => request.operations.runStartRecover(id),
@@ -126,7 +131,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         const trace = traceOf(request);
         const list = { name: "runs", text: request.bodyText } as const;
         const { specs, unread } = readList(request.body.runs, list, isRunBody, (run, exact) => ({
-          ...runRequestOf(run, exact),
+          ...runRequestOf(request, run, exact),
           ...trace,
         }));
         const started = await writeOnce(request, {
@@ -344,8 +349,12 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     }),
     isBodyOptional: true,
     response: done,
-    handler: ({ params, body, bodyText, operations }) =>
-      operations.runRerun(params.id, params.step, memberText({ body, bodyText }, "input")),
+    handler: (request) =>
+      request.operations.runRerun(
+        request.params.id,
+        request.params.step,
+        memberText(request, "input"),
+      ),
   });
 
   route("GET /runs/:id/steps/:step/approval-link", {

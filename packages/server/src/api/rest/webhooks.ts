@@ -36,9 +36,10 @@ export function webhookRoutes(app: HttpApp): void {
     calls: ["webhookPut"],
     body: closed(webhookOptions),
     response: { 200: viewOf(Webhook), ...refusals(400, 404, 429) },
-    handler: ({ params, body, bodyText, operations }) => {
-      const input = memberText({ body, bodyText }, "input");
-      const startInput = memberText({ body, bodyText }, "startInput");
+    handler: (request) => {
+      const { params, body, operations } = request;
+      const input = memberText(request, "input");
+      const startInput = memberText(request, "startInput");
       return operations.webhookPut({ name: params.name, ...withoutNulls(body), input, startInput });
     },
   });

@@ -46,7 +46,7 @@ export function contentOf(payload: string): string {
 function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_name, member: unknown) => {
     if (isExactNumber(member)) return canonicalNumber(member);
-    if (!isJsonObject(member)) return member;
+    if (!isJsonObject(member) || Object.keys(member).length < 2) return member;
     return Object.fromEntries(Object.entries(member).sort(([a], [b]) => (a < b ? -1 : 1)));
   });
 }

@@ -2,6 +2,7 @@
 import { AppError } from "../../base/errors.ts";
 import { isUuid, type RequestId } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
+import { parsedBytesOf } from "../../base/json/json-outline.ts";
 import { operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
@@ -52,6 +53,9 @@ export interface RestartOptions {
 
 const PLANNED_STEPS_MAX = 1_000;
 
+/** Of a parsed payload. Larger ones wait for their turn as text. */
+const CONCURRENT_SIGNAL_BYTES_MAX = 256 * 1024;
+
 export const RUN_CHANGES = {
   /** No further step starts. @throws AppError run_finished */
   runPause: operation({
@@ -96,10 +100,15 @@ export const RUN_CHANGES = {
       requestId?: RequestId,
     ) => {
       const { db, namespaceId, caller: by } = context;
-      const signal = { signal: name, payload: readJson(payload), id, error, execution, by };
-      return withRequestId(db, { namespaceId, requestId }, () =>
-        apply(context, runId, changeRun, { kind: "signalled", ...signal }, requestId),
-      );
+      const send = (): Promise<void> => {
+        const signal = { signal: name, payload: readJson(payload), id, error, execution, by };
+        return withRequestId(db, { namespaceId, requestId }, () =>
+          apply(context, runId, changeRun, { kind: "signalled", ...signal }, requestId),
+        );
+      };
+      return parsedBytesOf(Buffer.from(payload)) > CONCURRENT_SIGNAL_BYTES_MAX
+        ? context.addressQueues.inTurn(`signals of ${namespaceId}`, payload.length, send)
+        : send();
     },
   }),
   /** Begins the run anew, whatever its state is. @param input JSON text; absent: its own */

@@ -28,14 +28,14 @@ export type JobBody = Static<typeof JobBody>;
 /**
  * Translates a body into a spec.
  *
- * @param exactInput the body's input as `exactJson` has it
+ * @param input the JSON text of the body's input
  * @throws AppError invalid_argument: runAt is not an instant, input is not base64
  */
-export function jobSpecOf(body: JobBody, exactInput: unknown): JobSpec {
+export function jobSpecOf(body: JobBody, input: string = "null"): JobSpec {
   return {
     task: body.task,
     ...readOptions(JOB_OPTIONS, body, "body"),
-    ...inputOf(body, exactInput),
+    ...inputOf(body, input),
   };
 }
 
@@ -52,21 +52,21 @@ export function jobBodyText({ input, ...spec }: JobSpec): string {
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-function inputOf(body: JobBody, exactInput: unknown): Pick<JobSpec, "input" | "inputContentType"> {
+function inputOf(body: JobBody, input: string): Pick<JobSpec, "input" | "inputContentType"> {
   const contentType = body.inputContentType ?? undefined;
   if (contentType === undefined || contentType.toLowerCase() === "application/json") {
-    return { input: JSON.stringify(exactInput ?? null), inputContentType: undefined };
+    return { input, inputContentType: undefined };
   }
-  if (body.input instanceof Object && isOpaque(body.input))
-    return { input: JSON.stringify(body.input), inputContentType: contentType };
-  if (typeof body.input !== "string" || !isBase64(body.input)) {
+  const value: unknown = JSON.parse(input);
+  if (value instanceof Object && isOpaque(value)) return { input, inputContentType: contentType };
+  if (typeof value !== "string" || !isBase64(value)) {
     throw new AppError(
       "invalid_argument",
       `input must be base64 text, because inputContentType is ${JSON.stringify(contentType)}`,
       { field: "input" },
     );
   }
-  return { input: body.input, inputContentType: contentType };
+  return { input: value, inputContentType: contentType };
 }
 
 function isBase64(text: string): boolean {

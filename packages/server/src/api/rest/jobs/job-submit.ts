@@ -2,14 +2,14 @@
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 import { AppError, type BadJob } from "../../../base/errors.ts";
-import { exactJson } from "../../../base/json/exact-json.ts";
 import { BULK_JOBS_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import { orNull, refTo } from "../../../base/schema.ts";
 import type { JobSpec, SubmitResult } from "../../../engine/domain/job-spec.ts";
 import { JOB_STATES } from "../../../engine/domain/job.ts";
 import type { HttpApp } from "../../http/app.ts";
-import { acceptJson, memberOf } from "../../http/json-body.ts";
+import { acceptJson, memberOf, memberText } from "../../http/json-body.ts";
 import { compileShape } from "../../http/shape.ts";
+import { payloadText } from "../../values/body-payloads.ts";
 import { refusals } from "../refusals.ts";
 import { closed, routesOf } from "../route.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
@@ -60,9 +60,8 @@ export function submitRoutes(app: HttpApp): void {
       ...refusals(400, 409, 413, 415, 429),
     },
     handler: async (request, reply) => {
-      const exact = exactJson(request.body, request.bodyText);
       const body = withIdempotencyKey(request, request.body);
-      const spec = { ...jobSpecOf(body, memberOf(exact, "input")), ...traceOf(request) };
+      const spec = { ...jobSpecOf(body, memberText(request, "input")), ...traceOf(request) };
       const [result] = await submit(request, [spec]);
       if (result === undefined) throw new Error("submit answered one job with no result");
       return reply
@@ -107,7 +106,7 @@ export function submitRoutes(app: HttpApp): void {
         }
         const list = { name: "jobs", text: request.bodyText } as const;
         const { specs, unread } = readList(request.body.jobs, list, isJobBody, (job, exact) =>
-          jobSpecOf(job, memberOf(exact, "input")),
+          jobSpecOf(job, payloadText(request, memberOf(exact, "input"))),
         );
         const trace = traceOf(request);
         const results = await submit(

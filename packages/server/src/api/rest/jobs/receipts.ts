@@ -3,15 +3,15 @@
  *
  * The id is a property of the body. A server of an older release refuses that; it would ignore a header, and do the work twice.
  */
-import { hash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import { Type } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 
 import { AppError } from "../../../base/errors.ts";
 import { optional } from "../../../base/schema.ts";
 import { isUuid, type RequestId } from "../../../base/job-id.ts";
-import { contentOf } from "../../../base/json/fingerprints.ts";
 import { show } from "../../../base/names.ts";
+import { bodyContent } from "../../values/body-payloads.ts";
 
 export const requestId = optional(
   Type.String({
@@ -20,7 +20,7 @@ export const requestId = optional(
   }),
 );
 
-export type Repeatable = Pick<FastifyRequest, "url" | "headers" | "bodyText"> & {
+export type Repeatable = Pick<FastifyRequest, "url" | "headers" | "bodyText" | "payloads"> & {
   readonly body: { readonly requestId?: string | null | undefined };
 };
 
@@ -35,7 +35,7 @@ export async function writeOnce<Item>(
   request: Repeatable,
   { write, recover }: Submission<Item>,
 ): Promise<readonly Item[]> {
-  const receiptId = receiptIdOf(request);
+  const receiptId = await receiptIdOf(request);
   if (receiptId === undefined) return write();
   try {
     return await write(receiptId);
@@ -55,14 +55,15 @@ export async function changeOnce(
   change: (receiptId?: RequestId) => Promise<unknown>,
 ): Promise<void> {
   try {
-    await change(receiptIdOf(request));
+    await change(await receiptIdOf(request));
   } catch (error) {
     if (!(error instanceof AppError) || error.code !== "request_id_used") throw error;
   }
 }
 
 /** The fixed digits give it the ordinary lifetime, whichever UUID the caller chose. */
-function receiptIdOf({ url, headers, body, bodyText }: Repeatable): RequestId | undefined {
+async function receiptIdOf(request: Repeatable): Promise<RequestId | undefined> {
+  const { url, headers, body } = request;
   const id = body.requestId;
   if (typeof id !== "string") return undefined;
   if (!isUuid(id.toLowerCase())) {
@@ -70,9 +71,11 @@ function receiptIdOf({ url, headers, body, bodyText }: Repeatable): RequestId | 
     throw new AppError("invalid_argument", message, { field: "requestId" });
   }
   const hex = hash("sha256", id.toLowerCase());
-  const asked = [url.split("?")[0], headers["idempotency-key"], contentOf(bodyText)];
+  const asked = createHash("sha256");
+  asked.update([url.split("?")[0], headers["idempotency-key"], ""].join("\n"));
+  for await (const piece of bodyContent(request)) asked.update(piece);
   return {
     id: hex.replace(/^(.{7})(.{4})(.{3})(.{3})(.{12}).*/, "e$1-$2-4$3-8$4-$5"),
-    fingerprint: hash("sha256", asked.join("\n"), "buffer").readUIntBE(0, 6),
+    fingerprint: asked.digest().readUIntBE(0, 6),
   };
 }

@@ -10,6 +10,7 @@ import { memberText } from "../../http/json-body.ts";
 import type { RouteOptions } from "../../http/routes.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { sendStream } from "../../streams/stream-routes.ts";
+import type { WithPayloads } from "../../values/body-payloads.ts";
 import { refusals } from "../refusals.ts";
 import { closed, routesOf } from "../route.ts";
 import { admitHolders, holderOf } from "./token-holder.ts";
@@ -105,10 +106,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
   });
 }
 
-function messageOf(request: {
-  readonly body: Static<typeof MessageBody>;
-  readonly bodyText: string;
-}): Message {
+function messageOf(request: WithPayloads & { readonly body: Static<typeof MessageBody> }): Message {
   const { name, id } = request.body;
   const holder = holderOf(request, "messages", name);
   return {

@@ -60,6 +60,7 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
       namespaces: new Set([namespace]),
       ended,
     };
+    request.claimant = `\nrun ${grant.runId}`;
     holders.set(request, { ...grant, ended });
     request.operations = await entrance.enter({ namespace, as, from: { address: request.ip } });
   });

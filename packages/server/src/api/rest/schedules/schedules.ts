@@ -90,7 +90,7 @@ export function scheduleRoutes(app: HttpApp): void {
           description: description ?? undefined,
           rule,
           policy,
-          job: jobTargetOf(jobSpecOf(job, input)),
+          job: jobTargetOf(jobSpecOf(job, JSON.stringify(input))),
         },
         preconditionOf(request),
       );

@@ -1,0 +1,180 @@
+/** Charges the bodies and responses of HTTP requests to the memory budget. */
+import { Readable } from "node:stream";
+import { callbackify } from "node:util";
+
+import { PART_BYTES, tooLarge, type ValueLimits } from "@baton/sdk/internal";
+import type { FastifyReply, FastifyRequest } from "fastify";
+
+import type { Operations } from "../../app/operations.ts";
+import { REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
+import { TEXT_FACTOR, UNCOUNTED_BYTES, type Claim, type MemoryBudget } from "../memory-budget.ts";
+import { hasPayloads, setPayloadsAside, storesPayloads } from "../values/body-payloads.ts";
+import { throwAsOwn } from "../values/value-calls.ts";
+import type { HttpApp } from "./app.ts";
+import { refusalOf } from "./refuse-first.ts";
+
+declare module "fastify" {
+  interface FastifyRequest {
+    /** Its claim on the budget. */
+    memory: RequestClaim;
+    /** Whose share it uses. @default that of its caller, or else of its address */
+    claimant?: string;
+  }
+  interface FastifyContextConfig {
+    /** Its handler calls {@link readBody}. */
+    readonly readsBody?: true;
+  }
+}
+
+/** A download has two parts in flight, and one in the socket. */
+export const DOWNLOAD_BYTES = 3 * PART_BYTES;
+
+/** For all routes of `app`. */
+export function chargeRequests(app: HttpApp, budget: MemoryBudget, limits: ValueLimits): void {
+  const smallBytesMax = Math.min(UNCOUNTED_BYTES / TEXT_FACTOR, limits.payloadBytesMax);
+  app.decorateRequest("memory");
+  app.addHook("onRequest", (request, reply, done) => {
+    request.memory = new RequestClaim(budget, reply);
+    done();
+  });
+  app.addHook("preParsing", (request, _reply, body, done) => {
+    const { "content-length": length = 0, "transfer-encoding": coding } = request.headers;
+    const isSmall = coding === undefined && Number(length) <= smallBytesMax;
+    if (isSmall || request.is404 || request.routeOptions.config.readsBody) return done(null, body);
+    callbackify(() => request.memory.during(receive(request, body, limits).catch(throwAsOwn)))(
+      done,
+    );
+  });
+  app.addHook("onRoute", (route) => {
+    const { handler } = route;
+    route.handler = function (request, reply) {
+      const answer = handler.call(this, request, reply);
+      return answer instanceof Promise ? request.memory.during(answer) : answer;
+    };
+  });
+  app.addHook("onSend", (request, reply, body, done) => {
+    // The response to a change must not be refused, and other APIs hand out jobs with GET.
+    const isNative = request.routeOptions.url?.startsWith("/api/v1/") === true;
+    if (request.method === "GET" && reply.statusCode === 200 && isNative) {
+      const isWhole = typeof body === "string" || body instanceof Uint8Array;
+      if (isWhole) request.memory.resize(body.length * TEXT_FACTOR);
+      else if (body instanceof Readable) request.memory.resize(DOWNLOAD_BYTES);
+    }
+    done(null, body);
+  });
+}
+
+/** A large body, as its parser gets it. */
+async function receive(
+  request: FastifyRequest,
+  body: Readable,
+  limits: ValueLimits,
+): Promise<Readable> {
+  const refusal = refusalOf(request);
+  if (refusal !== undefined) throw refusal;
+  const { bodyLimit } = request.routeOptions;
+  const { valueBytesMax } = limits;
+  const storedMax = storesPayloads(request, limits) ? valueBytesMax + REQUEST_ENVELOPE_BYTES : 0;
+  const bytesMax = Math.max(bodyLimit, storedMax);
+  const length = Number(request.headers["content-length"]);
+  const whole = length > bytesMax ? undefined : await readBody(request, body, bytesMax);
+  const bytes = whole?.length ?? length;
+  if (bytes > bytesMax && storedMax > 0) throw tooLarge("the body", bytes, valueBytesMax);
+  // Fastify refuses what is too long, or not as long as announced.
+  if (whole === undefined) return body;
+  const isCut = hasPayloads(request) && bytes <= bytesMax && (length || bytes) === bytes;
+  const rest = isCut ? await setPayloadsAside(request, whole, limits) : whole;
+  if (isCut) request.raw.headers["content-length"] = String(rest.length);
+  return Readable.from([rest], { objectMode: false });
+}
+
+/**
+ * Counts bytes as they arrive, so that a slow or announced body reserves nothing.
+ *
+ * @returns the body, or its start if that is longer than `bytesMax`
+ * @throws AppError resource_exhausted
+ */
+export async function readBody(
+  { memory, headers }: FastifyRequest,
+  body: Readable,
+  bytesMax: number,
+): Promise<Buffer> {
+  const expected = Number(headers["content-length"]) || bytesMax;
+  const chunks: AsyncIterable<Buffer> = body.iterator({ destroyOnReturn: false });
+  let [buffer, bytes] = [Buffer.alloc(0), 0];
+  try {
+    for await (const chunk of chunks) {
+      const needed = bytes + chunk.length;
+      memory.resize(needed);
+      if (needed > buffer.length) {
+        // Its unused pages take no memory. Joining chunks at the end would take twice the body's size.
+        const larger = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(8 * needed, expected)));
+        buffer.copy(larger, 0, 0, bytes);
+        buffer = larger;
+      }
+      buffer.set(chunk, bytes);
+      bytes = needed;
+      if (bytes > bytesMax) break;
+    }
+  } finally {
+    // Many clients read the response only after they have sent everything.
+    body.resume();
+  }
+  return buffer.subarray(0, bytes);
+}
+
+/** Lasts until the response has ended and the work on it too: a handler keeps its body when the client leaves. */
+class RequestClaim {
+  readonly #budget: MemoryBudget;
+  readonly #reply: FastifyReply;
+  #claim: Claim | undefined;
+  #isOpen = false;
+  #workCount = 0;
+
+  constructor(budget: MemoryBudget, reply: FastifyReply) {
+    this.#budget = budget;
+    this.#reply = reply;
+  }
+
+  /** See {@link Claim.resize}. */
+  resize(textBytes: number, parsedBytes = 0): void {
+    if (this.#claim === undefined && textBytes + parsedBytes <= UNCOUNTED_BYTES) return;
+    this.#claim ??= this.#open();
+    this.#claim.resize(textBytes, parsedBytes);
+    this.#settle();
+  }
+
+  during<Result>(work: Promise<Result>): Promise<Result> {
+    this.#workCount += 1;
+    const end = (): void => {
+      this.#workCount -= 1;
+      this.#settle();
+    };
+    work.then(end, end);
+    return work;
+  }
+
+  #open(): Claim {
+    const { request, raw } = this.#reply;
+    const { socket } = request.raw;
+    const close = (): void => {
+      socket.off("close", close);
+      this.#isOpen = false;
+      this.#settle();
+    };
+    this.#isOpen = !raw.destroyed && !socket.destroyed;
+    if (this.#isOpen) {
+      raw.once("close", close);
+      // The responses to pipelined requests do not hear of it.
+      socket.setMaxListeners(0).once("close", close);
+    }
+    // Absent on public routes.
+    const operations: Operations | undefined = request.operations;
+    const caller = request.claimant ?? operations?.callerName ?? `\n${request.ip}`;
+    return this.#budget.claim(caller, "resource_exhausted");
+  }
+
+  #settle(): void {
+    if (!this.#isOpen && this.#workCount === 0) this.#claim?.resize(0);
+  }
+}

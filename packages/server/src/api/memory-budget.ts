@@ -1,0 +1,77 @@
+/**
+ * Bounds the memory that the open calls of all APIs hold together: bodies, asks that wait, and responses that their readers have not
+ * taken yet. A caller gets at most three quarters of what the others leave, so some is always left for the next one.
+ */
+import { getHeapStatistics } from "node:v8";
+
+import { AppError } from "../base/errors.ts";
+
+/** Of each call. Ordinary calls stay below it, and so are never refused. */
+export const UNCOUNTED_BYTES = 16 * 1024;
+/** A character takes up to two bytes in a string. */
+export const TEXT_FACTOR = 2;
+const SHARE = 3 / 4;
+
+/** What one call holds. Disposing gives it back. */
+export interface Claim extends Disposable {
+  /**
+   * Sets its size, or leaves it as it is and throws.
+   *
+   * @param textBytes of buffers and strings. They have limits of their own, so any size can get its turn
+   * @param parsedBytes of objects
+   * @throws AppError of the claim's code; payload_too_large if the whole budget would not do
+   */
+  resize(textBytes: number, parsedBytes?: number): void;
+}
+
+export class MemoryBudget {
+  readonly #bytesMax: number;
+  readonly #byCaller = new Map<string, number>();
+  #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Of all claims. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** @param code of a refusal. The SDKs repeat a gRPC call only after `unavailable`. */
+  claim(caller: string, code: "resource_exhausted" | "unavailable"): Claim {
+    let claimed = 0;
+    const resize = (textBytes: number, parsedBytes = 0): void => {
+      const wanted = Math.min(textBytes, this.#bytesMax / 2) + parsedBytes;
+      const bytes = Math.max(0, Math.ceil(wanted) - UNCOUNTED_BYTES);
+      if (bytes === claimed) return;
+      if (bytes > this.#bytesMax * SHARE) throw tooComplex(this.#bytesMax * SHARE);
+      const before = this.#byCaller.get(caller) ?? 0;
+      const own = before + bytes - claimed;
+      const ofOthers = this.#bytes - before;
+      if (bytes > claimed && own > (this.#bytesMax - ofOthers) * SHARE) throw exhausted(code);
+      this.#bytes = ofOthers + own;
+      claimed = bytes;
+      if (own === 0) this.#byCaller.delete(caller);
+      else this.#byCaller.set(caller, own);
+    };
+    return { resize, [Symbol.dispose]: () => resize(0) };
+  }
+}
+
+/** The servers of a process share its heap. The minimum has room for a bulk call of 64 MiB. */
+export const PROCESS_BUDGET = new MemoryBudget(
+  Math.max(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4),
+);
+
+function exhausted(code: AppError["code"]): AppError {
+  const message = "Too many large requests and responses are open on this server. Try again.";
+  return new AppError(code, message);
+}
+
+function tooComplex(bytesMax: number): AppError {
+  const message =
+    `The body has too many objects, lists and members: parsed, they would take more than ${Math.floor(bytesMax)} bytes. ` +
+    `Send fewer, or raise the server's --max-old-space-size.`;
+  return new AppError("payload_too_large", message);
+}

@@ -1,0 +1,180 @@
+/**
+ * Keeps the payloads of a large request as text. Each is checked alone, or stored as the SDK would store it, and a placeholder takes its
+ * place in the body. So the server never has more than one of them as objects, and none while the request waits.
+ */
+import { isUtf8 } from "node:buffer";
+import { randomUUID } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import {
+  escapeOpaque,
+  hasMarker,
+  JsonScanner,
+  opaqueValuesIn,
+  seal,
+  unescapeOpaque,
+  type ValueLimits,
+} from "@baton/sdk/internal";
+import type { FastifyRequest } from "fastify";
+
+import { AppError } from "../../base/errors.ts";
+import { exactJson, readJson } from "../../base/json/exact-json.ts";
+import { contentOf } from "../../base/json/fingerprints.ts";
+import { parsedBytesOf, payloadPlaces } from "../../base/json/json-outline.ts";
+import { parseJsonText } from "../../base/json/json-text.ts";
+import { TEXT_FACTOR } from "../memory-budget.ts";
+import { wantsReferences } from "./inline-values.ts";
+import { partsOf } from "./value-calls.ts";
+
+declare module "fastify" {
+  interface FastifyRequest {
+    /** JSON texts by their placeholders. Read them with {@link payloadText}. */
+    payloads: ReadonlyMap<string, string> | undefined;
+  }
+}
+
+export type WithPayloads = Pick<FastifyRequest, "payloads" | "bodyText">;
+
+const WITH_PAYLOADS =
+  /^\/api\/v1\/(?:(?:jobs|runs)(?:\/bulk)?|(?:live\/)?messages(?:\/ask)?|runs\/.*\/(?:signals\/.*|restart|rerun))$/;
+/** A shorter payload stays in the body. */
+const ASIDE_BYTES_MIN = 128;
+const TURN_BYTES = 256 * 1024;
+const MARK = randomUUID();
+const PLACEHOLDER = new RegExp(`("${MARK} \\d+")`);
+
+/** The JSON text of an input or payload. @param member of the body, as `exactJson` has it */
+export function payloadText({ payloads }: WithPayloads, member: unknown): string {
+  const text = JSON.stringify(member ?? null);
+  return payloads?.get(text) ?? text;
+}
+
+/** The pieces of {@link contentOf} the body as it was sent. */
+export async function* bodyContent({ payloads, bodyText }: WithPayloads): AsyncGenerator<string> {
+  const pause = pauses();
+  for (const piece of contentOf(bodyText).split(PLACEHOLDER)) {
+    const payload = payloads?.get(piece);
+    await pause(payload?.length ?? 0);
+    yield payload === undefined ? piece : contentOf(payload);
+  }
+}
+
+let lastTurn: Promise<void> = Promise.resolve();
+
+/** Gives large payloads a turn of the event loop each. All at once would take longer to parse than the server's lease lasts. */
+function pauses(): (bytes: number) => Promise<void> {
+  let bytesInTurn = 0;
+  return async (bytes) => {
+    if ((bytesInTurn += bytes) < TURN_BYTES) return;
+    bytesInTurn = 0;
+    await (lastTurn = lastTurn.then(() => nextTurn()));
+  };
+}
+
+export function hasPayloads({ method, headers, routeOptions }: FastifyRequest): boolean {
+  const isJson = /^application\/json/i.test(headers["content-type"] ?? "");
+  return isJson && method === "POST" && WITH_PAYLOADS.test(routeOptions.url ?? "");
+}
+
+/** The holder of a run token stores no values. */
+export function storesPayloads(request: FastifyRequest, limits: ValueLimits): boolean {
+  const isLive = request.routeOptions.url?.startsWith("/api/v1/live/") === true;
+  return limits.valueBytesMax > limits.payloadBytesMax && !isLive && hasPayloads(request);
+}
+
+/**
+ * @returns the body with placeholders; as it is if it is invalid, so that its parser says where
+ * @throws AppError malformed_json, payload_too_large, resource_exhausted; BatonError as `seal`
+ */
+export async function setPayloadsAside(
+  request: FastifyRequest,
+  body: Buffer,
+  limits: ValueLimits,
+): Promise<Buffer> {
+  const places = isUtf8(body) ? payloadPlaces(body, ASIDE_BYTES_MIN) : [];
+  if (places.length === 0) return body;
+  const rest = Buffer.concat([
+    ...places.flatMap(({ start }, index) => [
+      body.subarray(places[index - 1]?.end ?? 0, start),
+      Buffer.from(placeholder(index)),
+    ]),
+    body.subarray(places.at(-1)?.end),
+  ]);
+  const { bodyLimit } = request.routeOptions;
+  const mayStore = storesPayloads(request, limits);
+  const pieces = places.map(({ name, start, end }) => {
+    const json = body.subarray(start, end);
+    // A reference inside a stored value would become data.
+    const isLarge = mayStore && json.length > limits.payloadBytesMax;
+    return { name, json, isStored: isLarge && !(wantsReferences(request) && hasMarker(json)) };
+  });
+  const keptBytes = pieces.reduce(
+    (bytes, { json, isStored }) => bytes - (isStored ? json.length : 0),
+    body.length,
+  );
+  if (keptBytes > bodyLimit) return body;
+  const parse = (json: Buffer) => {
+    // One payload within its limit is garbage before any other request runs.
+    const isCounted = json === rest || json.length > limits.payloadBytesMax;
+    const textBytes = body.length + keptBytes * (TEXT_FACTOR - 1);
+    request.memory.resize(textBytes, isCounted ? parsedBytesOf(json) : 0);
+    return parseJsonText(json, { bytesMax: json.length, depthAround: json === rest ? 3 : 0 });
+  };
+  const invalid = (message: string): Buffer => {
+    if (body.length <= bodyLimit) return body;
+    throw new AppError("malformed_json", `the body must be valid JSON: ${message}`);
+  };
+  const outer = parse(rest);
+  if (outer.kind === "invalid") return invalid(outer.message);
+  const payloads = new Map<string, string>();
+  const pause = pauses();
+  for (const [index, { name, json, isStored }] of pieces.entries()) {
+    await pause(json.length);
+    const text = isStored
+      ? await stored(request, name, json, limits)
+      : compact(request, parse(json));
+    if (typeof text !== "string") return invalid(text.message);
+    payloads.set(placeholder(index), text);
+  }
+  request.payloads = payloads;
+  return rest;
+}
+
+function placeholder(index: number): string {
+  return `"${MARK} ${index}"`;
+}
+
+function compact(
+  request: FastifyRequest,
+  json: ReturnType<typeof parseJsonText>,
+): string | { readonly message: string } {
+  if (json.kind === "invalid") return json;
+  const text = JSON.stringify(exactJson(json.value, json.text));
+  return wantsReferences(request) ? text : escapeOpaque(text);
+}
+
+async function stored(
+  request: FastifyRequest,
+  name: string,
+  json: Buffer,
+  limits: ValueLimits,
+): Promise<string> {
+  // `seal` checks all but strings.
+  if (json[0] === 0x22) {
+    const scanner = new JsonScanner();
+    scanner.write(json);
+    scanner.end();
+  }
+  const namesSecrets = request.routeOptions.url?.includes("/jobs");
+  const sealed = await seal(name, json, {
+    ...limits,
+    store: partsOf(request.operations),
+    namesSecrets,
+  });
+  // Escapes and repeated names can hide the form of a reference until the text is compact. Only those just made are references.
+  const made = new Set(opaqueValuesIn(sealed).map(({ text }) => text));
+  return escapeOpaque(JSON.stringify(readJson(unescapeOpaque(sealed)))).replace(
+    /\{"\$baton":"~(stored:[^"]+"\})/g,
+    (escaped, end: string) => (made.has(`{"$baton":"${end}`) ? `{"$baton":"${end}` : escaped),
+  );
+}
