@@ -22,16 +22,19 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
   let origin: string;
   let key: string;
   let plannerKey: string;
+  let runId: string;
   before(async () => {
     browser = await aBrowser();
     cleanup.after(() => browser.close());
     await ensureDashboard(ROOT, process.execPath);
     const engine = await anEngine(await aDatabase(cleanup), cleanup, { access: {} });
     ({ key } = await engine.operations.keyCreate({ name: "ada", roles: ["viewer"] }));
-    const permissions = ["schedules:read", "schedules:change", "tasks:read"];
+    const permissions = ["schedules:read", "schedules:change", "tasks:read", "runs:read"];
     await engine.operations.rolePut({ name: "planner", description: "", permissions });
     plannerKey = (await engine.operations.keyCreate({ name: "bo", roles: ["planner"] })).key;
     await engine.operations.taskPut({ name: "pay" });
+    const definition = { name: "w", steps: { pay: { task: "pay" } } };
+    ({ runId } = await engine.operations.runStart({ definition, input: "1" }));
     const app = createHttpApp({ entrance: engine.entrance, version: "0.0.0" });
     cleanup.after(() => app.close());
     origin = await app.listen({ host: "127.0.0.1", port: 0 });
@@ -77,7 +80,7 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
     assert.equal(await page.getByLabel("API key").inputValue(), "half a key");
   });
 
-  it("tells a user without payloads:read that the input of a schedule is hidden", async (t) => {
+  it("tells a user without payloads:read that the inputs of schedules and runs are hidden", async (t) => {
     const saved = await fetch(`${origin}/api/v1/schedules/nightly`, {
       method: "PUT",
       headers: { authorization: `Bearer ${plannerKey}`, "content-type": "application/json" },
@@ -91,5 +94,7 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
     await page.getByRole("button", { name: "Sign in" }).click();
 
     await page.getByText("The stored input is hidden").waitFor();
+    await page.goto(`${origin}/ui/runs/${runId}`);
+    await page.getByText("The input and the output are hidden").waitFor();
   });
 });

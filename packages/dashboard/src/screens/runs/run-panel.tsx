@@ -4,7 +4,7 @@ import { X } from "lucide-react";
 import { type ReactNode, useEffect, useRef } from "react";
 
 import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
-import { useMay } from "../../api/identity.ts";
+import { useLacks, useMay } from "../../api/identity.ts";
 import { FINAL_STATES, job as jobQuery } from "../../api/queries.ts";
 import { stepDetails } from "../../api/run-triage.ts";
 import { progressOf, publishedState, type RunDetails } from "../../api/runs.ts";
@@ -48,7 +48,17 @@ function WholeRun({
   // Only functions publish, and only their steps have pages.
   const isFunction = run.steps[0]?.name === FUNCTION_STEP || run.steps.length < run.stepCount;
   const enabled = useMay()("payloads:read") && isFunction;
+  const isHidden = useLacks("payloads:read");
   const { data: published = "{}" } = useQuery({ ...publishedState(run), enabled });
+  if (isHidden) {
+    return (
+      <aside className={styles.panel} aria-label="The run">
+        <Note look="plain" title="The input and the output are hidden">
+          <p>You need the permission payloads:read to see them.</p>
+        </Note>
+      </aside>
+    );
+  }
   return (
     <aside className={styles.panel} aria-label="The run">
       {published !== "{}" && <Payload title="Published state" text={published} />}
