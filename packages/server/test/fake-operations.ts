@@ -52,6 +52,7 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
   return {
     ...(refusing as Record<keyof Operations, () => never>),
     callerName: "test",
+    noteDenied: () => undefined,
     refusalOf: () => undefined,
     runTokenOpen: async () => ({
       ...{ namespace: "default", runId: JOB_ID, expiresAtMs: Date.now() + 60_000 },

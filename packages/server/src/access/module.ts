@@ -38,6 +38,7 @@ export interface Access extends Module {
   /** Finds out who calls. @throws AppError unauthenticated */
   readonly identify: (facts: ConnectionFacts) => Caller | Promise<Caller>;
   readonly credentialEnd: Identities["endOf"];
+  readonly permissionsNow: Identities["permissionsNow"];
   /** Absent: nothing is recorded. */
   readonly audit: AuditLog | undefined;
 }
@@ -57,6 +58,7 @@ export async function accessModule(
     identify:
       access === undefined ? () => LOCAL_ADMINISTRATOR : (facts) => identities.identify(facts),
     credentialEnd: (id) => identities.endOf(id),
+    permissionsNow: (roles) => identities.permissionsNow(roles),
     audit,
     operations: provide(ACCESS_OPERATIONS, { ...parts, identities }),
     loops: {

@@ -114,6 +114,8 @@ function operationsOf(pipelines: ReadonlyMap<string, Pipeline>, callerName: stri
     asked[0]?.record(refusal.code, { object });
     return refusal;
   };
+  const noteDenied: Operations["noteDenied"] = (name, object) =>
+    pipelines.get(name)?.record("permission_denied", { object });
   // oxlint-disable-next-line typescript/no-unsafe-return -- the keys are those of DECLARATIONS, see `startApp`
-  return { ...Object.fromEntries(calls), refusalOf, callerName };
+  return { ...Object.fromEntries(calls), refusalOf, noteDenied, callerName };
 }

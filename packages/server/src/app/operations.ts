@@ -34,4 +34,6 @@ export interface Operations extends Bound<typeof DECLARATIONS> {
    * @param object the name or id that the call is about
    */
   refusalOf(names: readonly OperationName[], object: string | undefined): AppError | undefined;
+  /** Records in the audit log that an API has denied a call by a rule of its own. */
+  noteDenied(name: OperationName, object: string): void;
 }

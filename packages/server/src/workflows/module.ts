@@ -88,7 +88,7 @@ export interface Workflows extends Module {
 
 export async function workflowModule(
   { core, dispatch: { announce, insertJobs }, parts: engine }: Engine,
-  { credentialEnd }: Pick<WorkflowParts, "credentialEnd">,
+  { credentialEnd, permissionsNow }: Pick<WorkflowParts, "credentialEnd" | "permissionsNow">,
   { publicUrl, translations = NO_TRANSLATIONS, readEnvironment = async () => [] }: WorkflowOptions,
 ): Promise<Workflows> {
   const { db, owners, payloadBytesMax, idempotencyMs, lease } = core;
@@ -110,7 +110,7 @@ export async function workflowModule(
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };
   const parts: WorkflowParts = {
-    ...{ runs, runInputs, idempotencyMs, signingKey: key, credentialEnd },
+    ...{ runs, runInputs, idempotencyMs, signingKey: key, credentialEnd, permissionsNow },
     runStarts: new RunStarts({ ...core, runs, announce }),
     checkpoints: new Checkpoints({ ...core, runs, announce }),
     workflowLookup: new WorkflowLookup(db, runs.programs),

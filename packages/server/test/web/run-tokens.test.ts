@@ -100,6 +100,45 @@ describe("a run token", { timeout: 120_000 }, () => {
     await assert.rejects(run.send(say("b")), UNAUTHENTICATED);
   });
 
+  it("ends when its creator's role loses a permission that it grants", async (t) => {
+    const { id: runId } = await aRun();
+    const needed = ["runs:read", "runs:change"] as const;
+    await site.client.roles.put({ name: "pages", permissions: [...needed, "payloads:read"] });
+    const { key } = await site.client.keys.create({ name: "backend", roles: ["pages"] });
+    const backend = createClient({ address: site.address, ...site.identity, apiKey: key });
+    t.after(() => backend.close());
+    const { token } = await backend.tokens.create(runId, GRANT);
+    const run = sdk.connectRun({ url: site.url, token });
+    const events = run.read("echo")[Symbol.asyncIterator]();
+    await run.send(say("a"));
+    await events.next();
+
+    await site.client.roles.put({ name: "pages", permissions: [...needed] });
+
+    await assert.rejects(events.next(), UNAUTHENTICATED);
+    await assert.rejects(run.state("count"), UNAUTHENTICATED);
+  });
+
+  it("has its refused calls recorded in the audit log", async () => {
+    const { id, connect } = await aRun();
+    const run = await connect();
+
+    await assert.rejects(run.state("private"), DENIED);
+    await assert.rejects(run.send({ name: "echo" }), DENIED);
+    await assert.rejects(Array.fromAsync(run.read("say")), DENIED);
+
+    const denied = async () => {
+      const headers = { authorization: site.identity.apiKey };
+      const response = await fetch(`${site.url}/api/v1/audit`, { headers });
+      const { items }: { items: Record<string, string>[] } = JSON.parse(await response.text());
+      return items
+        .filter(({ object, result }) => object?.startsWith(id) && result === "permission_denied")
+        .map(({ operation }) => operation);
+    };
+    await until(async () => (await denied()).length === 3);
+    assert.deepEqual(await denied(), ["streamRead", "messageSend", "stateGet"]);
+  });
+
   it("is renewed by the browser client, which misses no chunk", async (t) => {
     const { token } = await aRun();
     let count = 0;

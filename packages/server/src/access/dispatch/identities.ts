@@ -5,7 +5,7 @@
 import { setMaxListeners } from "node:events";
 
 import { AppError } from "../../base/errors.ts";
-import type { Caller } from "../../base/scope.ts";
+import type { Caller, Permission } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import {
@@ -87,6 +87,7 @@ export class Identities {
   readonly #endings = new Map<string, AbortController>();
   #roles: ReadonlyMap<string, RoleView> = rolesByName([], []);
   #rolesText = "";
+  #rolesChange = new AbortController();
   #usesWrittenAtMs = 0;
 
   constructor(options: IdentitiesOptions) {
@@ -166,6 +167,14 @@ export class Identities {
     return ending.signal;
   }
 
+  /** What roles permit now, and a signal that aborts when any role changes. */
+  permissionsNow(roles: readonly string[]): {
+    readonly permissions: ReadonlySet<Permission>;
+    readonly changed: AbortSignal;
+  } {
+    return { permissions: permissionsOf(roles, this.#roles), changed: this.#rolesChange.signal };
+  }
+
   /** Ends a credential here: calls with it are refused, open streams end. */
   end(credentialId: string, reason: AppError = revoked()): void {
     this.#endings.get(credentialId)?.abort(reason);
@@ -188,6 +197,8 @@ export class Identities {
       isBuiltIn: false,
     }));
     this.#roles = rolesByName(own, fromFile);
+    this.#rolesChange.abort(changed());
+    this.#rolesChange = new AbortController();
     // Connected callers keep their earlier permissions.
     for (const known of this.#known.values()) this.#forget(known, changed());
   }

@@ -119,7 +119,7 @@ const FIELD_EXCEPTIONS: Exceptions = {
 };
 
 const ONLY_REST: Exceptions = {
-  "the credentials of browsers": ["sessionOpen", "runTokenOpen"],
+  "the credentials of browsers": ["sessionOpen", "runTokenOpen", "noteDenied"],
   "the dashboard's editors and triage": [
     "calendarGet",
     "workflowCheck",

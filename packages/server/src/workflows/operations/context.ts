@@ -1,5 +1,5 @@
 import { IN_NAMESPACE, itself } from "../../base/operation.ts";
-import { isPermitted, type Caller } from "../../base/scope.ts";
+import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
 import type { InputCheck } from "../../engine/dispatch/submit/input-check.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import type { LargeHistories } from "../dispatch/large-histories.ts";
@@ -26,6 +26,11 @@ export interface WorkflowParts {
   readonly signingKey: string;
   /** Aborts when a key or session ends. @throws AppError unauthenticated if it has ended */
   readonly credentialEnd: (id: string) => Promise<AbortSignal>;
+  /** What roles permit now, and a signal that aborts when any role changes. */
+  readonly permissionsNow: (roles: readonly string[]) => {
+    readonly permissions: ReadonlySet<Permission>;
+    readonly changed: AbortSignal;
+  };
 }
 
 export type WorkflowContext = EngineContext & WorkflowParts;

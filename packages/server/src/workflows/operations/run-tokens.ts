@@ -1,4 +1,5 @@
 /** The operations that create and verify run tokens. */
+import { AppError } from "../../base/errors.ts";
 import { IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import {
@@ -13,6 +14,8 @@ import {
 import type { WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
 
+/** With those of its creator's roles that it depends on. Absent: it depends on none. */
+type SealedGrant = RunGrant & { readonly roles?: readonly string[] | undefined };
 type OpenedToken = RunGrant & { readonly creatorEnded?: AbortSignal };
 
 export const RUN_TOKENS = {
@@ -31,7 +34,12 @@ export const RUN_TOKENS = {
       const { streams, messages, state, subject, expiresInMs = TOKEN_MS_DEFAULT } = request;
       const expiresAtMs = Math.min(Date.now() + expiresInMs, caller.expiresAtMs ?? Infinity);
       const grant = { namespace, runId, streams, messages, state, subject, expiresAtMs };
-      const token = sealToken(signingKey, { ...grant, credentialId: caller.credentialId });
+      const needed = permissionsFor(request);
+      const roles = caller.roles?.filter((role) =>
+        needed.some((one) => context.permissionsNow([role]).permissions.has(one)),
+      );
+      const sealed: SealedGrant = { ...grant, credentialId: caller.credentialId, roles };
+      const token = sealToken(signingKey, sealed);
       return { token, expiresAt: new Date(expiresAtMs) };
     },
   }),
@@ -43,9 +51,17 @@ export const RUN_TOKENS = {
     object: "none",
     payloads: "none",
     run: async (context: WorkflowContext, token: string): Promise<OpenedToken> => {
-      const grant = openToken(context.signingKey, token, Date.now());
-      if (grant.credentialId === undefined) return grant;
-      return { ...grant, creatorEnded: await context.credentialEnd(grant.credentialId) };
+      const { roles, ...grant }: SealedGrant = openToken(context.signingKey, token, Date.now());
+      const now = roles && context.permissionsNow(roles);
+      const lost = permissionsFor(grant).find((one) => now?.permissions.has(one) === false);
+      if (lost !== undefined) {
+        const message = `The creator of the run token has lost the permission ${lost}.`;
+        throw new AppError("unauthenticated", message, { reason: "revoked" });
+      }
+      const ends = now ? [now.changed] : [];
+      if (grant.credentialId !== undefined)
+        ends.push(await context.credentialEnd(grant.credentialId));
+      return { ...grant, creatorEnded: AbortSignal.any(ends) };
     },
   }),
 };

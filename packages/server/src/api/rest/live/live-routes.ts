@@ -1,5 +1,6 @@
 /** The routes under `/live`: what a browser can do with a run token. */
 import { Type, type Static } from "@fastify/type-provider-typebox";
+import type { FastifyRequest } from "fastify";
 
 import type { Entrance } from "../../../app/entrance.ts";
 import { jsonText, optional } from "../../../base/schema.ts";
@@ -46,7 +47,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     },
     handler: async (request, reply) => {
       const { name } = request.params;
-      const { runId } = holderOf(request, "streams", name);
+      const { runId } = holderOf(request, "streamRead", name);
       const query = { owner: { runId }, name, after: request.query.after ?? 0 };
       await sendStream(reply, request.operations, query, options);
       return reply;
@@ -60,7 +61,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     body: MessageBody,
     response: { 204: Type.Null(), ...refused },
     handler: async (request) => {
-      await request.operations.messageSend(messageOf(request));
+      await request.operations.messageSend(messageOf(request, "messageSend"));
     },
   });
 
@@ -78,10 +79,10 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
       ...refused,
     },
     handler: async (request, reply) => {
-      const { ended } = holderOf(request, "messages", request.body.name);
+      const { ended } = holderOf(request, "messageAsk", request.body.name);
       using wait = options.longRequests.open(reply.raw);
       // An expiry ends the wait without an error: the message has been delivered.
-      return await request.operations.messageAsk(messageOf(request), {
+      return await request.operations.messageAsk(messageOf(request, "messageAsk"), {
         waitMs: request.body.waitMs ?? undefined,
         signal: AbortSignal.any([wait.signal, ended]),
       });
@@ -98,7 +99,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     },
     handler: async (request) => {
       const { name } = request.query;
-      const { runId } = holderOf(request, "state", name);
+      const { runId } = holderOf(request, "stateGet", name);
       const { values } = await request.operations.stateGet(runId, name);
       const own = values.find((one) => one.name === name);
       return { values: own === undefined ? "{}" : `{${JSON.stringify(name)}:${own.value}}` };
@@ -106,9 +107,13 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
   });
 }
 
-function messageOf(request: WithPayloads & { readonly body: Static<typeof MessageBody> }): Message {
+function messageOf(
+  request: WithPayloads &
+    Pick<FastifyRequest, "operations"> & { readonly body: Static<typeof MessageBody> },
+  operation: "messageSend" | "messageAsk",
+): Message {
   const { name, id } = request.body;
-  const holder = holderOf(request, "messages", name);
+  const holder = holderOf(request, operation, name);
   return {
     to: holder.runId,
     name,

@@ -2,6 +2,7 @@
 import type { FastifyRequest } from "fastify";
 
 import type { Entrance } from "../../../app/entrance.ts";
+import type { OperationName } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import type { Caller } from "../../../base/scope.ts";
@@ -15,7 +16,7 @@ import type { HttpApp } from "../../http/app.ts";
 import { memberOf } from "../../http/json-body.ts";
 
 interface Holder extends RunGrant {
-  /** Aborts when the token expires, or the key that has made it ends. */
+  /** Aborts when the token expires, the key that has made it ends, or roles change. */
   readonly ended: AbortSignal;
 }
 
@@ -66,10 +67,24 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
   });
 }
 
+/** What each operation of these routes needs of a token. */
+const KINDS = {
+  streamRead: "streams",
+  messageSend: "messages",
+  messageAsk: "messages",
+  stateGet: "state",
+} as const satisfies Partial<Record<OperationName, GrantKind>>;
+
 /** The only way for a route to learn its run. @throws AppError permission_denied */
-export function holderOf(request: object, kind: GrantKind, name: string): Holder {
+export function holderOf(
+  request: Pick<FastifyRequest, "operations">,
+  operation: keyof typeof KINDS,
+  name: string,
+): Holder {
   const holder = holders.get(request);
+  const kind = KINDS[operation];
   if (holder?.[kind].includes(name) === true) return holder;
+  request.operations.noteDenied(operation, `${holder?.runId} ${show(name)}`);
   const message = `The token does not grant the name ${show(name)}. Add it to ${kind} when you create the token.`;
   throw new AppError("permission_denied", message);
 }
