@@ -721,8 +721,10 @@ create table baton.namespace (
   created_at timestamp with time zone default baton.clock() not null,
   queued_max integer,
   submits_per_second integer,
+  stored_bytes_max bigint,
   constraint namespace_pkey PRIMARY KEY (id),
   constraint namespace_name_key UNIQUE (name),
+  constraint namespace_stored_bytes_max_check CHECK (stored_bytes_max > 0),
   constraint quotas_are_positive CHECK (queued_max > 0 AND submits_per_second > 0)
 );
 
@@ -1208,8 +1210,11 @@ create table baton.stored_value (
   object_count integer not null,
   is_abandoned boolean default false not null,
   is_lost boolean default false not null,
+  bytes integer default 0 not null,
+  is_input boolean default false not null,
   constraint stored_value_pkey PRIMARY KEY (id)
 );
+CREATE INDEX stored_value_namespace ON baton.stored_value USING btree (namespace_id);
 
 create table baton.stream (
   owner_id uuid not null,

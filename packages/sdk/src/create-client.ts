@@ -123,6 +123,7 @@ const QUOTA_NAMES = optionNames<Quota>({
   queuedMax: true,
   runningMax: true,
   submitsPerSecond: true,
+  storedBytesMax: true,
 });
 
 const THROUGH_OUTAGES: UnaryOptions = {

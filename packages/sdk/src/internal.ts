@@ -48,10 +48,17 @@ export {
   PART_BYTES,
   piecesOf,
   unescapeOpaque,
+  type OpaqueValue,
   unreadableDelayMs,
   VALUES_HEADER,
 } from "./values/opaque.ts";
-export { open, storedBytesOf } from "./values/open.ts";
+export {
+  isOfStoredValue,
+  open,
+  OPENED_BYTES_MAX,
+  openerFor,
+  storedBytesOf,
+} from "./values/open.ts";
 export { seal, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
 export { TRANSFER_MS_MAX } from "./base/limits.ts";

@@ -83,7 +83,13 @@ const KIND_BY_NAME: ReadonlyMap<string, Kind> = new Map([
     .filter(([, { kind }]) => kind !== "group")
     .map(([name, { kind }]) => [name, kind === "integer" ? INT32 : OPTION_KINDS[kind]] as const),
   ...named(INT32, ["limit", "attempt"]),
-  ...named(INT64, ["afterSequence", "queuedMax", "runningMax", "submitsPerSecond"]),
+  ...named(INT64, [
+    "afterSequence",
+    "queuedMax",
+    "runningMax",
+    "submitsPerSecond",
+    "storedBytesMax",
+  ]),
   ...named(TEXT, ["jobId", "task", "tag", "name", "description", "reason", "cursor", "errorCode"]),
   ...named(TEXTS, ["states", "queues", "jobIds", "tasks"]),
   ...named(INSTANT, ["createdAfter", "createdBefore", "finishedAfter", "finishedBefore"]),

@@ -17,7 +17,7 @@ import {
   type PayloadField,
 } from "./message-payloads.ts";
 import { hasOpaqueForm, opaqueValuesIn } from "./opaque.ts";
-import { open, storedBytesOf, type Opening } from "./open.ts";
+import { openerFor, storedBytesOf, type Opening } from "./open.ts";
 import { needsUpgrade, placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
 import type { PartStore } from "./stored-parts.ts";
 
@@ -106,24 +106,25 @@ export class ClientValues {
     return this.send([item], ([sealed = item]) => send(sealed));
   }
 
-  /** Changes a response. @throws BatonError as {@link open} */
+  /** Changes a response. @throws BatonError those of reading values */
   open(response: unknown, { known, ...options }: OpenOptions): Promise<void> {
     const opening = { store: this.calls.store(options), codec: this.#codec, known };
+    const open = openerFor(response);
     return openFields(markedFields(response), (payload) =>
       storedBytesOf(payload) > CONCURRENT_BYTES_MAX
-        ? this.#openInTurn(payload, opening, options.signal)
+        ? this.#openInTurn(() => open(payload, opening), options.signal)
         : open(payload, opening),
     );
   }
 
   /** Concurrent downloads end together, and parsing them all without a break can outlast a worker's lease. */
-  #openInTurn(payload: string, opening: Opening, signal?: AbortSignal): Promise<string> {
+  #openInTurn(open: () => Promise<string>, signal?: AbortSignal): Promise<string> {
     const before = this.#downloading;
     const opened = new Promise<unknown>((resolve) => {
       // After an abort, the store throws at once.
       const listener = signal && addAbortListener(signal, resolve);
       void before.then(() => resolve(listener?.[Symbol.dispose]()));
-    }).then(() => open(payload, opening));
+    }).then(open);
     this.#downloading = Promise.allSettled([before, opened]).then(() => undefined);
     return opened;
   }

@@ -13,7 +13,7 @@ export interface Opening {
 }
 
 /** A template can gather many values into one payload, and V8 has no string of 512 MiB. */
-const OPENED_BYTES_MAX = 400 * 1024 * 1024;
+export const OPENED_BYTES_MAX = 400 * 1024 * 1024;
 
 /** @throws BatonError value_unreadable, value_not_found, payload_too_large; those of the store */
 export async function open(payload: string, opening: Opening): Promise<string> {
@@ -28,6 +28,31 @@ export async function open(payload: string, opening: Opening): Promise<string> {
     else json += textOf(opening.known?.get(piece.text) ?? (await jsonOf(piece, opening)));
   }
   return json;
+}
+
+/** How to open the payloads of a response. In a page of jobs, one whose values are lost or damaged keeps its references. */
+export function openerFor(response: unknown): typeof open {
+  const isPage = response instanceof Object && "jobs" in response && "nextCursor" in response;
+  return isPage ? openListed : open;
+}
+
+async function openListed(payload: string, opening: Opening): Promise<string> {
+  try {
+    const json = await open(payload, opening);
+    JSON.parse(json);
+    return json;
+  } catch (error) {
+    if (error instanceof SyntaxError || isOfStoredValue(error)) return payload;
+    throw error;
+  }
+}
+
+/** Whether a stored value is lost, damaged or too large: no other try, and no key, would read it. */
+export function isOfStoredValue(error: unknown): boolean {
+  if (!(error instanceof Error) || !("code" in error)) return false;
+  if (error instanceof BatonError && "keyId" in error.details) return false;
+  const codes = ["value_not_found", "value_unreadable", "malformed_json", "payload_too_large"];
+  return codes.includes(String(error.code));
 }
 
 export function storedBytesOf(payload: string): number {

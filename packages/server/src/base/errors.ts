@@ -116,6 +116,11 @@ export function jobNotFound(jobId: string): AppError {
 }
 
 /** A worker connects with a number that is not higher than that of its last known connection. */
+export function valueNotFound(valueId: string): AppError {
+  const message = `The stored value ${valueId} is not in this namespace, or is incomplete.`;
+  return new AppError("value_not_found", message, { valueId });
+}
+
 export function connectionReplaced(): AppError {
   return new AppError(
     "connection_replaced",

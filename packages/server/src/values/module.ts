@@ -14,7 +14,7 @@ export interface ValueOptions {
 }
 
 export async function valueModule(
-  { core: { db, payloadBytesMax, logger, stopping } }: Engine,
+  { core: { db, payloadBytesMax, logger, stopping }, parts: { quotas } }: Engine,
   { valueBytesMax = 0, valueBucket }: ValueOptions,
 ): Promise<Module> {
   const onError = (err: unknown): void =>
@@ -27,7 +27,7 @@ export async function valueModule(
   bucket?.check().catch(onError);
   const values = new ValueStore(db, bucket, onError);
   return {
-    operations: provide(VALUES, { values, payloadBytesMax, valueBytesMax }),
+    operations: provide(VALUES, { values, quotas, payloadBytesMax, valueBytesMax }),
     prune: () => ({
       stored_value: () => values.sweep(),
       bucket_check: bucketCheck(db, bucket, stopping.signal),

@@ -284,7 +284,7 @@ describe("opaque values", () => {
       { task: echo.name, input: reference, delayMs: DAY_MS },
       elsewhere,
     );
-    const forged = { $baton: reference.$baton.replace(/:.{8}/, ":00000000") };
+    const forged = { $baton: reference.$baton.replace(/:.{8}([^:]+):\d+/, ":00000000$1:21") };
     const put = await fetch(`${server.url}/api/v1/values/${forged.$baton.split(":")[1]}/parts/0`, {
       method: "PUT",
       headers: { "content-type": "application/octet-stream" },
@@ -298,7 +298,7 @@ describe("opaque values", () => {
 
     assert.equal(await rest(`/values/${id}`), LARGE);
     assert.equal((await rest(`/values/${id}`, undefined, elsewhere)).code, "value_not_found");
-    await assert.rejects(secure.getJob(copy.id), { code: "value_not_found" });
+    assert.equal(copy.code, "value_not_found");
     assert.deepEqual([put.status, (await rest(`/jobs/${job.id}`)).code], [204, "malformed_json"]);
   });
 

@@ -37,6 +37,7 @@ export const NAMESPACES = {
       checkCount("queuedMax", quota.queuedMax, QUOTA_MAX);
       checkCount("submitsPerSecond", quota.submitsPerSecond, QUOTA_MAX);
       checkCount("runningMax", quota.runningMax, JOB_LIMIT_MAX);
+      checkCount("storedBytesMax", quota.storedBytesMax, Number.MAX_SAFE_INTEGER);
       await withRetry(context.db, () => quotaPut(context.db, context.namespaceId, quota));
       await putRunningQuota(context, quota.runningMax);
       await context.quotas.refreshOnce();

@@ -10,7 +10,7 @@ export function namespaceRoutes(app: HttpApp): void {
     operationId: "putQuota",
     summary: "Sets the quotas of the namespace",
     description:
-      "Waiting jobs, running jobs, and submitted jobs per second and server. Omitted quotas are removed.",
+      "Waiting jobs, running jobs, submitted jobs per second and server, and bytes of stored values. Omitted quotas are removed.",
     calls: ["quotaPut"],
     body: Quota,
     response: { 200: viewOf(resource(Quota.properties)), ...refusals(400, 404) },

@@ -1,7 +1,16 @@
 /** Streams stored values into JSON responses, in place of their references. */
 import { Readable } from "node:stream";
+import { finished } from "node:stream/promises";
 
-import { download, JsonScanner, OPAQUE_MARKER, piecesOf, VALUES_HEADER } from "@baton/sdk/internal";
+import {
+  download,
+  isOfStoredValue,
+  JsonScanner,
+  OPAQUE_MARKER,
+  piecesOf,
+  VALUES_HEADER,
+  type OpaqueValue,
+} from "@baton/sdk/internal";
 import type { FastifyRequest } from "fastify";
 
 import type { Operations } from "../../app/operations.ts";
@@ -44,37 +53,65 @@ export function inlineValues(app: HttpApp): void {
 export async function* inlined(request: FastifyRequest, text: string): AsyncGenerator<Uint8Array> {
   // Absent on public routes.
   const operations: Operations | undefined = request.operations;
-  // One encrypted value must not fail a list, or the confirmation of a change.
+  // One encrypted, lost or damaged value must not fail a list, or the confirmation of a change.
   const isIncidental =
     text.startsWith('{"items":') || request.routeOptions.url?.match(/\/(?:cancel|redrive)$/);
   const pieces = piecesOf(text).map((one) =>
     isIncidental && typeof one !== "string" && one.keyId !== "" ? one.text : one,
   );
   if (pieces.some((one) => typeof one !== "string" && (one.keyId !== "" || !operations))) {
-    const message = operations
-      ? "The request was carried out, but its response has an encrypted value. Set the client's option codec or BATON_CODEC_KEYS. To see the rest without keys, send the header Baton-Values: references."
-      : "The request was carried out, but this route cannot return a value that is encrypted or stored by reference.";
-    throw new AppError("opaque_value", message);
+    throw new AppError("opaque_value", `The request was carried out, but ${opaqueReason(request)}`);
   }
   let before = "";
-  for (const piece of pieces) {
-    if (typeof piece === "string") before += piece;
-    if (typeof piece === "string" || piece.stored === undefined) continue;
-    const scanner = new JsonScanner();
-    try {
-      for await (const part of download(partsOf(operations), piece.stored)) {
-        scanner.write(part);
-        if (before !== "") yield Buffer.from(before);
-        before = "";
-        // In JSON a line break is white space, but it would end a server-sent event.
-        yield part.includes(0x0a) || part.includes(0x0d)
-          ? part.map((byte) => Math.max(byte, 0x20))
-          : part;
+  try {
+    for (const piece of pieces) {
+      if (typeof piece === "string") before += piece;
+      else if (isIncidental && !(await isReadable(operations, piece))) before += piece.text;
+      else {
+        for await (const part of checkedParts(operations, piece)) {
+          if (before !== "") yield Buffer.from(before);
+          before = "";
+          // In JSON a line break is white space, but it would end a server-sent event.
+          yield part.includes(0x0a) || part.includes(0x0d)
+            ? part.map((byte) => Math.max(byte, 0x20))
+            : part;
+        }
       }
-      scanner.end();
-    } catch (error) {
-      throwAsOwn(error);
     }
+  } catch (error) {
+    throwAsOwn(error);
   }
   yield Buffer.from(before);
+}
+
+async function* checkedParts(
+  operations: Operations,
+  { stored }: OpaqueValue,
+): AsyncGenerator<Uint8Array> {
+  if (stored === undefined) return;
+  const scanner = new JsonScanner();
+  for await (const part of download(partsOf(operations), stored)) {
+    scanner.write(part);
+    yield part;
+  }
+  scanner.end();
+}
+
+/** Reads it once for nothing: damage shows only at its end, when a response could no longer leave it out. */
+async function isReadable(operations: Operations, value: OpaqueValue): Promise<boolean> {
+  try {
+    await finished(Readable.from(checkedParts(operations, value), { objectMode: false }).resume());
+    return true;
+  } catch (error) {
+    if (isOfStoredValue(error)) return false;
+    throw error;
+  }
+}
+
+function opaqueReason({ operations, routeOptions }: FastifyRequest): string {
+  if (operations === undefined)
+    return "this route cannot return a value that is encrypted or stored by reference.";
+  return routeOptions.url?.startsWith("/api/v1/live/")
+    ? "a run token cannot read an encrypted value. Read it in your backend, with a client that has the codec."
+    : "its response has an encrypted value. Set the client's option codec or BATON_CODEC_KEYS. To see the rest without keys, send the header Baton-Values: references.";
 }

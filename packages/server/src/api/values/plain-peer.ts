@@ -4,7 +4,7 @@ import {
   escapeFields,
   markedFields,
   opaqueValuesIn,
-  open,
+  openerFor,
   openFields,
   storedBytesOf,
   VALUES_HEADER,
@@ -48,6 +48,7 @@ export async function withValues<Response>(
     throw new AppError("opaque_value", message);
   }
   const opening = { store: partsOf(operations) };
+  const open = openerFor(response);
   await turns.run(() => openFields(fields, (one) => open(one, opening)), bytes).catch(throwAsOwn);
   return copy.response;
 }

@@ -96,9 +96,10 @@ export interface Quota {
   /** Jobs that wait, scheduled ones included. */
   readonly queuedMax?: number | undefined;
   readonly submitsPerSecond?: number | undefined;
+  readonly storedBytesMax?: number | undefined;
 }
 
-/** The namespaces that have quotas. */
+/** The namespaces that have quotas of jobs. */
 export async function quotaList(
   db: Db,
 ): Promise<readonly (Quota & { readonly namespaceId: number })[]> {
@@ -120,7 +121,8 @@ export async function quotaList(
 export async function quotaPut(db: Db, namespaceId: number, quota: Quota): Promise<void> {
   await db.query(sql`
     update baton.namespace
-       set queued_max = ${quota.queuedMax ?? null}, submits_per_second = ${quota.submitsPerSecond ?? null}
+       set queued_max = ${quota.queuedMax ?? null}, submits_per_second = ${quota.submitsPerSecond ?? null},
+           stored_bytes_max = ${quota.storedBytesMax ?? null}
      where id = ${namespaceId}`);
 }
 

@@ -1,9 +1,10 @@
 /** Keeps stored values for the jobs and runs whose payloads refer to them. */
-import { hasOpaque, opaqueValuesIn } from "@baton/sdk/internal";
+import { hasOpaque, opaqueValuesIn, PART_BYTES } from "@baton/sdk/internal";
 
-import { uuidArray } from "../../db/array-parameter.ts";
+import { isPermitted, type Caller, type Scope } from "../../base/scope.ts";
+import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { sql, type Statement } from "../../db/sql.ts";
 
 /** A payload of a job or run. */
 export interface Owned {
@@ -30,4 +31,49 @@ export function valuesOwn(db: Db, payloads: readonly Owned[]): Promise<unknown> 
       join baton.stored_value on stored_value.id = value_id and not is_abandoned
        for key share of stored_value
         on conflict do nothing`);
+}
+
+/**
+ * The condition that a row called `stored_value` is in a namespace, and open to a caller. One that is restricted to tasks gets the values
+ * of their jobs, and those that no job or run has. If it is a worker, it gets those of runs too, which functions read.
+ */
+export function isValueOf({
+  namespaceId,
+  caller,
+}: Pick<Scope, "namespaceId" | "caller">): Statement {
+  return sql`stored_value.namespace_id = ${namespaceId} and not stored_value.is_abandoned and ${isOfTasks(caller)}`;
+}
+
+function isOfTasks(caller: Caller): Statement {
+  if (caller.tasks === undefined) return sql`true`;
+  return sql`(
+    select case when bool_or(task = any(${[...caller.tasks]}::text[])) then true
+                when bool_or(is_run) then ${isPermitted(caller, "workers:connect")}::boolean
+                else count(task) = 0 end
+      from (select (select task from baton.lane
+                     where id = coalesce((select lane_id from baton.job where id = owner_id),
+                                         (select lane_id from baton.job_finished where id = owner_id limit 1))) as task,
+                   exists (select from baton.run where id = owner_id offset 0)
+                   or exists (select from baton.run_finished where id = owner_id offset 0) as is_run
+              from baton.value_owner
+             where value_id = stored_value.id) as owner)`;
+}
+
+/** The id of one of these values that the caller has not, or that lacks a part. */
+export async function valueUnusable(
+  db: Db,
+  scope: Scope,
+  values: readonly { readonly id: string; readonly bytes: number }[],
+): Promise<string | undefined> {
+  const partCounts = values.map(({ bytes }) => Math.max(1, Math.ceil(bytes / PART_BYTES)));
+  const [row] = await db.query<{ id: string }>(sql`
+    select id
+      from (select distinct id, part_count
+              from unnest(${uuidArray(values.map(({ id }) => id))}::uuid[],
+                          ${integerArray(partCounts)}::integer[]) as named(id, part_count)) as given
+     where not exists (select from baton.stored_value where stored_value.id = given.id and ${isValueOf(scope)})
+        or part_count > (select count(*) from baton.value_part where value_id = given.id and index < part_count)
+     order by id
+     limit 1`);
+  return row?.id;
 }

@@ -1,8 +1,11 @@
 /** Writes, reads and deletes the parts of stored values, in PostgreSQL or a bucket. Their list is always in PostgreSQL. */
-import { AppError } from "../../base/errors.ts";
+import { PART_BYTES } from "@baton/sdk/internal";
+
+import { AppError, valueNotFound } from "../../base/errors.ts";
 import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
+import { quotaExceeded } from "../../engine/dispatch/submit/quotas.ts";
 import { hasServerWithoutMessages } from "../../engine/store/old-server.ts";
 import * as store from "../store/stored-value.ts";
 import type { Bucket } from "./bucket.ts";
@@ -35,25 +38,28 @@ export class ValueStore {
     return !(await withRetry(this.#db, () => hasServerWithoutMessages(this.#db)));
   }
 
-  /** @throws AppError value_not_found, unavailable */
-  put(key: store.PartKey, data: Uint8Array, jobId: string | undefined): Promise<void> {
+  /** @throws AppError resource_exhausted, value_not_found, unavailable */
+  put(key: store.CallersPart, data: Uint8Array, jobId: string | undefined): Promise<void> {
     return this.#parts.run(async () => {
-      const isForBucket = this.#bucket !== undefined;
-      const begun = await this.#query((db) => store.partBegin(db, key, { jobId, isForBucket }));
-      if (begun === undefined) throw notFound(key);
-      if (begun.isStored) return;
+      const bytes = key.index * PART_BYTES + data.length;
+      const upload = { jobId, bytes, isForBucket: this.#bucket !== undefined };
+      const bytesMax = await this.#query((db) => store.valueQuotaExceeded(db, key, upload));
+      if (bytesMax !== undefined) throw quotaExceeded(`${bytesMax} bytes of stored values`);
+      const begun = await this.#query((db) => store.partBegin(db, key, upload));
+      if (begun?.isStored === true) return;
+      if (begun?.isOpen !== true) throw valueNotFound(key.id);
       const isInBucket = await this.#putObject(key, data, begun.hasOwner);
       await this.#query((db) => store.partInsert(db, key, isInBucket ? null : data));
     });
   }
 
   /** @returns undefined when the value has no such part @throws AppError value_not_found, unavailable */
-  get(key: store.PartKey): Promise<Uint8Array | undefined> {
+  get(key: store.CallersPart): Promise<Uint8Array | undefined> {
     return this.#parts.run(async () => {
       const found = await this.#query((db) => store.partFind(db, key));
       if (found !== null) return found;
       const object = await this.#requireBucket().get(objectKey(key));
-      if (object === undefined) throw notFound(key);
+      if (object === undefined) throw valueNotFound(key.id);
       return object;
     });
   }
@@ -111,9 +117,4 @@ export class ValueStore {
 
 export function objectKey({ namespaceId, id, index }: store.PartKey): string {
   return `${namespaceId}/${id}/${index}`;
-}
-
-export function notFound({ id }: Pick<store.PartKey, "id">): AppError {
-  const message = `The stored value ${id} is not in this namespace, or is incomplete.`;
-  return new AppError("value_not_found", message, { valueId: id });
 }

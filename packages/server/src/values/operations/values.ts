@@ -1,14 +1,16 @@
-/** The parts of stored values. An id cannot be guessed, so a caller knows only those of payloads that it may read. */
+/** The parts of stored values. Their statements keep a caller to its tasks: see `isValueOf`. */
 import { PART_BYTES } from "@baton/sdk/internal";
 
-import { AppError } from "../../base/errors.ts";
+import { AppError, valueNotFound } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { operation, stream } from "../../base/operation.ts";
 import { isPermitted, type Permission, type Scope } from "../../base/scope.ts";
-import { notFound, type ValueStore } from "../dispatch/value-store.ts";
+import type { Quotas } from "../../engine/dispatch/submit/quotas.ts";
+import type { ValueStore } from "../dispatch/value-store.ts";
 
 export interface Context extends Scope {
   readonly values: ValueStore;
+  readonly quotas: Quotas;
   readonly payloadBytesMax: number;
   readonly valueBytesMax: number;
 }
@@ -39,7 +41,7 @@ export const VALUES = {
     }),
   }),
 
-  /** @throws AppError invalid_argument, payload_too_large, unavailable */
+  /** @throws AppError invalid_argument, payload_too_large, resource_exhausted, value_not_found, unavailable */
   valuePartPut: operation({
     ...OF_PART,
     permission: "none",
@@ -50,7 +52,7 @@ export const VALUES = {
         : anyOf(scope, "jobs:submit", "runs:start", "runs:change", "workers:connect"),
     namespace: "created",
     run: async (context: Context, { id, index, data, jobId }: NewPart): Promise<void> => {
-      const { values, namespaceId, valueBytesMax: bytesMax } = context;
+      const { values, quotas, namespaceId, caller, valueBytesMax: bytesMax } = context;
       checkPart({ id, index });
       if (data.length > PART_BYTES || !isUuid(jobId ?? id)) {
         const message = `A part has at most ${PART_BYTES} bytes, and its jobId is a UUID.`;
@@ -64,7 +66,11 @@ export const VALUES = {
         const message = `While a server of an earlier release runs, a payload has at most ${context.payloadBytesMax} bytes.`;
         throw new AppError("payload_too_large", message);
       }
-      await values.put({ namespaceId, id, index }, data, jobId);
+      // Such a caller has no other use for a value than a submit, which would be refused.
+      if (anyOf(context, "runs:start", "runs:change", "workers:connect").length > 0)
+        await quotas.requireRoom(namespaceId);
+      const isWorker = isPermitted(caller, "workers:connect");
+      await values.put({ namespaceId, caller, id, index }, data, isWorker ? jobId : undefined);
     },
   }),
 
@@ -74,10 +80,10 @@ export const VALUES = {
     permission: "none",
     alsoNeeds: (scope) => anyOf(scope, "payloads:read", "workers:connect"),
     namespace: "existing",
-    run: async ({ values, namespaceId }: Context, part: Part): Promise<Uint8Array> => {
+    run: async ({ values, namespaceId, caller }: Context, part: Part): Promise<Uint8Array> => {
       checkPart(part);
-      const data = await values.get({ ...part, namespaceId });
-      if (data === undefined) throw notFound(part);
+      const data = await values.get({ ...part, namespaceId, caller });
+      if (data === undefined) throw valueNotFound(part.id);
       return data;
     },
   }),
@@ -88,13 +94,13 @@ export const VALUES = {
     permission: "payloads:read",
     namespace: "existing",
     run: async function* (
-      { values, namespaceId }: Context,
+      { values, namespaceId, caller }: Context,
       id: string,
     ): AsyncGenerator<Uint8Array> {
       checkPart({ id, index: 0 });
       for (let index = 0; ; index += 1) {
-        const data = await values.get({ namespaceId, id, index });
-        if (data === undefined && index === 0) throw notFound({ id });
+        const data = await values.get({ namespaceId, caller, id, index });
+        if (data === undefined && index === 0) throw valueNotFound(id);
         if (data === undefined) return;
         yield data;
       }

@@ -1,12 +1,18 @@
 /** Stored values and their parts. */
+import type { Caller } from "../../base/scope.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { sql, type Statement } from "../../db/sql.ts";
+import { isValueOf } from "../../engine/store/value-owner.ts";
 
 export interface PartKey {
   readonly namespaceId: number;
   readonly id: string;
   readonly index: number;
+}
+
+export interface CallersPart extends PartKey {
+  readonly caller: Caller;
 }
 
 /** A part is read in rows of this size. As one row of hex, the driver allocates about ten times its size. */
@@ -28,35 +34,80 @@ const RUN_STILL_REFERS = sql`
                  union all select changes::text from baton.run_step where run_id = run.id) as own(payload)
      where strpos(payload, value_id::text) > 0)`;
 
+interface Upload {
+  /** Of the job whose handler makes the value. */
+  readonly jobId: string | undefined;
+  /** Up to the end of this part. */
+  readonly bytes: number;
+  readonly isForBucket: boolean;
+}
+
+interface Begun {
+  readonly isStored: boolean;
+  readonly hasOwner: boolean;
+  /** The value takes the part. */
+  readonly isOpen: boolean;
+}
+
 /**
- * Announces a part. The live job with the id `jobId` and its run become owners.
- *
- * @returns undefined when the id is taken
+ * Announces a part. The live job with the id `jobId` and its run become owners. A value that has owners takes parts only from the job
+ * that is making it, and one of another namespace takes none.
  */
 export async function partBegin(
   db: Db,
-  { namespaceId, id, index }: PartKey,
-  { jobId, isForBucket }: { readonly jobId: string | undefined; readonly isForBucket: boolean },
-): Promise<{ readonly isStored: boolean; readonly hasOwner: boolean } | undefined> {
-  const [row] = await db.query<{ isStored: boolean; hasOwner: boolean }>(sql`
-    with value as (
-      insert into baton.stored_value as old (id, namespace_id, object_count)
-      values (${id}, ${namespaceId}, ${isForBucket ? index + 1 : 0})
+  part: CallersPart,
+  { jobId, bytes, isForBucket }: Upload,
+): Promise<Begun | undefined> {
+  const { namespaceId, id, index } = part;
+  const [row] = await db.query<Begun>(sql`
+    with owner as (
+      select unnest(array_remove(array[job.id, job.run_id], null)) as id from ${liveJob(part, jobId)}
+    ), value as (
+      insert into baton.stored_value as old (id, namespace_id, object_count, bytes, is_input)
+      values (${id}, ${namespaceId}, ${isForBucket ? index + 1 : 0}, ${bytes}, ${jobId === undefined})
           on conflict (id) do update
-         set object_count = greatest(old.object_count, excluded.object_count), written_at = excluded.written_at
+         set object_count = greatest(old.object_count, excluded.object_count), bytes = greatest(old.bytes, excluded.bytes),
+             written_at = excluded.written_at
        where old.namespace_id = excluded.namespace_id and not old.is_abandoned
+         and (not exists (select from baton.value_owner where value_id = old.id)
+              or not old.is_input
+                 and exists (select from baton.value_owner join owner on owner.id = owner_id
+                              where value_id = old.id and owner_id = ${jobId ?? null}::uuid))
       returning id
-    ), owner as (
-      select unnest(array_remove(array[job.id, job.run_id], null)) as id
-        from baton.job join baton.lane on lane.id = job.lane_id
-       where job.id = ${jobId ?? null}::uuid and lane.namespace_id = ${namespaceId}
     ), owned as (
       insert into baton.value_owner (value_id, owner_id) select value.id, owner.id from value, owner on conflict do nothing
     )
-    select exists (select from baton.value_part where value_id = value.id and index = ${index}) as "isStored",
-           exists (select from owner) as "hasOwner"
-      from value`);
+    select exists (select from baton.value_part join baton.stored_value on stored_value.id = value_id
+                    where value_id = ${id} and index = ${index} and ${isValueOf(part)}) as "isStored",
+           exists (select from owner) as "hasOwner",
+           exists (select from value) as "isOpen"`);
   return row;
+}
+
+/** A relation `job` with the job of this id, if it is live and of the caller's tasks. */
+function liveJob(
+  { namespaceId, caller: { tasks } }: CallersPart,
+  jobId: string | undefined,
+): Statement {
+  return sql`baton.job join baton.lane on lane.id = job.lane_id
+       where job.id = ${jobId ?? null}::uuid and lane.namespace_id = ${namespaceId}
+         and ${tasks === undefined ? sql`true` : sql`lane.task = any(${[...tasks]}::text[])`}`;
+}
+
+/** The quota of bytes that a value would exceed by growing to this size. What a live job makes exceeds none. */
+export async function valueQuotaExceeded(
+  db: Db,
+  part: CallersPart,
+  { jobId, bytes }: Pick<Upload, "jobId" | "bytes">,
+): Promise<number | undefined> {
+  const [row] = await db.query<{ bytesMax: number }>(sql`
+    select stored_bytes_max as "bytesMax"
+      from baton.namespace
+     where id = ${part.namespaceId}
+       and case when stored_bytes_max is null or exists (select from ${liveJob(part, jobId)}) then false
+                else stored_bytes_max < (select ${bytes}::integer + coalesce(sum(bytes), 0) from baton.stored_value
+                                          where namespace_id = ${part.namespaceId} and id <> ${part.id}) end`);
+  return row?.bytesMax;
 }
 
 /**
@@ -76,18 +127,16 @@ export async function partInsert(
 }
 
 /** @returns null when it is in the bucket */
-export async function partFind(
-  db: Db,
-  { namespaceId, id, index }: PartKey,
-): Promise<Buffer | null | undefined> {
+export async function partFind(db: Db, part: CallersPart): Promise<Buffer | null | undefined> {
+  const { id, index, caller } = part;
   const slices = await db.query<{ bytes: number | null; start: number; text: string }>(
     sql`
     select octet_length(data) as bytes, start, encode(substr(data, start + 1, ${SLICE_BYTES}::integer), 'base64') as text
       from baton.value_part
      cross join generate_series(0, greatest(octet_length(data) - 1, 0), ${SLICE_BYTES}::integer) as start
      where value_id = ${id} and index = ${index}
-       and exists (select from baton.stored_value where id = ${id} and namespace_id = ${namespaceId} and not is_abandoned)`,
-    "value_part_find",
+       and exists (select from baton.stored_value where id = ${id} and ${isValueOf(part)})`,
+    caller.tasks === undefined ? "value_part_find" : "value_part_find_of_tasks",
   );
   const bytes = slices[0]?.bytes;
   if (typeof bytes !== "number") return bytes;

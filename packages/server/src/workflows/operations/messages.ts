@@ -9,6 +9,7 @@ import type { Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import { requireValues } from "../../engine/dispatch/require-values.ts";
 import { replyHint } from "../domain/messages/mailbox.ts";
 import {
   addressNotFound,
@@ -117,14 +118,17 @@ async function ask(
 
 /** @param beforeCommit is called while the run is locked, and so cannot reply */
 async function send(
-  { db, runs, announce, addressQueues }: WorkflowContext,
+  context: WorkflowContext,
   delivery: Delivery,
   requestId: string | undefined,
   beforeCommit?: (message: MessageRow) => void,
 ): Promise<MessageRow> {
+  const { db, runs, announce, addressQueues } = context;
   const { namespaceId, to, payload } = delivery;
+  const payloads = [payload, startOf(to)?.input ?? ""];
   const address = typeof to === "string" ? `${namespaceId} ${to}` : keyHashOf(namespaceId, to);
   const write = async (isRepeat: boolean): Promise<MessageRow> => {
+    await requireValues(db, context, payloads);
     const { message, effects } = await atAddress(db, async (tx) => {
       const sent = await sendMessage(tx, runs, delivery);
       const items = [{ id: sent.message.run_id }];

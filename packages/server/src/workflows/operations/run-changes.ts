@@ -10,6 +10,7 @@ import { checkReason } from "../../engine/domain/check-spec.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import { requireValues } from "../../engine/dispatch/require-values.ts";
 import { approvedStep } from "../domain/approvals/approval-link.ts";
 import { decisionText } from "../domain/approvals/approvers.ts";
 import type { RetryPlanView } from "../domain/run-view.ts";
@@ -100,7 +101,8 @@ export const RUN_CHANGES = {
       requestId?: RequestId,
     ) => {
       const { db, namespaceId, caller: by } = context;
-      const send = (): Promise<void> => {
+      const send = async (): Promise<void> => {
+        await requireValues(db, context, [payload]);
         const signal = { signal: name, payload: readJson(payload), id, error, execution, by };
         return withRequestId(db, { namespaceId, requestId }, () =>
           apply(context, runId, changeRun, { kind: "signalled", ...signal }, requestId),
@@ -114,12 +116,15 @@ export const RUN_CHANGES = {
   /** Begins the run anew, whatever its state is. @param input JSON text; absent: its own */
   runRestart: operation({
     ...CHANGES_RUN,
-    run: (
+    run: async (
       context: WorkflowContext,
       runId: string,
       input: string | undefined,
       options?: RestartOptions,
-    ) => apply(context, runId, restartRun, { input, ...options, by: context.caller }),
+    ) => {
+      await requireValues(context.db, context, [input ?? ""]);
+      return apply(context, runId, restartRun, { input, ...options, by: context.caller });
+    },
   }),
   /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError change_refused */
   runRetry: operation({
@@ -152,8 +157,14 @@ export const RUN_CHANGES = {
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
   runRerun: operation({
     ...CHANGES_RUN,
-    run: (context: WorkflowContext, runId: string, step: string, input: string | undefined) =>
-      apply(
+    run: async (
+      context: WorkflowContext,
+      runId: string,
+      step: string,
+      input: string | undefined,
+    ) => {
+      await requireValues(context.db, context, [input ?? ""]);
+      return apply(
         context,
         runId,
         repairRun,
@@ -163,7 +174,8 @@ export const RUN_CHANGES = {
           input: input === undefined ? undefined : readJson(input),
         }),
         context.caller,
-      ),
+      );
+    },
   }),
   /** Goes on as if a step had succeeded without an output. @throws AppError step_not_found */
   runSkip: operation({

@@ -14,6 +14,7 @@ import { untidyRunOptions } from "../../engine/domain/check-options.ts";
 import { checkRunOptions } from "../../engine/domain/check-spec.ts";
 import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
 import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
+import { requireValues } from "../../engine/dispatch/require-values.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
@@ -148,6 +149,7 @@ async function prepareRuns(
   const finding = requests.map(async ({ spec: request, index }) => {
     try {
       refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
+      await requireValues(db, context, [request.input]);
       const program = presumed ?? (await programOfCall(request));
       const subject = `A run of ${JSON.stringify(program.workflow)}`;
       context.untidy.tolerate(subject, untidyRunOptions(request));

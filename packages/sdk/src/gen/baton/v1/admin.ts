@@ -209,7 +209,11 @@ export interface Quota {
     | number
     | undefined;
   /** Submitted jobs per second and server. */
-  submitsPerSecond?: number | undefined;
+  submitsPerSecond?:
+    | number
+    | undefined;
+  /** Bytes of stored values. Results count, but are never refused. */
+  storedBytesMax?: number | undefined;
 }
 
 function createBaseListQueuesRequest(): ListQueuesRequest {
@@ -2163,7 +2167,7 @@ export const Namespace: MessageFns<Namespace> = {
 };
 
 function createBaseQuota(): Quota {
-  return { queuedMax: undefined, runningMax: undefined, submitsPerSecond: undefined };
+  return { queuedMax: undefined, runningMax: undefined, submitsPerSecond: undefined, storedBytesMax: undefined };
 }
 
 export const Quota: MessageFns<Quota> = {
@@ -2176,6 +2180,9 @@ export const Quota: MessageFns<Quota> = {
     }
     if (message.submitsPerSecond !== undefined) {
       writer.uint32(24).int64(message.submitsPerSecond);
+    }
+    if (message.storedBytesMax !== undefined) {
+      writer.uint32(32).int64(message.storedBytesMax);
     }
     return writer;
   },
@@ -2217,6 +2224,14 @@ export const Quota: MessageFns<Quota> = {
             message.submitsPerSecond = longToNumber(reader.int64());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.storedBytesMax = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2237,6 +2252,7 @@ export const Quota: MessageFns<Quota> = {
     message.queuedMax = object.queuedMax ?? undefined;
     message.runningMax = object.runningMax ?? undefined;
     message.submitsPerSecond = object.submitsPerSecond ?? undefined;
+    message.storedBytesMax = object.storedBytesMax ?? undefined;
     return message;
   },
 };

@@ -17,20 +17,25 @@ export function createCommand(): Command {
     .option("--queued-max <count>", "jobs that wait, scheduled ones included", count)
     .option("--running-max <count>", "jobs that run at the same time", count)
     .option("--submits-per-second <count>", "submitted jobs per second and server", count)
+    .option("--stored-bytes-max <bytes>", "bytes of stored values", count)
     .addOption(
       new Option("--none", "remove all quotas").conflicts([
         "queuedMax",
         "runningMax",
         "submitsPerSecond",
+        "storedBytesMax",
       ]),
     )
     .action(async (flags: ClientFlags & Partial<Quota> & { readonly none?: true }) => {
-      const { queuedMax, runningMax, submitsPerSecond } = flags;
-      if (!flags.none && (queuedMax ?? runningMax ?? submitsPerSecond) === undefined) {
+      const { queuedMax, runningMax, submitsPerSecond, storedBytesMax } = flags;
+      if (
+        !flags.none &&
+        (queuedMax ?? runningMax ?? submitsPerSecond ?? storedBytesMax) === undefined
+      ) {
         throw usageError("Expected a quota such as --queued-max, or --none to remove all quotas.");
       }
       const quota = await useClient(flags, (client) =>
-        client.setQuota({ queuedMax, runningMax, submitsPerSecond }),
+        client.setQuota({ queuedMax, runningMax, submitsPerSecond, storedBytesMax }),
       );
       if (flags.json) return writeView(quota);
       await writeLine(
@@ -38,6 +43,7 @@ export function createCommand(): Command {
           ["waiting jobs", String(quota.queuedMax ?? "no quota")],
           ["running jobs", String(quota.runningMax ?? "no quota")],
           ["submits per second", String(quota.submitsPerSecond ?? "no quota")],
+          ["stored bytes", String(quota.storedBytesMax ?? "no quota")],
         ]),
       );
     });

@@ -89,6 +89,7 @@ describe("bulk changes, quotas and approval links", () => {
     assert.deepEqual(JSON.parse(stdout), {
       queuedMax: null,
       runningMax: 5,
+      storedBytesMax: null,
       submitsPerSecond: null,
     });
   });

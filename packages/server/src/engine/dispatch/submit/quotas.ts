@@ -68,7 +68,7 @@ export class Quotas {
     if (use === undefined) return submit();
     // Of the jobs that were submitted since the last count, many may have run.
     if (isFull(use, jobCount)) await this.#count(use);
-    if (isFull(use, jobCount)) throw exceeded(`${use.quota.queuedMax} waiting jobs`);
+    if (isFull(use, jobCount)) throw queueFull(use);
     takeTokens(use, jobCount);
     use.submittedCount += jobCount;
     use.openCount += jobCount;
@@ -77,6 +77,13 @@ export class Quotas {
     } finally {
       use.openCount -= jobCount;
     }
+  }
+
+  /** @throws AppError resource_exhausted if no more job may wait */
+  async requireRoom(namespaceId: number): Promise<void> {
+    const use = this.#uses.get(namespaceId);
+    if (use !== undefined && isFull(use, 1)) await this.#count(use);
+    if (use !== undefined && isFull(use, 1)) throw queueFull(use);
   }
 
   #count(use: Use): Promise<void> {
@@ -126,11 +133,15 @@ function takeTokens(use: Use, jobCount: number): void {
   const refilled = use.tokens + ((nowMs - use.filledAtMs) * submitsPerSecond) / 1_000;
   use.tokens = Math.min(submitsPerSecond, refilled);
   use.filledAtMs = nowMs;
-  if (use.tokens < 1) throw exceeded(`${submitsPerSecond} submitted jobs per second`);
+  if (use.tokens < 1) throw quotaExceeded(`${submitsPerSecond} submitted jobs per second`);
   use.tokens -= jobCount;
 }
 
-function exceeded(what: string): AppError {
+function queueFull({ quota }: Use): AppError {
+  return quotaExceeded(`${quota.queuedMax} waiting jobs`);
+}
+
+export function quotaExceeded(what: string): AppError {
   return new AppError(
     "resource_exhausted",
     `This namespace has reached its quota of ${what}. Try again later.`,

@@ -17,6 +17,7 @@ import { withinMs, withRetry } from "../../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { hasKey } from "../../domain/new-job.ts";
 import { valuesOwn, refersToValues } from "../../store/value-owner.ts";
+import { requireValues } from "../require-values.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { enqueueAgain } from "../../transactions/enqueue-keyed.ts";
 import { enqueuePlain } from "../../transactions/enqueue.ts";
@@ -84,7 +85,7 @@ export class Submissions {
 
   /** Accepts 1 to BULK_JOBS_MAX jobs, all or none. @see Operations.submit */
   async submit(
-    { namespaceId, caller: { tasks: callerTasks } }: Scope,
+    scope: Scope,
     specs: readonly JobSpec[],
     unread: readonly BadJob[] = [],
     requestId?: RequestId,
@@ -93,7 +94,7 @@ export class Submissions {
     // The time to make new lanes and to wait for other batches counts too: each may take as long by itself.
     try {
       return await withinMs(
-        this.#submit(namespaceId, specs, unread, { caller, callerTasks, requestId }),
+        this.#submit(scope, specs, unread, { caller, callerTasks: scope.caller.tasks, requestId }),
         DATABASE_WAIT_MS_MAX,
       );
     } finally {
@@ -108,14 +109,21 @@ export class Submissions {
   }
 
   async #submit(
-    namespaceId: number,
+    scope: Scope,
     specs: readonly JobSpec[],
     unread: readonly BadJob[],
     from: Pick<SubmitCall, "caller" | "callerTasks" | "requestId">,
   ): Promise<readonly SubmitResult[]> {
-    const jobs = await this.#options.check.admit(namespaceId, specs, unread);
+    const jobs = await this.#options.check.admit(scope.namespaceId, specs, unread);
     const { db } = this.#options;
-    if (refersToValues(jobs)) await withRetry(db, async () => valuesOwn(db, jobs));
+    if (refersToValues(jobs)) {
+      await requireValues(
+        db,
+        scope,
+        jobs.map(({ input }) => input),
+      );
+      await withRetry(db, async () => valuesOwn(db, jobs));
+    }
     const way = this.#wayOf(specs, jobs);
     return new Promise((resolve, reject) => {
       way.add({ jobs, ...from, resolve, reject }, jobs.length, bytesOf(specs));

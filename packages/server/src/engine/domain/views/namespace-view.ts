@@ -10,6 +10,6 @@ export type NamespaceView = View<typeof Namespace>;
 
 const quota = optional(Type.Integer({ minimum: 1 }));
 export const Quota = Type.Object(
-  { queuedMax: quota, runningMax: quota, submitsPerSecond: quota },
+  { queuedMax: quota, runningMax: quota, submitsPerSecond: quota, storedBytesMax: quota },
   { additionalProperties: false },
 );
