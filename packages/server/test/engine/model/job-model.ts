@@ -158,7 +158,11 @@ export class JobModel {
 
   lease(queues: readonly number[], workers: readonly number[]): readonly ModelJob[] {
     const open = queues.filter((queue) => !this.paused.has(queue));
-    const leased = this.ready(open).slice(0, workers.length);
+    const leased = this.ready(open)
+      .filter(
+        ({ startBy = Infinity, finishBy = Infinity }) => Math.min(startBy, finishBy) > this.nowMs,
+      )
+      .slice(0, workers.length);
     leased.forEach((job, index) => {
       job.state = "running";
       job.attempt += 1;

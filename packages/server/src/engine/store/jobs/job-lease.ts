@@ -372,6 +372,8 @@ export async function jobLeaseProbe(tx: Db, jobIds: readonly string[]): Promise<
 const isReady = sql`job.lane_id = open_lane.id
                   and job.is_in_line
                   and job.state = 'queued'
+                  -- After an outage, the sweep may not have ended it yet.
+                  and (least(job.start_by, job.finish_by) <= baton.clock()) is not true
                   and (- job.priority, job.queue_position) >= (open_lane.urgency::smallint, open_lane.position)`;
 
 /** The jobs that a worker holds, and how large their inputs are. */
