@@ -31,7 +31,7 @@ describe("the effects of a graph", () => {
   it("keep the key and the job of a step in doubt, as the plan of the retry says", async () => {
     bench.doubted = ["b"];
     const runId = await bench.start({ steps: SAGA });
-    assert.deepEqual(await endOf(runId), ["failed", "compensation_failed", "b in_doubt"]);
+    assert.deepEqual(await endOf(runId), ["failed", "Error", "b in_doubt"]);
     const plan = await bench.operations.runRetryPlan(runId);
 
     assert.deepEqual(await retry(runId), SUCCEEDED);
@@ -82,7 +82,7 @@ describe("the effects of a graph", () => {
       ["z"],
     );
     await bench.operations.runSignal(runId, { name: "paid", payload: "7", id: undefined });
-    assert.deepEqual(await endOf(runId), ["failed", "compensation_failed", "all[0] in_doubt"]);
+    assert.deepEqual(await endOf(runId), ["failed", "branches_failed", "all[0] in_doubt"]);
 
     assert.deepEqual(await retry(runId), ["failed", "Error"]);
     assert.deepEqual(await retry(runId), SUCCEEDED);
@@ -140,7 +140,7 @@ describe("the effects of a graph", () => {
     assert.deepEqual(await states(), ["succeeded", "succeeded", "running"]);
   });
 
-  it("are undone after repeated cancels, the interrupted step too", async () => {
+  it("are undone after repeated cancels, and the interrupted step does not run again", async () => {
     bench.held.set("b", undefined);
     const runId = await bench.start({ steps: SAGA, finally: { last: job("last") } });
     await running("b");
@@ -148,9 +148,8 @@ describe("the effects of a graph", () => {
     await bench.operations.runCancel(runId, undefined);
     await bench.held.get("b")?.("cancelled");
 
-    assert.deepEqual(await endOf(runId), ["cancelled", "run_cancelled"]);
-    assert.deepEqual(bench.ran, ["a", "b", "b", "undo b", "undo a", "last"]);
-    assert.deepEqual(keysOf("b"), [0, 0]);
+    assert.deepEqual(await endOf(runId), ["cancelled", "run_cancelled", "b in_doubt"]);
+    assert.deepEqual(bench.ran, ["a", "b", "undo a", "last"]);
   });
 
   it("are named after a forced cancel, and can be undone one by one", async () => {
@@ -251,7 +250,7 @@ describe("the effects of a graph", () => {
     await bench.held.get("b")?.("succeeded");
     assert.deepEqual(await endOf(runId), [
       "failed",
-      "compensation_failed",
+      "owner_failed",
       "a not_compensated",
       "b in_doubt",
     ]);

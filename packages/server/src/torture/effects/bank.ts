@@ -95,8 +95,8 @@ function* runFaults(
   }
   for (const id of paid)
     if (!charges.some((one) => one.id === id)) yield `succeeded without its effect: ${id}`;
-  if (hasFailed && run.unresolvedKeys.length > 0 && run.errorCode !== "compensation_failed")
-    yield `unresolved steps not reported: ${run.errorCode}`;
+  if (run.errorCode === "compensation_failed" && run.unresolvedKeys.length === 0)
+    yield "failed compensation not named";
   for (const [name, payloads] of Object.entries(read))
     if (payloads.some((payload, index) => payload !== index + 1))
       yield `signal lost or repeated: ${name} was read as ${payloads.join()}`;

@@ -6,7 +6,7 @@
  * none can go on or its budget is spent. Nothing but the states of steps says what is left to do, so any later decision can do it.
  */
 import type { JobError } from "../../engine/domain/job.ts";
-import { advanceRun, close, withUnresolved } from "./decider/advance-run.ts";
+import { advanceRun, close } from "./decider/advance-run.ts";
 import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
 import { begin } from "./decider/begin.ts";
@@ -114,7 +114,7 @@ export function decideBroken(
     run.state.abandoned = [...(run.state.abandoned ?? []), ...(run.state.unresolved ?? [])];
     delete run.state.undo;
   }
-  run.end = withUnresolved(run, { state: "failed", output: undefined, error });
+  run.end = { state: "failed", output: undefined, error };
   return run.result();
 }
 

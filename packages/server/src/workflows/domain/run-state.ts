@@ -180,10 +180,8 @@ export interface Keys {
 /** Work with a compensation that may have had its effect, and has no result. */
 export interface Doubt extends Place {
   readonly message: string;
-  /** The row of the undo log that runs it again. Absent: it can only be dismissed. */
+  /** The row of the undo log that runs it again, if an operator asks for that. Absent: it can only be dismissed. */
   readonly entry?: number | undefined;
-  /** The run has interrupted it, and runs it again before it compensates. */
-  isDue?: boolean;
   /** Of work that was reset while it ran: the doubt ends when this many ends of that execution say that nothing was done. */
   awaited?: { readonly step: number; count: number };
 }

@@ -70,14 +70,7 @@ export function close(run: RunDraft): void {
   const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
   // As a failure it reaches `onFailure` and notifications. A forced cancel stays `cancelled`.
   const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
-  run.end = error === undefined ? withUnresolved(run, end) : { state, output: undefined, error };
-}
-
-/** Steps in doubt, and those that a restart has left, change only the error. */
-export function withUnresolved({ state }: RunDraft, end: RunEnd): RunEnd {
-  if (state.unresolvedCount === undefined || end.state === "succeeded") return end;
-  const message = `${unresolvedText(state)} The run ended because: ${end.error?.message}`;
-  return { ...end, error: { code: COMPENSATION_FAILED, message } };
+  run.end = error === undefined ? end : { state, output: undefined, error };
 }
 
 function outputOf({ program, values }: RunDraft): string {

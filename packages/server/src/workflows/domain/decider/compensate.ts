@@ -105,15 +105,13 @@ export function rememberChild(
 
 /** Starts the next compensation of a run that does not succeed. @returns whether there was one */
 export function compensateNext(run: RunDraft): boolean {
-  const { undo: log, doubts = {}, isForced } = run.state;
+  const { undo: log, isForced } = run.state;
   if (log === undefined) return false;
   withdrawEntry(run, log);
-  const due = isForced === true ? undefined : Object.values(doubts).findLast(({ isDue }) => isDue);
-  if (due === undefined && log.count + log.again.length === 0) return false;
+  if (log.count + log.again.length === 0) return false;
   log.undone ??= [];
   if (isForced === true) return false;
-  delete due?.isDue;
-  startEntry(run, due?.entry ?? log.again.pop() ?? --log.count);
+  startEntry(run, log.again.pop() ?? --log.count);
   return true;
 }
 
@@ -284,11 +282,13 @@ export function hasLeftovers({ undo: log }: Partial<RunState>): boolean {
   return count > 0 || log.running !== undefined;
 }
 
-/** Whether a run has ended with unresolved steps, none of which holds up a retry. */
+/** Whether a run has ended with unresolved steps, none of which stops its parent. */
 export function hasOnlyDoubts(
   { unresolved = [] }: RunNotices,
   errorCode: string | undefined,
 ): boolean {
   if (unresolved.length === 0 || errorCode === CHILD_COMPENSATION_FAILED) return false;
+  if (errorCode !== COMPENSATION_FAILED) return true;
+  // Schema 0139 gave that code to every run with unresolved steps.
   return unresolved.every(({ reason, canUndo }) => reason === "in_doubt" || !canUndo);
 }

@@ -31,12 +31,10 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
   keepJobId(run, key, ended);
   if (ended.state === "succeeded") return void delete state.doubts?.[key];
   if (ended.isInDoubt !== true || !run.graph.compensations.has(step)) return;
-  const isStopped = run.isStopped(step) || state.forks[step]?.isStopping === true;
-  addDoubt(run, place, () => {
-    const entry = saveRedo(run, place, ended.branch);
-    const isDue = entry !== undefined && isStopped && ended.state === "cancelled";
-    return { message: cutText(errorOf(ended).message, MESSAGE_CHARACTERS_MAX), entry, isDue };
-  });
+  addDoubt(run, place, () => ({
+    message: cutText(errorOf(ended).message, MESSAGE_CHARACTERS_MAX),
+    entry: saveRedo(run, place, ended.branch),
+  }));
 }
 
 export function doubtChild(run: RunDraft, place: Place, { hasOnlyDoubts, childId }: Ended): void {

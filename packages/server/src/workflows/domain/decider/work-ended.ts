@@ -1,7 +1,7 @@
 /** What the end of a job or a child run means for its step. */
 import type { Ended } from "../decision.ts";
 import { errorOf, failAttempt, timeOut } from "./attempts.ts";
-import { compensationEnded, stopForLeftovers, succeed } from "./compensate.ts";
+import { COMPENSATION_FAILED, compensationEnded, stopForLeftovers, succeed } from "./compensate.ts";
 import { doubtEnded, lateEnded } from "./doubts.ts";
 import { branchEnded } from "./fork.ts";
 import type { RunDraft } from "./run-draft.ts";
@@ -9,8 +9,8 @@ import type { RunDraft } from "./run-draft.ts";
 export function workEnded(run: RunDraft, told: Ended): void {
   // For its parent, a child that is only in doubt has failed or was cancelled like any other.
   const code = told.state === "cancelled" ? "run_cancelled" : "run_failed";
-  const ended =
-    told.hasOnlyDoubts === true && told.error ? { ...told, error: { ...told.error, code } } : told;
+  const hasLostCode = told.hasOnlyDoubts === true && told.error?.code === COMPENSATION_FAILED;
+  const ended = hasLostCode ? { ...told, error: { ...told.error, code } } : told;
   const step = run.runningStep(ended.step);
   if (step === undefined) return lateEnded(run, ended);
   const { dialect } = run.facts;

@@ -66,6 +66,7 @@ export interface RecordHead {
   readonly error?: JobError | undefined;
   readonly isUndoable?: boolean | undefined;
   readonly compensates?: string | undefined;
+  readonly codeVersion?: string | undefined;
   readonly round?: number | undefined;
   readonly isInDoubt?: boolean | undefined;
   readonly isAdded?: boolean | undefined;

@@ -52,14 +52,14 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   setUnresolved(state, [...unresolved, ...(own.carried ?? [])]);
   const { state: outcome, error } = causeOf(run, end, steps.get(FAILURE));
   own.ended = { state: outcome, error: error && { code: error.code, message: error.message } };
-  if (state.unresolvedCount === undefined)
-    return void (run.end = { ...end, state: outcome, error });
   if (end.state === "succeeded") {
     // The run gives up its output when an operator reopens it.
-    if (!steps.has(OUTPUT))
+    if (state.unresolvedCount !== undefined && !steps.has(OUTPUT))
       run.append({ name: OUTPUT, kind: "step", state: "succeeded", output: end.output });
     return;
   }
+  if (unresolved.every(({ reason }) => reason !== COMPENSATION_FAILED))
+    return void (run.end = { ...end, state: outcome, error });
   const isKnown = end.error?.code === COMPENSATION_FAILED;
   const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
   run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message } };
