@@ -86,6 +86,7 @@ class SimulatedJob:
 
     connection, result_bytes_max, log = 1, 1024 * 1024, logging.getLogger()
     stop_reason, has_lease, has_streams, is_draining = None, True, False, False
+    code_version = None
 
     def __init__(self, worker, event):
         self.worker, self.run_id, self.number = worker, event["runId"], event["job"]

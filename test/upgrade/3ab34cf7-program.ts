@@ -8,7 +8,9 @@ import {
   StepFailed,
   task,
   workflow,
+  type FunctionStepOptions,
   type Middleware,
+  type RaceResult,
   type StepContext,
   type WorkflowContext,
 } from "@baton/sdk";
@@ -62,3 +64,19 @@ await client.enqueue(ship, "a", { debounce: { key: "a", delay: "30s" } });
 (await (await client.runs.start(order, { id: "a" })).result()) satisfies string;
 await client.webhooks.put({ name: "a", scheme: "stripe", secrets: ["a"], task: "ship" });
 await createOutbox(pool).relay({ signal: AbortSignal.timeout(1) });
+
+// oxlint-disable-next-line typescript/unbound-method -- As users write it.
+export const runs = (ids: string[]) => Promise.all(ids.map(client.runs.get));
+export const waiting: Parameters<WorkflowContext["waitFor"]>[1] = { timeout: "1h" };
+export async function first<All extends Record<string, Promise<unknown>>>(
+  ctx: WorkflowContext,
+  all: All,
+): Promise<Awaited<All[keyof All]>> {
+  return (await ctx.race("first", all)).value;
+}
+export const race = <All extends Record<string, Promise<unknown>>>(
+  ctx: WorkflowContext,
+  all: All,
+): Promise<RaceResult<All>> => ctx.race("race", all);
+export const undoing = ({ compensate }: FunctionStepOptions<number>) =>
+  typeof compensate === "object" ? [compensate.call, compensate.input(1)] : undefined;

@@ -42,9 +42,9 @@ it(
         asOldProgram(sdk.workflow),
         asOldProgram(workflow),
       ]).play();
-      // That release records no starts of steps, declares no clean-up, and cannot undo one step.
+      // That release records no starts of steps and no error of a function, declares no clean-up, and cannot undo one step.
       const own = story.faults.filter(
-        (fault) => !/^(effect not accounted|finally|undo had)/.test(fault),
+        (fault) => !/^(effect not accounted|finally|undo had|failed compensation not)/.test(fault),
       );
       faults.push(...own.map((fault) => `${number}: ${fault}`));
     }

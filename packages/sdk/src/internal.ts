@@ -62,3 +62,4 @@ export {
 export { seal, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
 export { TRANSFER_MS_MAX } from "./base/limits.ts";
+export { entryFiles } from "./workflows/code-version.ts";

@@ -18,6 +18,7 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--address", help="host:port of the server's gRPC; default: BATON_ADDRESS, localhost:9000")
     add("--namespace", help="default: BATON_NAMESPACE, default")
     add("--slots", type=int, help="jobs that run at the same time; default: 10")
+    add("--prefetch", type=_prefetch, help="jobs to hold beyond the slots, or auto")
     add("--queues", type=_items, metavar="A,B", help="default: default, and those of the tasks")
     add("--label", action=_AddLabel, dest="labels", metavar="KEY=VALUE", help="can be repeated")
     add("--name", help="default: host name and process id")
@@ -50,6 +51,10 @@ def main() -> None:
         Worker(modules, **options).run()
     except BatonError as error:
         sys.exit(f"batonq: {error} ({error.code})")
+
+
+def _prefetch(text: str) -> int | str:
+    return text if text == "auto" else int(text)
 
 
 def _load(name: str) -> ModuleType:

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime, timezone
 from functools import cache
 from types import UnionType
-from typing import Annotated, Any, Literal, get_args, get_origin
+from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
 from typing_extensions import Required, get_type_hints, is_typeddict
 
@@ -57,7 +57,7 @@ def _read(name: str, value: Any, kind: Any, *bounds: int) -> Any:
     read = _convert(name, value, kind)
     if bounds:
         low, high = bounds
-        what, size = (name, read) if kind is int else (f"the length of {name}", len(read))
+        what, size = (name, read) if isinstance(read, int) else (f"the length of {name}", len(read))
         if not low <= size <= high:
             refuse(f"{what} must be {low} to {high}, got {size}")
     return read
@@ -70,7 +70,7 @@ def _convert(name: str, value: Any, kind: Any) -> Any:
         if not is_met:
             refuse(f"{name} must be {wanted}, got {shown(value)}")
 
-    if origin is UnionType:
+    if origin in (UnionType, Union):
         try:
             return _read(name, value, parts[1])
         except BatonError:

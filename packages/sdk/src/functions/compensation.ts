@@ -1,7 +1,7 @@
-/** Undoes the steps of a function that has ended. The server names whatever is left as unresolved. */
+/** Undoes the steps of a function that has ended, and starts none of them by itself. The server names whatever is left as unresolved. */
 import { Fatal } from "../jobs/control-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
-import { RECOVERY_MS, type LateResults } from "./late-results.ts";
+import type { LateResults } from "./late-results.ts";
 import type { Replay } from "./replay.ts";
 import { StepFailed } from "./step-failed.ts";
 import { instantly, trusted, type Step, type StepCode, type StepSpec, type Undo } from "./step.ts";
@@ -10,7 +10,7 @@ export interface Undoing {
   readonly replay: Replay;
   readonly late: LateResults;
   readonly keyOf: (step: string) => string;
-  /** An operator asks for it: a step in doubt runs again however it has ended, and has its whole time. */
+  /** An operator asks for it, and so permits a step in doubt to run again. */
   readonly isRequested?: boolean;
 }
 
@@ -44,7 +44,7 @@ async function undoStep(undoing: Undoing, step: Step, undo: Undo): Promise<void>
   let spec: Omit<StepSpec, "name"> | undefined;
   if (undo.by === "key") spec = compensationOf(undoing, step, undo, keyOf(name));
   else if (hasResult) spec = compensationOf(undoing, step, undo, replay.resultOf(step, recorded));
-  else spec = await recover(undoing, step, undo);
+  else spec = (await recover(undoing, step, undo)) ?? unfinishedCompensation(replay, name);
   if (spec === undefined) return;
   await late.resultOf(keyOf(name));
   await replay.begin({ ...spec, name: `${name}.compensate`, compensates: name });
@@ -70,7 +70,23 @@ function compensationOf(
   return { kind: "step", work: instantly(() => Promise.reject(failure)) };
 }
 
-/** Gets the result of a step in doubt: from an attempt in this worker, or from another one under its key. @returns its compensation */
+/** A compensation that has begun may have had its effect, so it must fail rather than be forgotten: a retry would reuse the undone key. */
+function unfinishedCompensation(
+  { history }: Replay,
+  name: string,
+): Omit<StepSpec, "name"> | undefined {
+  const { steps, resets } = history;
+  const own = `${name}.compensate`;
+  const isReset = (resets.get(own)?.number ?? 0) > (steps.get(name)?.number ?? Infinity);
+  if (!steps.has(own) && !isReset) return undefined;
+  const message = `the result of ${name} was lost with its worker; use runs undo, or undo it by hand and skip this step`;
+  return {
+    kind: "step",
+    work: instantly(() => Promise.reject(new Fatal(message, { code: "result_lost" }))),
+  };
+}
+
+/** Gets the result of a step in doubt: a late one in this worker, or on request that of another attempt under its key. @returns its compensation */
 async function recover(
   undoing: Undoing,
   step: Step,
@@ -79,29 +95,23 @@ async function recover(
   const { replay, late, keyOf, isRequested = false } = undoing;
   const { name, spec } = step;
   const { kind, target, work } = spec;
-  const { state = "cancelled", error } = replay.history.steps.get(name) ?? {};
-  const isUnstorable = "run" in work && UNSTORABLE.has(error?.code);
-  const wasCutOff = state === "cancelled" || error?.code === "timed_out" || isUnstorable;
-  // A step that has thrown in all its attempts would most likely throw again.
-  if (!wasCutOff && !isRequested && !replay.history.steps.has(`${name}.recover`)) return undefined;
+  const idempotencyKey = keyOf(name);
+  const known = await late.resultOf(idempotencyKey);
+  const canBegin = known !== undefined || isRequested;
+  if (!canBegin && !replay.history.steps.has(`${name}.recover`)) return undefined;
   const again = { name: `${name}.recover`, kind, target, compensates: name, isRecovery: true };
-  if (!("run" in work)) {
-    const limits =
-      isRequested || kind !== "task" ? "" : `,"maxAttempts":1,"deadlineMs":${RECOVERY_MS}`;
-    const request = Buffer.from(`${String(work.request).slice(0, -1)}${limits}}`);
-    return replay.begin({ ...again, work: { ...work, request } }).then(
+  if (!("run" in work))
+    return replay.begin({ ...again, work }).then(
       (result) => compensationOf(undoing, step, undo, result),
       () => undefined,
     );
-  }
-  const { limits } = work;
-  const idempotencyKey = keyOf(name);
-  const resultOf: StepCode["run"] = async (own) => {
-    const known = await late.resultOf(idempotencyKey);
-    own.signal.throwIfAborted();
-    return known === undefined ? work.run({ ...own, idempotencyKey }) : known.value;
+  const limits = known === undefined && isRequested ? work.limits : undefined;
+  const resultOf: StepCode["run"] = (own) => {
+    if (known !== undefined) return known.value;
+    if (isRequested) return work.run({ ...own, idempotencyKey });
+    throw new Fatal("it has ended without a result", { code: "result_lost" });
   };
-  const timeoutMs = isRequested ? work.timeoutMs && work.timeoutMs + RECOVERY_MS : RECOVERY_MS;
+  const { timeoutMs } = work;
   const run: StepCode["run"] =
     undo.by === "call" ? async (own) => undo.input(trusted(await resultOf(own))) : resultOf;
   try {
@@ -113,6 +123,7 @@ async function recover(
   } catch (failure) {
     if (undo.by === "call" || !(failure instanceof StepFailed) || !UNSTORABLE.has(failure.code))
       return undefined;
+    if (!canBegin) return undefined;
     // No record can hold the result, so the compensation gets it in memory.
     const both: StepCode["run"] = async (own) => undo.run(trusted(await resultOf(own)), own);
     return { kind: "step", work: { ...undo.policy, timeoutMs, limits, run: both } };

@@ -18,8 +18,10 @@ import { cleanUpOf, STRICT_ADVICE } from "./unwinding.ts";
 export interface CourseOptions extends Pick<Undoing, "late"> {
   /** The beginning of its steps' idempotency keys. */
   readonly keyPrefix: string;
-  /** This code has begun the run. */
+  /** This process has begun the run. */
   readonly isOriginal: boolean;
+  /** Absent: the history keeps none, and all code but the original counts as changed. */
+  readonly codeVersion?: string | undefined;
   /** Before a mismatch counts: how long a branch may await something that is no step. */
   readonly patienceMs: number;
   /** The run has ended, and only this step is undone. */
@@ -147,8 +149,23 @@ export class Course {
   /** Compensating for such an error would turn a bad deployment into refunds. */
   #mayStemFromDeployment(error: unknown): boolean {
     const { history, undoable } = this.replay;
-    if (this.#options.isOriginal || !isBug(error) || this.isEnding) return false;
+    if (this.#isCodeChanged !== true || !isBug(error) || this.isEnding) return false;
     return undoable.some(({ name }) => history.steps.get(name)?.state === "succeeded");
+  }
+
+  /** Whether other code has made some of the records; undefined for a history from workers that report no version. */
+  get #isCodeChanged(): boolean | undefined {
+    const { codeVersion, isOriginal } = this.#options;
+    const { codeVersions } = this.replay.history;
+    if (codeVersion === undefined) return !isOriginal;
+    if (codeVersions.size === 0) return isOriginal ? false : undefined;
+    return codeVersions.size > 1 || !codeVersions.has(codeVersion);
+  }
+
+  /** The version that the next records must report. */
+  get unrecordedVersion(): string | undefined {
+    const { codeVersion } = this.#options;
+    return this.replay.history.codeVersions.has(codeVersion ?? "") ? undefined : codeVersion;
   }
 
   /** Whether the run only cleans up. */
@@ -205,7 +222,7 @@ export class Course {
 
   #reviewRetry(): Promise<unknown> | undefined {
     const { replay } = this;
-    if (replay.history.resets.size === 0 || this.#options.isOriginal || this.isEnding)
+    if (replay.history.resets.size === 0 || this.#isCodeChanged === false || this.isEnding)
       return undefined;
     if (this.#reviewedVersion === replay.version) return undefined;
     this.#reviewedVersion = replay.version;

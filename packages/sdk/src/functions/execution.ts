@@ -14,7 +14,7 @@ import { wireError } from "../worker/job-error.ts";
 import { mismatchOf } from "./check-function.ts";
 import type { Course } from "./course.ts";
 import type { FunctionEnd } from "./finish.ts";
-import { isFinal } from "./fold-record.ts";
+import { isFinal, STOP } from "./fold-record.ts";
 import type { LateResults } from "./late-results.ts";
 import type { Replay } from "./replay.ts";
 import { LIMITED_GRACE_MS, StepAttempt } from "./step-attempt.ts";
@@ -191,7 +191,9 @@ export class Execution {
     const recorded = this.replay.history.steps.get(step.name);
     const { work, kind } = step.spec;
     if (isFinal(recorded)) return undefined;
-    if (step.isPassedOver || (step.cancellation !== undefined && step.cleanUp !== "presumed")) {
+    const goesOn =
+      step.cleanUp === "presumed" || (step.mayFinish && !this.replay.history.steps.has(STOP));
+    if (step.isPassedOver || (step.cancellation !== undefined && !goesOn)) {
       this.#requests.delete(step);
       const attempt = this.#running.get(step);
       if (attempt === undefined) this.#outbox.push(step.record({ state: "cancelled" }));
@@ -316,7 +318,9 @@ export class Execution {
     /** The steps that ask for permits, and whether they were in doubt before. */
     let asking: Map<string, boolean> | undefined;
     for (let records = takeBatch(this.#outbox), hasMore = true; hasMore; records = []) {
+      const codeVersion = this.#course.unrecordedVersion;
       for (const { record, limits } of records) {
+        if (record !== undefined && codeVersion !== undefined) record.codeVersion = codeVersion;
         if (record !== undefined && limits !== undefined)
           (asking ??= new Map<string, boolean>()).set(
             record.name,

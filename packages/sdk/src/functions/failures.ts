@@ -5,7 +5,7 @@ import { StepFailed } from "./step-failed.ts";
 import type { Step } from "./step.ts";
 import { causesOf, watchRejections } from "./unhandled-failures.ts";
 
-/** Of runs that have ended with unresolved steps. */
+/** Of runs that have ended with unfinished compensations. */
 export const LEFTOVER_CODES: ReadonlySet<string> = new Set([
   "compensation_failed",
   "child_compensation_failed",
@@ -33,8 +33,11 @@ export class Failures {
   }
 
   /** The error with which a step rejects. */
-  of(step: Step, { error: given }: RecordedStep): StepFailed {
-    const error = new StepFailed(step.name, given ?? wireError("cancelled", "It was cancelled."));
+  of(step: Step, { error: given, kind, isKeyless = false }: RecordedStep): StepFailed {
+    // A replay must see the code that the function has seen, also with a worker of schema 0121.
+    const isCodeFinal = kind === "step" || isKeyless;
+    const recorded = given ?? wireError("cancelled", "It was cancelled.");
+    const error = new StepFailed(step.name, recorded, isCodeFinal);
     this.#delivered.push({ step, error });
     return this.watch(error);
   }

@@ -10,7 +10,7 @@ import { task, type Task, type TaskSettings } from "../jobs/task.ts";
 import { activationOf } from "../worker/checkpoints.ts";
 import type { FunctionCheck, Run } from "../workflows/workflow-views.ts";
 import { checkFunction } from "./check-function.ts";
-import { Course } from "./course.ts";
+import { Course, type CourseOptions } from "./course.ts";
 import { Execution, type ExecutionHost } from "./execution.ts";
 import { LateResults } from "./late-results.ts";
 import { makeContext } from "./make-context.ts";
@@ -73,8 +73,10 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     // Behind a new connection the database may have been restored, and lack records that a kept function has.
     const key = `${runId} ${told.epoch} ${activation.connection}`;
     const revision = job.attempt === 1 ? told.revision : undefined;
+    const codeVersion = activation.codeVersionOf?.(code.run);
     const isOriginal = begun.delete(runId) || revision !== undefined;
-    const execution = cache.take(key) ?? newExecution(code, host, told, isOriginal);
+    const execution =
+      cache.take(key) ?? newExecution(code, host, told, { isOriginal, codeVersion });
     execution.host = host;
     const end = await (told.isProbe === true ? execution.probe() : execution.activate(revision));
     if (begun.size >= BEGUN_MAX) begun.clear();
@@ -103,11 +105,11 @@ function newExecution(
   code: DurableFunction,
   host: ExecutionHost,
   { input, generation, undo }: Told,
-  isOriginal: boolean,
+  origin: Pick<CourseOptions, "isOriginal" | "codeVersion">,
 ): Execution {
   const { runId: id, late, lingerMs } = host;
   const body = bodyOf(code, { id, generation, input }, () => execution.host.log);
-  const options = { late, undo, isOriginal, keyPrefix: `${id}:${generation}` };
+  const options = { late, undo, ...origin, keyPrefix: `${id}:${generation}` };
   const course = new Course(body, { patienceMs: PATIENCE_MS + lingerMs, ...options });
   course.replay.history.bytes += body.inputBytes;
   const execution: Execution = new Execution(host, course);

@@ -18,6 +18,8 @@ export class History {
   readonly steps = new Map<string, RecordedStep>();
   /** The latest reset of each step that a repair has discarded. */
   readonly resets = new Map<string, StepRecord>();
+  /** Of the code that has made the records. Workers of earlier releases report none. */
+  readonly codeVersions = new Set<string>();
   revision = 0;
   /** About what it takes in memory. */
   bytes = 0;
@@ -32,6 +34,7 @@ export class History {
     const { name, state } = record;
     const before = this.steps.get(name);
     this.bytes += RECORD_BYTES + (record.output?.length ?? 0) + (record.error?.stack.length ?? 0);
+    if (record.codeVersion !== undefined) this.codeVersions.add(record.codeVersion);
     if (!foldRecord(this, record, merged)) return;
     if (before?.state === "waiting") this.waitingCount -= 1;
     if (state === "waiting") this.waitingCount += 1;
@@ -65,7 +68,7 @@ export class History {
 
 function merged(record: StepRecord, before: RecordedStep | undefined): RecordedStep {
   const { name, state, number, atMs, kind, durationMs, output, error, round, arrival } = record;
-  const { target, after, isUndoable, compensates, isAdded, dueMs } = before ?? record;
+  const { target, after, isUndoable, compensates, isAdded, dueMs, isKeyless } = before ?? record;
   const isAnswer = state === "running" || record.waitsFor !== undefined;
   return {
     name,
@@ -84,6 +87,7 @@ function merged(record: StepRecord, before: RecordedStep | undefined): RecordedS
     compensates,
     isAdded,
     dueMs,
+    isKeyless,
     waitsFor: record.waitsFor ?? before?.waitsFor,
     losses: (before?.losses ?? 0) + Number(isAnswer && before?.state === "running"),
     firstNumber: before?.firstNumber ?? record.number,

@@ -166,7 +166,11 @@ export function makeContext(
         kind: "approval",
         work: asking({ approval: readOptions(options, APPROVAL_OPTIONS) }),
       }),
-    race: async (name, branches, options = {}) => {
+    race: async (
+      name: string,
+      branches: Readonly<Record<string, RaceBranch>>,
+      options: RaceOptions<PropertyKey> = {},
+    ) => {
       const { keep = [] } = readOptions(options, RACE_OPTIONS);
       return trusted(await race(replay, checkedName(name), branchesOf(name, branches, keep), keep));
     },

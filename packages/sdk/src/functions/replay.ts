@@ -212,6 +212,7 @@ export class Replay {
   cancel(step: Step, why: NonNullable<Step["cancellation"]>): void {
     if (this.open.get(step.name) !== step) return;
     if (why === "race" && !step.cancellation) this.cutOff.set(step.name, this.#after);
+    if (why === "race") step.mayFinish = false;
     if (step.cancellation !== "stop") step.cancellation = why;
     this.changed.add(step);
   }
@@ -363,8 +364,11 @@ export class Replay {
     for (const step of this.open.values()) {
       if (step.cleanUp === "declared") continue;
       const isReaction = this.history.steps.get(step.lineage.cause?.name ?? "")?.state === "failed";
-      if (name === UNWIND && isReaction && !this.#isStrict && step.isWork && !step.cancellation)
-        step.cleanUp = "presumed";
+      if (name === UNWIND && !this.#isStrict && step.isWork && !step.cancellation) {
+        if (isReaction) step.cleanUp = "presumed";
+        // Another run may never answer.
+        step.mayFinish = step.spec.kind !== "ask" && step.spec.kind !== "join";
+      }
       this.cancel(step, "stop");
     }
     for (const step of this.#replaced.splice(0))

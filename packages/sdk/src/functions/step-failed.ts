@@ -17,13 +17,14 @@ export class StepFailed extends Error {
   /** The `code` of the original error as text, whatever its name. */
   readonly causeCode: string | undefined;
 
-  constructor(step: string, { code, message, stack }: JobError) {
+  /** @param isCodeFinal otherwise the `code` of a plain `Error` is taken from its stack */
+  constructor(step: string, { code, message, stack }: JobError, isCodeFinal = false) {
     super(`Step ${step} failed: ${message}`);
     this.name = "StepFailed";
     this.step = step;
     // See `toWireError`.
     this.causeCode = /\n {2}code: (.*)$/.exec(stack.split("\ncaused by: ")[0] ?? "")?.[1];
-    this.code = code === "Error" ? (this.causeCode ?? code) : code;
+    this.code = code === "Error" && !isCodeFinal ? (this.causeCode ?? code) : code;
     if (stack !== "") this.stack = `${this.name}: ${this.message}\ncaused by: ${stack}`;
   }
 }

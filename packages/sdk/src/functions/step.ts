@@ -130,6 +130,8 @@ export class Step {
   cancellation: "stop" | "race" | "replaced" | undefined;
   /** `declared`: inside `ctx.cleanup`. `undeclared`: created after a stop. `presumed`: a stop has found it reacting to a failure. */
   cleanUp: "declared" | "undeclared" | "presumed" | undefined;
+  /** It was open when its function threw. It runs to its end, and then rejects like a cancelled step. */
+  mayFinish = false;
   /** `lost`: nothing can use its result. `maybe`: it belongs to a loser of a race, which the function can still await. */
   loss: "lost" | "maybe" | undefined;
   /** See `StepRecord`. */

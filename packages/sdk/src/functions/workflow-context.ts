@@ -57,6 +57,8 @@ export interface WorkflowContext<Input = never> {
       signal: string,
       options: FunctionWaitOptions<Fallback | Payload>,
     ): Promise<Payload | Fallback>;
+    /** What `Parameters` sees. */
+    (signal: string, options?: StepTimeout | FunctionWaitOptions<unknown>): Promise<unknown>;
   };
 
   /** Like `waitFor`, and gives the means to reply. */
@@ -101,11 +103,18 @@ export interface WorkflowContext<Input = never> {
    *
    * @example const { winner } = await ctx.race("reply", { paid: ctx.waitFor("paid"), late: ctx.sleep("deadline", "3d") });
    */
-  readonly race: <Branches extends Readonly<Record<string, RaceBranch>>>(
-    name: string,
-    branches: Branches,
-    options?: RaceOptions<keyof Branches>,
-  ) => Promise<RaceResult<Branches>>;
+  readonly race: {
+    <Branches extends Readonly<Record<string, Promise<unknown>>>>(
+      name: string,
+      branches: Branches,
+      options?: RaceOptions<keyof Branches>,
+    ): Promise<RaceResult<Branches> & PromiseRaceResult<Branches>>;
+    <Branches extends Readonly<Record<string, RaceBranch>>>(
+      name: string,
+      branches: Branches,
+      options?: RaceOptions<keyof Branches>,
+    ): Promise<RaceResult<Branches>>;
+  };
 
   /**
    * Runs steps that a stop neither cancels nor refuses, for `catch` and `finally`. A stop that comes meanwhile is thrown afterwards.
@@ -163,6 +172,11 @@ export type RaceResult<Branches> = {
   };
 }[keyof Branches];
 
+/** The same for promises, in a form that generic code can resolve. */
+type PromiseRaceResult<Branches> = {
+  [Key in keyof Branches]: { readonly winner: Key; readonly value: Awaited<Branches[Key]> };
+}[keyof Branches];
+
 /** What the code of a step gets. */
 export interface StepContext extends Omittable<{
   /** Writes to a stream of the run. A new attempt voids the chunks of this one. */
@@ -218,7 +232,11 @@ export interface Undoable<Result, UndoInput> {
    */
   readonly compensate?:
     | ((result: Result, step: StepContext) => unknown)
-    | { readonly byKey: (key: string, step: StepContext) => unknown }
+    | ({ readonly byKey: (key: string, step: StepContext) => unknown } & Omittable<{
+        /** Only so that code for the other form of object compiles. */
+        readonly call?: Task<NoInfer<UndoInput>>;
+        readonly input?: (result: Result) => NoInfer<UndoInput>;
+      }>)
     | {
         readonly call: Task<UndoInput> | Workflow<UndoInput> | NamedWork;
         readonly input: (result: Result) => NoInfer<UndoInput>;

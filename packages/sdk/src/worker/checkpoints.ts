@@ -39,6 +39,8 @@ export interface Activation {
   /** The following are absent in a worker of an older copy of this package. */
   readonly supports?: (feature: string) => boolean;
   readonly connection?: number;
+  /** @returns undefined if the server keeps no versions */
+  readonly codeVersionOf?: (run: object) => string | undefined;
   /** Begins what one attempt of a step writes to streams. */
   readonly openChunks?: (step: string) => ChunkSource;
   /** Whether earlier attempts of steps may have written to streams. */

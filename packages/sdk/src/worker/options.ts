@@ -24,6 +24,7 @@ import {
   type ConnectionOptions,
 } from "../transport/connection.ts";
 import { extrasOf, isWorkflow, type Workflow } from "../workflows/workflow-builder.ts";
+import { codeVersions } from "../workflows/code-version.ts";
 import { isolatedFile } from "./isolate/run-isolated.ts";
 
 export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
@@ -36,15 +37,20 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   readonly workflows?: readonly Workflow[] | undefined;
   /** 1 to 100 queues to take jobs from. @default "default" and those of the tasks */
   readonly queues?: readonly string[] | undefined;
-  /** Handlers that run at the same time, 1 to 10,000. @default 10 */
+  /**
+   * Handlers and functions that run at the same time, 1 to 10,000.
+   *
+   * @default 10, and more functions while their steps are short, as with `prefetch: "auto"`
+   */
   readonly slots?: number | undefined;
   /**
    * Jobs to hold ready beyond the slots, 0 to 10,000. They start without a round trip to the server, but wait behind
-   * this worker's running ones even when another worker is idle. With 0, a job is leased only for a free slot.
+   * this worker's running ones even when another worker is idle. With 0, a job is leased only for a free slot. With `"auto"`, a
+   * function also frees its slot between two steps, so more functions than `slots` take turns.
    *
    * @default automatic: the server leases ahead while handlers are short, and takes back what does not start within 60 ms
    */
-  readonly prefetch?: number | undefined;
+  readonly prefetch?: number | "auto" | undefined;
   /** For people, at most 128 characters. @default host name and process id */
   readonly name?: string | undefined;
   /** At most 32 pairs of at most 128 characters. */
@@ -67,6 +73,12 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
    * @default "" (older than all others)
    */
   readonly version?: string | undefined;
+  /**
+   * Identifies the code of the functions, such as by its commit; at most 128 characters. It must change with that code.
+   *
+   * @default BATON_CODE_VERSION, else a digest of the source files of the project that has the main script
+   */
+  readonly codeVersion?: string | undefined;
   /**
    * Called with what handlers throw, except control errors and what follows a stop, and with faults of the connection
    * (then without a job). Must not throw.
@@ -106,6 +118,10 @@ export interface WorkerSettings {
   slots: number;
   readonly prefetch: number;
   readonly isPrefetchAutomatic: boolean;
+  /** When a function frees its slot for a checkpoint. */
+  lendsSlots: "always" | "until slots are set" | "never";
+  /** Absent without functions. */
+  readonly codeVersionOf: ((run: object) => string) | undefined;
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number | undefined;
@@ -126,6 +142,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   leaseMs: true,
   source: true,
   version: true,
+  codeVersion: true,
   onError: true,
   logger: true,
   loader: true,
@@ -147,7 +164,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     throw new BatonError("invalid_argument", message);
   }
   const slots = options.slots ?? WORKER_SLOTS_DEFAULT;
-  const prefetch = options.prefetch ?? 0;
+  const prefetch = options.prefetch === "auto" ? 0 : (options.prefetch ?? 0);
   const leaseMs = options.leaseMs ?? undefined;
   checkSlots(slots);
   checkInteger("prefetch", prefetch, 0, WORKER_PREFETCH_MAX);
@@ -164,6 +181,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     labels = {},
     source = "worker",
     version = "",
+    codeVersion,
     leaseMs: _leaseMs,
     onError,
     logger,
@@ -199,6 +217,10 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     slots,
     prefetch,
     isPrefetchAutomatic: typeof options.prefetch !== "number",
+    lendsSlots: lendingOf(options),
+    codeVersionOf: workflows.some((one) => extrasOf(one).function !== undefined)
+      ? codeVersions(codeVersion, (message) => (logger ?? stderrLogger).warn(message))
+      : undefined,
     name,
     labels,
     leaseMs,
@@ -207,6 +229,15 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     onError: onError ?? (() => undefined),
     logger: logger ?? stderrLogger,
   };
+}
+
+/** Slots that a user has counted may stand for things, such as the pages of a browser. */
+function lendingOf({
+  slots,
+  prefetch,
+}: Pick<WorkerOptions, "slots" | "prefetch">): WorkerSettings["lendsSlots"] {
+  if (prefetch === "auto") return "always";
+  return typeof (slots ?? prefetch) === "number" ? "never" : "until slots are set";
 }
 
 function withFunctions({

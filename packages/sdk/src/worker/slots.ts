@@ -95,9 +95,9 @@ export class Slots {
 
   /** Whether a function gives up its slot for a checkpoint. Middleware is user code that runs throughout its job. */
   lends(attempt: Attempt): boolean {
-    const { isPrefetchAutomatic, runLayers } = this.#options.settings;
+    const { lendsSlots, runLayers } = this.#options.settings;
     return (
-      isPrefetchAutomatic && runLayers.length === 0 && attempt.hasSlots && slotsOf(attempt) === 1
+      lendsSlots !== "never" && runLayers.length === 0 && attempt.hasSlots && slotsOf(attempt) === 1
     );
   }
 

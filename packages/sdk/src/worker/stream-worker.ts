@@ -210,6 +210,8 @@ class StreamWorker implements Worker {
 
   setSlots(slots: number): void {
     checkSlots(slots);
+    if (slots !== this.#settings.slots && this.#settings.lendsSlots !== "always")
+      this.#settings.lendsSlots = "never";
     const { slots: before, logger } = this.#settings;
     if (slots === before) return;
     this.#settings.slots = slots;
@@ -233,6 +235,8 @@ class StreamWorker implements Worker {
       logger: this.#settings.logger,
       registered: this.#registered,
       supports: (feature) => this.#features.includes(feature),
+      codeVersionOf: (run) =>
+        this.#features.includes("code-versions") ? this.#settings.codeVersionOf?.(run) : undefined,
       openChunks: (step) => this.#outgoing.appends.open(attempt, step),
       hasStreams: () => attempt.hasStreams,
       isDraining: () => this.#phase !== "running",

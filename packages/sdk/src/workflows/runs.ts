@@ -104,8 +104,8 @@ export interface Runs extends RunTriage, RunMessages {
     inputs: readonly Input[],
     options?: StartRunsOptions<Input>,
   ): Promise<readonly RunHandle<Output>[]>;
-  /** One run with its steps. @throws BatonError run_not_found */
-  get<Output = unknown>(id: string, range?: StepRange): Promise<Run<Output>>;
+  /** One run with its steps. A number, as from `ids.map(runs.get)`, is ignored. @throws BatonError run_not_found */
+  get<Output = unknown>(id: string, range?: StepRange | number): Promise<Run<Output>>;
   /** All that match, or the first `limit` of them, newest first. */
   list(
     filter?: RunFilter,

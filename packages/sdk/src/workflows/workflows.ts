@@ -305,8 +305,10 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     handle: (runId) => handle({ runId, isDuplicate: false }),
     start,
     startMany,
-    get: async <Output>(runId: string, range?: StepRange) =>
-      toRun<Output>(await ask(runs.get, { runId, ...checkedRange(range ?? {}) }), parseJson),
+    get: async <Output>(runId: string, given?: StepRange | number) => {
+      const range = checkedRange(typeof given === "number" ? {} : (given ?? {}));
+      return toRun<Output>(await ask(runs.get, { runId, ...range }), parseJson);
+    },
     watch,
     logs: async function* (runId) {
       const pages = pagesOf((cursor) => ask(runs.listLogs, { runId, cursor }));

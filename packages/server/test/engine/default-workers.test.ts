@@ -168,7 +168,7 @@ describe("a default worker", () => {
         open.delete(n);
       },
     });
-    await baton.worker({ tasks: [beside], workflows: [steps], slots: 2 });
+    await baton.worker({ tasks: [beside], workflows: [steps], slots: 2, prefetch: "auto" });
 
     const runs = await Promise.all(numbers(30).map((n) => baton.client.runs.start(steps, n)));
     await until(() => seen.count > 30);
@@ -176,6 +176,23 @@ describe("a default worker", () => {
 
     await Promise.all([...runs, ...jobs].map((one) => one.result()));
     assert.deepEqual([seen.runningMax, seen.count, seen.openMax > 2], [2, 140, true]);
+  });
+
+  it("runs one function at a time if its user has set one slot", async (t) => {
+    prefetchAlways(t);
+    let page = -1;
+    const scrape = workflow({
+      name: "scrape",
+      run: async (n: number, ctx) => {
+        await ctx.step("open", () => (page = n));
+        return ctx.step("read", () => page);
+      },
+    });
+    await baton.worker({ workflows: [scrape], slots: 1 });
+
+    const runs = await Promise.all(numbers(30).map((n) => baton.client.runs.start(scrape, n)));
+
+    assert.deepEqual(await Promise.all(runs.map((run) => run.result())), numbers(30));
   });
 
   it("hands a function to another worker when its lent slot stays taken", async (t) => {
@@ -193,7 +210,7 @@ describe("a default worker", () => {
         return undefined;
       },
     });
-    await baton.worker({ workflows: [lender], slots: 1 });
+    await baton.worker({ workflows: [lender], slots: 1, prefetch: "auto" });
     const first = await baton.client.runs.start(lender, false);
     await baton.client.runs.start(lender, true);
     await until(() => ran.includes("hang"));

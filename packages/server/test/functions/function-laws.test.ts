@@ -73,7 +73,7 @@ describe("a durable function on a server", () => {
     await baton.client.runs.cancel(id, { force: true });
     assert.deepEqual(await endOf(id), [
       "cancelled",
-      "compensation_failed",
+      "run_cancelled",
       "a not_compensated",
       "b not_compensated",
     ]);
@@ -263,6 +263,53 @@ describe("a durable function on a server", () => {
     const { state, warnings } = await baton.client.runs.wait(id);
     assert.equal(state, "succeeded");
     assert.match(warnings.join(), /repeated no step.*charge.*rerun/);
+  });
+
+  for (const [change, versions, end] of [
+    ["a restart", [undefined, undefined], "RangeError"],
+    ["a restart with a declared version", ["1", "1"], "RangeError"],
+    ["a deployment", ["1", "2"], "paused"],
+  ] as const)
+    it(`ends with ${end} when it throws a RangeError after ${change}`, async () => {
+      const [name, refunds] = [randomUUID(), [] as number[]];
+      const deploy = (codeVersion: string | undefined) => {
+        const run = async (_input: unknown, ctx: WorkflowContext) => {
+          await ctx.step("charge", () => 5, { compensate: (cents) => refunds.push(cents) });
+          await ctx.waitFor("go");
+          throw new RangeError("too many items");
+        };
+        return baton.worker({ workflows: [workflow({ name, run })], codeVersion });
+      };
+      const first = await deploy(versions[0]);
+      const { id } = await baton.client.runs.start(name, null);
+      await baton.suspendedAt(id, "signal:go");
+      await first.drain();
+      await deploy(versions[1]);
+
+      await baton.client.runs.signal(id, { name: "go" });
+
+      const outcome = async () => {
+        const { pause, error } = await baton.client.runs.get(id);
+        return pause === undefined ? error?.code : "paused";
+      };
+      await until(async () => (await outcome()) !== undefined);
+      assert.deepEqual([await outcome(), refunds], [end, end === "paused" ? [] : [5]]);
+    });
+
+  it("lets an open step finish after a throw, and does not run it again after a cancel", async () => {
+    let count = 0;
+    const { id } = await start((ctx) =>
+      Promise.all([
+        ctx.step("mail", ({ signal }) => delay(3_600_000, (count += 1), { signal })),
+        ctx.step("invalid", lose, { maxAttempts: 1 }),
+      ]),
+    );
+    await until(async () => (await baton.steps(id)).includes("mail running"));
+
+    await baton.client.runs.cancel(id);
+
+    await endOf(id);
+    assert.deepEqual([count, (await baton.steps(id)).includes("mail cancelled")], [1, true]);
   });
 
   it("compensates after two cancels without a worker", async () => {

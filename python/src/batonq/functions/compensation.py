@@ -13,7 +13,7 @@ from ..json_text import to_json
 from .attempt import current_attempt
 from .failures import StepFailed
 from .late_results import RECOVERY_MS
-from .step import Code, Request, Spec, Step, UndoCall, UndoCode
+from .step import Code, Spec, Step, UndoCall, UndoCode
 
 if TYPE_CHECKING:
     from .course import Course
@@ -47,13 +47,30 @@ async def _compensation_of(course: Course, step: Step) -> Spec | None:
         return Spec("step", undo.code._replace(args=(course.key_of(step.name),)))
     if recorded.state == "succeeded":
         return _with_result(course, step, undo, step.name)
-    code = recorded.last.error.code
-    is_unstorable = recorded.kind == "step" and code in _UNSTORABLE
-    was_cut_off = recorded.state in ("", "cancelled") or code == "timed_out" or is_unstorable
-    # A step that has raised in all its attempts would most likely raise again.
-    if was_cut_off or course.undo or f"{step.name}.recover" in history.steps:
-        return await _recover(course, step, undo)
-    return None
+    is_due = _may_recover(course, step) or f"{step.name}.recover" in history.steps
+    spec = await _recover(course, step, undo) if is_due else None
+    return spec or _unfinished_compensation(course, step)
+
+
+def _unfinished_compensation(course: Course, step: Step) -> Spec | None:
+    """One that has begun must fail rather than be forgotten: a retry would reuse the undone key."""
+    history, own = course.replay.history, f"{step.name}.compensate"
+    reset = history.resets.get(own)
+    is_reset = reset is not None and 0 < history.of(step.name).number < reset.number
+    if own not in history.steps and not is_reset:
+        return None
+
+    async def fail() -> None:
+        advice = "use runs undo, or undo it by hand and skip this step"
+        message = f"the result of {step.name} was lost with its worker; {advice}"
+        raise Fatal(message, code="result_lost")
+
+    return Spec("step", Code(fail))
+
+
+def _may_recover(course: Course, step: Step) -> bool:
+    """Only an operator can permit a step in doubt to run again."""
+    return bool(course.undo) or course.late.may_have(course.key_of(step.name))
 
 
 def _with_result(course: Course, step: Step, undo: UndoCode | UndoCall, source: str) -> Spec:
@@ -77,13 +94,15 @@ def _with_result(course: Course, step: Step, undo: UndoCode | UndoCall, source: 
 
 
 async def _recover(course: Course, step: Step, undo: UndoCode | UndoCall) -> Spec | None:
-    """Gets the result of a step in doubt: a late one, or from another attempt under its key."""
+    """Gets the result of a step in doubt: a late one, or on request that of another attempt."""
     work, key = step.spec.work, course.key_of(step.name)
 
     async def get_result() -> Any:
         assert isinstance(work, Code)
         if late := await course.late.result_of(key):
             return late[0]
+        if not course.undo:
+            raise Fatal("it has ended without a result", code="result_lost")
         attempt = current_attempt.get()
         own_key, attempt.idempotency_key = attempt.idempotency_key, key
         result = await attempt.invoke(work.run, *work.args)
@@ -98,22 +117,20 @@ async def _recover(course: Course, step: Step, undo: UndoCode | UndoCall) -> Spe
     spec = Spec(step.spec.kind, work, target=step.spec.target)
     spec.compensates, spec.is_recovery = step.name, True
     if isinstance(work, Code):
-        # For an operator, the step has its whole time.
-        ms = work.timeout_ms and work.timeout_ms + RECOVERY_MS if course.undo else RECOVERY_MS
+        ms = work.timeout_ms and work.timeout_ms + RECOVERY_MS
+        limits = work.limits if course.undo else None
         run = get_result if isinstance(undo, UndoCode) else use_result
-        spec.work = Code(run, max_attempts=1, timeout_ms=ms, limits=work.limits)
+        spec.work = Code(run, max_attempts=1, timeout_ms=ms, limits=limits)
         if isinstance(undo, UndoCode):
             spec.result = step.spec.result
-    elif isinstance(work, Request) and spec.kind == "task" and not course.undo:
-        request = {**json.loads(work.json), "maxAttempts": 1, "deadlineMs": RECOVERY_MS}
-        spec.work = work._replace(json=to_json("step", request))
     recovery = step.context.run(course.replay.begin, f"{step.name}.recover", spec)
     try:
         value = await recovery
     except StepFailed as failure:
-        if isinstance(work, Code) and isinstance(undo, UndoCode) and failure.code in _UNSTORABLE:
+        is_unstorable = failure.code in _UNSTORABLE and _may_recover(course, step)
+        if isinstance(work, Code) and isinstance(undo, UndoCode) and is_unstorable:
             # No record can hold the result, so the compensation gets it in memory.
-            code = undo.code._replace(run=use_result, timeout_ms=ms, limits=work.limits)
+            code = undo.code._replace(run=use_result, timeout_ms=ms, limits=limits)
             return Spec("step", code)
         return None
     if isinstance(work, Code) and isinstance(undo, UndoCall):

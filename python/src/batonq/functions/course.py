@@ -38,13 +38,31 @@ class Course:
     _way_out: Collection[str] = ()
 
     def __init__(
-        self, body: Body, key_prefix: str, late: LateResults, *, is_original: bool, undo: str | None
+        self,
+        body: Body,
+        key_prefix: str,
+        late: LateResults,
+        *,
+        is_original: bool,
+        code_version: str | None,
+        undo: str | None,
     ) -> None:
         self.replay = Replay(body)
         self.late = late
         self.undo = undo
         self._key_prefix = key_prefix
         self._is_original = is_original
+        self._code_version = code_version
+
+    @property
+    def _is_code_changed(self) -> bool | None:
+        """Whether other code has made some of the records; None if they have no version."""
+        versions = self.replay.history.code_versions
+        if self._code_version is None:
+            return not self._is_original
+        if not versions:
+            return False if self._is_original else None
+        return versions != {self._code_version}
 
     @property
     def end(self) -> End | None:
@@ -130,7 +148,7 @@ class Course:
     def _may_stem_from_deployment(self, error: BaseException) -> bool:
         """Compensating for such an error would turn a bad deployment into refunds."""
         replay = self.replay
-        if self._is_original or self.is_ending or not (is_bug(error) or replay.misuse):
+        if not self._is_code_changed or self.is_ending or not (is_bug(error) or replay.misuse):
             return False
         return any(replay.history.of(step.name).state == "succeeded" for step in replay.undoable)
 
@@ -166,8 +184,12 @@ class Course:
 
     def _review_steps(self) -> None:
         replay = self.replay
-        is_retried = replay.history.resets and not self._is_original and not self.is_ending
-        if is_retried and self._reviewed_version != replay.version:
+        is_retried = replay.history.resets and not self.is_ending
+        if (
+            is_retried
+            and self._is_code_changed is not False
+            and self._reviewed_version != replay.version
+        ):
             self._reviewed_version = replay.version
             if reason := review_retry(replay):
                 replay.reject(reason)

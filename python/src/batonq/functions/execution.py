@@ -14,6 +14,7 @@ from ..worker.activation import Activation
 from .attempt import LIMITED_GRACE_S, Attempt
 from .course import Course
 from .finish import End
+from .history import STOP
 from .permits import RECOVERIES_MAX, permit_release, permit_request
 from .step import OUTGOING, POSTS, Code, Request, Step, Value
 
@@ -182,7 +183,9 @@ class Execution:
         recorded, work = self.replay.history.of(step.name), step.spec.work
         if recorded.is_final:
             return False
-        if step.is_passed_over or (step.cancellation and step.cleanup != "presumed"):
+        may_finish = step.may_finish and STOP not in self.replay.history.steps
+        goes_on = may_finish or step.cleanup == "presumed"
+        if step.is_passed_over or (step.cancellation and not goes_on):
             self._requests.pop(step, None)
             if step in self._running:
                 self._running[step].abort(Cancelled())
@@ -272,6 +275,9 @@ class Execution:
         """Commits the first records of the outbox, and reads the history to its end."""
         replay, history = self.replay, self.replay.history
         records = self._take_batch()
+        if (version := self.activation.code_version) and version not in history.code_versions:
+            for one in records:
+                one.record.code_version = version
         # The steps that ask for permits, and whether they were in doubt before.
         asking = {r.record.name: history.is_in_doubt(r.record.name) for r in records if r.limits}
         begun: dict[Step, None] = {}

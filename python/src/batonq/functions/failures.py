@@ -6,7 +6,7 @@ import re
 
 from ..errors import Cancelled
 
-#: Of runs that have ended with unresolved steps.
+#: Of runs that have ended with unfinished compensations.
 LEFTOVER_CODES = frozenset({"compensation_failed", "child_compensation_failed"})
 
 _BUGS = (

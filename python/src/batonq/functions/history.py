@@ -66,6 +66,8 @@ class History:
         #: In the order of their first records.
         self.steps: dict[str, Recorded] = {}
         self.resets: dict[str, StepRecord] = {}
+        #: Of the code that has made the records. Workers of earlier releases report none.
+        self.code_versions: set[str] = set()
         self.revision = 0
         self.memory_bytes = 0
         self.waiting_count = 0
@@ -83,6 +85,8 @@ class History:
         name = record.name
         before = self.steps.get(name)
         self.memory_bytes += _RECORD_BYTES + len(record.output)
+        if record.code_version:
+            self.code_versions.add(record.code_version)
         if before and before.state == "waiting":
             self.waiting_count -= 1
         if record.state == "reset":

@@ -95,7 +95,14 @@ class Host:
         seed = zlib.crc32(info.id.encode())
         body = Body(run, seed, workflow.is_strict, workflow.renamed, workflow.removed)
         prefix = f"{info.id}:{info.generation}"
-        course = Course(body, prefix, self._late, is_original=is_original, undo=told.get("undo"))
+        course = Course(
+            body,
+            prefix,
+            self._late,
+            is_original=is_original,
+            code_version=activation.code_version,
+            undo=told.get("undo"),
+        )
         course.replay.history.memory_bytes += len(text)
         execution = Execution(course, activation)
         return execution

@@ -5,7 +5,7 @@ from typing import Any
 
 #: How long a compensation waits for a step in doubt. Most HTTP clients give up sooner.
 RECOVERY_MS = 30_000
-#: Without its entry, a step in doubt runs again.
+#: Without its entry, a step stays in doubt.
 _KEYS_MAX = 1_000
 
 
@@ -24,6 +24,11 @@ class LateResults:
     def forget(self, key: str) -> None:
         """Its step is undone."""
         self._attempts.pop(key, None)
+
+    def may_have(self, key: str) -> bool:
+        """Whether an attempt has a result, or still runs."""
+        attempts = self._attempts.get(key, ())
+        return any(not one.done() or (not one.cancelled() and one.result()) for one in attempts)
 
     async def result_of(self, key: str) -> tuple[Any, ...]:
         """Waits for attempts that still run, so that no effect follows its compensation."""

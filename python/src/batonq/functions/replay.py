@@ -182,6 +182,7 @@ class Replay:
         if self.open.get(step.name) is step:
             if why == "race" and not step.cancellation:
                 self.cut_off[step.name] = self.after
+            step.may_finish &= why != "race"
             step.cancellation = "stop" if step.cancellation == "stop" else why
             self.changed[step.name] = step
 
@@ -414,8 +415,10 @@ class Replay:
             if step.cleanup == "declared":
                 continue
             is_reaction = self.history.of(step.cause).state == "failed"
-            if is_lenient and is_reaction and step.is_work and not step.cancellation:
-                step.cleanup = "presumed"
+            if is_lenient and step.is_work and not step.cancellation:
+                step.cleanup = "presumed" if is_reaction else step.cleanup
+                # Another run may never answer.
+                step.may_finish = step.spec.kind not in ("ask", "join")
             self.cancel(step, "stop")
         for step in self.replaced:
             if not step.future.done():

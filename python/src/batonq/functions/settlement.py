@@ -25,6 +25,9 @@ def settle(replay: Replay, step: Step, recorded: Recorded) -> None:
     error = recorded.last.error
     message = error.message if error.code else "It was cancelled."
     failure = StepFailed(step.name, error.code or "cancelled", message, error.stack)
+    if error.code and (recorded.kind == "step" or recorded.first.is_keyless):
+        # A replay must see the code that the function has seen, also with a worker of schema 0121.
+        failure.code = error.code
     if why:
         if recorded.kind == "workflow" and error.code in LEFTOVER_CODES:
             replay.leftover = replay.leftover or failure

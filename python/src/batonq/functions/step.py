@@ -117,6 +117,8 @@ class Step:
     cancellation: Cancellation | None = None
     #: `undeclared`: created after a stop. `presumed`: a stop has found it reacting to a failure.
     cleanup: Literal["declared", "undeclared", "presumed"] | None = None
+    #: It was open when its function raised. It runs to its end, and then raises `Cancelled`.
+    may_finish = False
     #: `lost`: nothing can use its result. `maybe`: it has lost a race, and can still be awaited.
     loss: Literal["lost", "maybe"] | None = None
     #: How often the function has awaited it or read its result.

@@ -31,6 +31,10 @@ class Activation(Protocol):
         """Grows with each connection, behind which the database may have been restored."""
 
     @property
+    def code_version(self) -> str | None:
+        """None if the server keeps no versions."""
+
+    @property
     def result_bytes_max(self) -> int: ...
 
     @property
@@ -88,6 +92,9 @@ class Function(Protocol):
 
     @property
     def name(self) -> str: ...
+
+    @property
+    def function(self) -> Callable[..., Any]: ...
 
     @property
     def schedules(self) -> Mapping[str, dict[str, Any]]:

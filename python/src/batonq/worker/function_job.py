@@ -51,6 +51,10 @@ class _Activation:
         self.run_id = attempt.job.run_id
         self.connection = runner.connection_count
         self.result_bytes_max = max(runner.limits.payload_bytes_max, runner.limits.value_bytes_max)
+        has_versions = "code-versions" in runner.features
+        self.code_version = (
+            runner.settings.code_versions[attempt.job.task] if has_versions else None
+        )
         self._attempt = attempt
         self._values = values
         self._records = records
@@ -118,7 +122,8 @@ class _Activation:
             pairs = zip(sealed, records, strict=True)
             known = {sent.record.output: own.record.output for sent, own in pairs}
             records = sealed
-        ack = await self._send(revision, records, awaits_call, is_idle)
+        may_lend = is_idle and self.worker.settings.lends_slots
+        ack = await self._send(revision, records, awaits_call, may_lend)
         for record in ack.records:
             if has_marker(output := record.output):
                 record.output = known.get(output) or await self._values.open(output)

@@ -42,7 +42,7 @@ class Runner(Host):
         self.is_draining = False
         self.features: list[str] = []
         self.limits = ValueLimits(PAYLOAD_BYTES_MAX_DEFAULT, 0, False)
-        self._settings = settings
+        self.settings = settings
         self._processes = Processes(self.pipe, settings.isolation, settings.jobs_per_process)
         self._attempts: dict[int, tuple[Attempt, asyncio.Task[None]]] = {}
         self._chores: dict[str, asyncio.Task[None]] = {}
@@ -55,7 +55,7 @@ class Runner(Host):
         return now() < self._lease_ends_at
 
     async def start(self) -> None:
-        settings, endpoint = self._settings, self._settings.endpoint
+        settings, endpoint = self.settings, self.settings.endpoint
         if callable(token := endpoint.credential):
             endpoint = endpoint._replace(credential=await self.threads.run(token))
             self._chores["token"] = self.loop.create_task(self._renew(token))
@@ -89,10 +89,10 @@ class Runner(Host):
 
     def on_welcome(self, data: bytes) -> None:
         async def introduce() -> None:
-            await register(self, self._settings.workflows, self._settings.schedules)
+            await register(self, self.settings.workflows, self.settings.schedules)
             self.registered.set()
             self._on_ready()
-            names = ", ".join(task.name for task in self._settings.hello.tasks)
+            names = ", ".join(task.name for task in self.settings.hello.tasks)
             _logger.info("connected to %s, with the tasks %s", welcome.server, names)
 
         welcome = wire.Welcome.FromString(data)
@@ -137,7 +137,7 @@ class Runner(Host):
             task.add_done_callback(lambda _: self._attempts.pop(serial, None))
 
     async def _run(self, attempt: Attempt) -> None:
-        values = AttemptValues(attempt, self._settings.codec, lambda: self.limits)
+        values = AttemptValues(attempt, self.settings.codec, lambda: self.limits)
         attempt.seal_chunks = values.seal_chunks
         outcome = await attempt.settle(self._work(attempt, values))
         if attempt.is_over:
@@ -151,7 +151,7 @@ class Runner(Host):
             self._log_failure(attempt, outcome.error)
 
     async def _work(self, attempt: Attempt, values: AttemptValues) -> bytes | None:
-        settings, name = self._settings, attempt.job.task
+        settings, name = self.settings, attempt.job.task
         await values.open_input()
         # This process was blocked or suspended. The link renews the lease, or abandons the job.
         while not self.has_lease:

@@ -5,7 +5,7 @@ import socket
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import ModuleType
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 from typing_extensions import TypedDict
 
@@ -19,6 +19,7 @@ from ..options import read_options
 from ..tasks import Task
 from ..values import Codec, read_codec
 from .activation import FUNCTION_PREFIX, Function
+from .code_version import code_version
 from .host import Around
 from .isolation import module_of, setup_of
 from .registration import schedule_message, task_message
@@ -26,9 +27,12 @@ from .registration import schedule_message, task_message
 
 class _PlainOptions(TypedDict, total=False):
     slots: Annotated[int, 1, 10_000]
-    """Handlers that run at the same time. Default: 10."""
-    prefetch: Annotated[int, 0, 10_000]
-    """Jobs to hold beyond the slots. Default: the server leases ahead while handlers are short."""
+    """Handlers and functions that run at the same time. Default: 10, with `prefetch="auto"`."""
+    prefetch: Annotated[int | Literal["auto"], 0, 10_000]
+    """Jobs to hold beyond the slots. Default: the server leases ahead while handlers are short.
+
+    With `"auto"`, a function also frees its slot between two steps.
+    """
     queues: Annotated[Sequence[str], 1, 100]
     """Default: `default`, and those of the tasks."""
     name: Annotated[str, 1, 128]
@@ -41,6 +45,8 @@ class _PlainOptions(TypedDict, total=False):
     """The program that owns the schedules. Default: `worker`."""
     version: str
     """Of that program. An older one never overwrites the schedules of a newer one."""
+    code_version: Annotated[str, 1, 128]
+    """Must change with the functions. Default: `BATON_CODE_VERSION`, else a digest of sources."""
     setup: str
     """`module:function`, called first in each process of isolated tasks."""
     jobs_per_process: Annotated[int, 1, 1_000_000_000]
@@ -95,7 +101,13 @@ class Settings:
             ],
         )
         self.workflows = {one.name: one.definition() for one in self.functions.values()}
-        self.hello = self._hello(plain)
+        self.code_versions = {
+            name: code_version(one.function, plain.get("codeVersion"))
+            for name, one in self.functions.items()
+        }
+        # Slots that a user has counted may stand for things, such as the pages of a browser.
+        self.lends_slots = plain.get("prefetch") == "auto" or "slots" not in plain
+        self.hello = self._hello({k: v for k, v in plain.items() if (k, v) != ("prefetch", "auto")})
 
     def _hello(self, plain: dict[str, Any]) -> wire.Hello:
         tasks = [task_message(name, one.definition()) for name, one in self.tasks.items()]

@@ -263,11 +263,7 @@ class MemoryRun implements TestRun<never> {
       return step.isUndoable && (isUnwanted || history.isInDoubt(step.name));
     });
     this.unresolved = [...this.unresolved, ...left.map(({ name }) => name)];
-    const code = this.unresolved.length > 0 ? "compensation_failed" : undefined;
-    [this.state, this.error] = [
-      state,
-      error && { code: code ?? error.code, message: error.message },
-    ];
+    [this.state, this.error] = [state, error && { code: error.code, message: error.message }];
   }
 
   /** Goes on until a further step has ended. */

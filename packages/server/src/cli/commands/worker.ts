@@ -19,7 +19,7 @@ interface Flags extends ConnectionFlags {
   readonly builtIn: boolean;
   readonly queues?: readonly string[];
   readonly slots?: number;
-  readonly prefetch?: number;
+  readonly prefetch?: number | "auto";
   readonly name?: string;
   readonly label?: Readonly<Record<string, string>>;
   readonly leaseMs?: number;
@@ -56,8 +56,8 @@ export function createCommand(): Command {
     )
     .option(
       "--prefetch <n>",
-      `jobs to fetch in advance, in addition to the slots, 0 to ${SLOTS_MAX} (default: automatic)`,
-      parseInteger(0, SLOTS_MAX),
+      `jobs to fetch in advance, in addition to the slots, 0 to ${SLOTS_MAX}; with auto, functions also free their slots between steps (default: automatic)`,
+      (text) => (text === "auto" ? text : parseInteger(0, SLOTS_MAX)(text)),
     )
     .option("--name <name>", "name shown in lists (default: host and process id)")
     .option("--label <key=value>", "a label; can be given several times", parsePair)

@@ -7,6 +7,7 @@ import {
   type WorkerOptions,
   type Workflow,
 } from "@baton/sdk";
+import { entryFiles } from "@baton/sdk/internal";
 import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
 import type { Logger } from "pino";
 
@@ -75,6 +76,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     extensions.flatMap((one) => one.tasks ?? []),
     logger,
   );
+  entryFiles.splice(0, Infinity, ...options.taskFiles);
   const worker = createWorker({
     ...options.worker,
     apiKey: await apiKeyFor(options.worker.address),

@@ -65,7 +65,15 @@ export interface StepRecord {
     | number
     | undefined;
   /** Of a step that waits for limits or for another run: which, in words. Set by the server. */
-  waitsFor?: string | undefined;
+  waitsFor?:
+    | string
+    | undefined;
+  /** Of the code that has made the record, until the history has that version. At most 200 characters. */
+  codeVersion?:
+    | string
+    | undefined;
+  /** Of the request of a task: its worker has sent no idempotency key, as those of schema 0121 do. Set by the server. */
+  isKeyless?: boolean | undefined;
 }
 
 export interface NewStepRecord {
@@ -177,6 +185,8 @@ function createBaseStepRecord(): StepRecord {
     arrival: undefined,
     dueMs: undefined,
     waitsFor: undefined,
+    codeVersion: undefined,
+    isKeyless: undefined,
   };
 }
 
@@ -241,6 +251,12 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     if (message.waitsFor !== undefined) {
       writer.uint32(202).string(message.waitsFor);
+    }
+    if (message.codeVersion !== undefined) {
+      writer.uint32(210).string(message.codeVersion);
+    }
+    if (message.isKeyless !== undefined) {
+      writer.uint32(216).bool(message.isKeyless);
     }
     return writer;
   },
@@ -418,6 +434,22 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.waitsFor = reader.string();
             continue;
           }
+          case 26: {
+            if (tag !== 210) {
+              break;
+            }
+
+            message.codeVersion = reader.string();
+            continue;
+          }
+          case 27: {
+            if (tag !== 216) {
+              break;
+            }
+
+            message.isKeyless = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -457,6 +489,8 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.arrival = object.arrival ?? undefined;
     message.dueMs = object.dueMs ?? undefined;
     message.waitsFor = object.waitsFor ?? undefined;
+    message.codeVersion = object.codeVersion ?? undefined;
+    message.isKeyless = object.isKeyless ?? undefined;
     return message;
   },
 };

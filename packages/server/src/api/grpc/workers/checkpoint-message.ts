@@ -84,8 +84,8 @@ function limitsOf(text: string): unknown {
 function headOf(record: wire.StepRecord | undefined): NewRecord {
   if (record === undefined || record.name === "")
     throw new AppError("invalid_argument", "record.name is required");
-  const { name, target, compensates, error } = record;
-  for (const [field, text] of Object.entries({ name, target, compensates })) {
+  const { name, target, compensates, error, codeVersion = "" } = record;
+  for (const [field, text] of Object.entries({ name, target, compensates, codeVersion })) {
     const problem = checkText(`record.${field}`, text, NAME_CHARACTERS_MAX);
     if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
   }
@@ -100,6 +100,7 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     error: error && errorOf(error),
     isUndoable: record.isUndoable || undefined,
     compensates: compensates || undefined,
+    codeVersion: codeVersion || undefined,
     isInDoubt: record.isInDoubt || undefined,
     isAdded: record.isAdded || undefined,
     isCleanUp: record.isCleanUp || undefined,
@@ -123,5 +124,7 @@ function oneOf<Member extends string>(
 
 export function recordMessage(record: StepRecord): wire.StepRecord {
   const output = record.output === undefined ? undefined : Buffer.from(record.output);
-  return toMessage(wire.StepRecord, { ...record, output, isCleanUp: undefined });
+  const { kind, state, key } = record;
+  const isKeyless = (kind === "task" && state === "waiting" && key === undefined) || undefined;
+  return toMessage(wire.StepRecord, { ...record, output, isKeyless, isCleanUp: undefined });
 }
