@@ -14,6 +14,7 @@ export const RELEASES = [
   { commit: "3ad186d", lastMigration: 1 },
   { commit: "7599a007", lastMigration: 75 },
   { commit: "3ab34cf7", lastMigration: 121 },
+  { commit: "90241035", lastMigration: 139 },
 ] as const;
 export type ReleaseCommit = (typeof RELEASES)[number]["commit"];
 

@@ -10,6 +10,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,
   "scripts/gates.slow.test.ts": 400,
   "test/torture/kill.test.ts": 400,
+  "test/upgrade/behaviour/behaviour.slow.test.ts": 400,
   "packages/dashboard/test/screens.slow.test.ts": 330,
   "test/upgrade/rolling.slow.test.ts": 270,
   "packages/server/test/text/awkward-text.slow.test.ts": 260,

@@ -32,6 +32,7 @@ type Environment = Readonly<Record<string, string>>;
 export interface Server {
   readonly address: string;
   readonly origin: string;
+  stop(): Promise<unknown>;
   /** Stops it, and starts the server of another tree with the same ports and settings. */
   replace(tree: string, settings?: Environment): Promise<void>;
 }
@@ -84,6 +85,7 @@ export class Release {
     return {
       address: `127.0.0.1:${grpcPort}`,
       origin: `http://127.0.0.1:${httpPort}`,
+      stop: () => program.end("SIGTERM"),
       replace: async (tree, more) => {
         await program.end("SIGTERM");
         program = await start(tree, { BATON_METRICS_PORT: "off", ...more });

@@ -35,7 +35,7 @@ const ORDER_CALLS = ["slow", "a", "b", "c", "d", "e"];
 
 const FUNCTION_CALLS = ["f1", "f2", "f3"];
 
-for (const commit of ["7599a007", "3ab34cf7"] as const) {
+for (const commit of ["7599a007", "3ab34cf7", "90241035"] as const) {
   const skip = await missingHistory(TODAY, commit);
   it(`a rolling upgrade from ${commit} loses and doubles no job, step or tick`, { skip }, (t) =>
     roll(t, commit),

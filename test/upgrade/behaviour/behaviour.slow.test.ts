@@ -1,0 +1,88 @@
+/** Generated programs do on today's code what they did on each release. See "Behaviour of releases" in test/README.md. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+
+import * as today from "@baton/sdk";
+
+import { anEmptyDatabaseConnection, databaseUrl } from "../../../packages/server/test/database.ts";
+import { SEED, sized } from "../../../packages/server/test/seed.ts";
+import { missingHistory, RELEASES, type ReleaseCommit } from "../../../scripts/revisions.ts";
+import { aStage, type Stage } from "../../stage.ts";
+import { Release, TODAY, type Server } from "../release.ts";
+import { describeDifference, differencesOf, wrongResultOf } from "./corrections.ts";
+import { observe, type Observation } from "./observe.ts";
+import { generatePrograms, type Features, type Program } from "./programs.ts";
+
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 150, full: 1_000 }));
+const SHOWN_MAX = 20;
+const ALL: Features = {
+  kinds: ["function", "function", "function", "function", "graph", "graph", "job"],
+  hasCompensations: true,
+};
+const FEATURES: Readonly<Record<ReleaseCommit, Features>> = {
+  "3ad186d": { kinds: ["job"], hasCompensations: false },
+  "7599a007": { kinds: ["graph", "job"], hasCompensations: false },
+  "3ab34cf7": ALL,
+  "90241035": ALL,
+};
+
+const originals = new Map<ReleaseCommit, readonly Observation[]>();
+
+function programsOf(commit: ReleaseCommit): Program[] {
+  return generatePrograms(SEED, CASES, FEATURES[commit]);
+}
+
+async function aServer(stage: Stage, release: Release, tree: string): Promise<Server> {
+  const database = { DATABASE_URL: databaseUrl(await anEmptyDatabaseConnection(stage)) };
+  const isFirst = tree.endsWith(RELEASES[0].commit);
+  const settings = { ...database, ...(!isFirst && { BATON_METRICS_PORT: "off" }) };
+  const server = await release.server(settings, tree);
+  stage.after(() => server.stop());
+  return server;
+}
+
+function allDifferences(commit: ReleaseCommit, observed: readonly Observation[]) {
+  return programsOf(commit).flatMap((program, index) =>
+    differencesOf(
+      program,
+      originals.get(commit)?.[index] ?? assert.fail(),
+      observed[index] ?? assert.fail(),
+    ),
+  );
+}
+
+for (const { commit } of RELEASES) {
+  it(`programs of ${commit}`, { skip: await missingHistory(TODAY, commit) }, async (t) => {
+    const release = await Release.build(aStage(t), commit);
+    const { sdk, directory } = release;
+    const programs = programsOf(commit);
+    await t.test("end on that release", async (own) => {
+      const { address } = await aServer(aStage(own), release, directory);
+      const observed = await observe(programs, { address, sdks: [sdk, sdk] });
+      originals.set(commit, observed);
+      assert.deepEqual(
+        programs.filter((_, index) => observed[index]?.state === "stuck"),
+        [],
+      );
+    });
+    for (const [name, first, sdks] of [
+      ["with their SDK on today's server", TODAY, [sdk, sdk]],
+      ["on today's SDK", TODAY, [today, today]],
+      ["when server and SDK are upgraded in mid-run", directory, [sdk, today]],
+    ] as const)
+      await t.test(`do the same ${name}`, async (own) => {
+        const server = await aServer(aStage(own), release, first);
+        const upgrade = async () => (first === TODAY ? undefined : server.replace(TODAY));
+
+        const observed = await observe(programs, { address: server.address, sdks, upgrade });
+
+        const byCause = Map.groupBy(allDifferences(commit, observed), (one) =>
+          wrongResultOf(commit, one),
+        );
+        for (const [cause, { length }] of byCause)
+          own.diagnostic(`${length}: ${cause ?? "breaks"}`);
+        const breaks = byCause.get(undefined) ?? [];
+        assert.deepEqual(breaks.slice(0, SHOWN_MAX).map(describeDifference), []);
+      });
+  });
+}
