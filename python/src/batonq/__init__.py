@@ -6,7 +6,7 @@ Names are imported on first use, so that a producer does not pay for the worker.
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 if TYPE_CHECKING:
     from .client import AsyncClient as AsyncClient
