@@ -1,6 +1,6 @@
 /** Generated programs do on today's code what they did on each release. See "Behaviour of releases" in test/README.md. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { it, type TestContext } from "node:test";
 
 import * as today from "@baton/sdk";
 
@@ -27,6 +27,8 @@ const FEATURES: Readonly<Record<ReleaseCommit, Features>> = {
 };
 
 const originals = new Map<ReleaseCommit, readonly Observation[]>();
+/** With no part of a release, equal programs need one execution. */
+const todays = new Map<Features, readonly Observation[]>();
 
 function programsOf(commit: ReleaseCommit): Program[] {
   return generatePrograms(SEED, CASES, FEATURES[commit]);
@@ -39,6 +41,24 @@ async function aServer(stage: Stage, release: Release, tree: string): Promise<Se
   const server = await release.server(settings, tree);
   stage.after(() => server.stop());
   return server;
+}
+
+async function observeToday(stage: Stage, release: Release, commit: ReleaseCommit) {
+  const known = todays.get(FEATURES[commit]);
+  if (known !== undefined) return known;
+  const { address } = await aServer(stage, release, TODAY);
+  const observed = await observe(programsOf(commit), { address, sdks: [today, today] });
+  todays.set(FEATURES[commit], observed);
+  return observed;
+}
+
+function assertSame(t: TestContext, commit: ReleaseCommit, observed: readonly Observation[]) {
+  const byCause = Map.groupBy(allDifferences(commit, observed), (one) =>
+    wrongResultOf(commit, one),
+  );
+  for (const [cause, { length }] of byCause) t.diagnostic(`${length}: ${cause ?? "breaks"}`);
+  const breaks = byCause.get(undefined) ?? [];
+  assert.deepEqual(breaks.slice(0, SHOWN_MAX).map(describeDifference), []);
 }
 
 function allDifferences(commit: ReleaseCommit, observed: readonly Observation[]) {
@@ -65,24 +85,18 @@ for (const { commit } of RELEASES) {
         [],
       );
     });
-    for (const [name, first, sdks] of [
-      ["with their SDK on today's server", TODAY, [sdk, sdk]],
-      ["on today's SDK", TODAY, [today, today]],
-      ["when server and SDK are upgraded in mid-run", directory, [sdk, today]],
-    ] as const)
-      await t.test(`do the same ${name}`, async (own) => {
-        const server = await aServer(aStage(own), release, first);
-        const upgrade = async () => (first === TODAY ? undefined : server.replace(TODAY));
-
-        const observed = await observe(programs, { address: server.address, sdks, upgrade });
-
-        const byCause = Map.groupBy(allDifferences(commit, observed), (one) =>
-          wrongResultOf(commit, one),
-        );
-        for (const [cause, { length }] of byCause)
-          own.diagnostic(`${length}: ${cause ?? "breaks"}`);
-        const breaks = byCause.get(undefined) ?? [];
-        assert.deepEqual(breaks.slice(0, SHOWN_MAX).map(describeDifference), []);
-      });
+    await t.test("do the same with their SDK on today's server", async (own) => {
+      const { address } = await aServer(aStage(own), release, TODAY);
+      assertSame(own, commit, await observe(programs, { address, sdks: [sdk, sdk] }));
+    });
+    await t.test("do the same on today's SDK", async (own) => {
+      assertSame(own, commit, await observeToday(aStage(own), release, commit));
+    });
+    await t.test("do the same when server and SDK are upgraded in mid-run", async (own) => {
+      const server = await aServer(aStage(own), release, directory);
+      const upgrade = () => server.replace(TODAY);
+      const sdks = [sdk, today] as const;
+      assertSame(own, commit, await observe(programs, { address: server.address, sdks, upgrade }));
+    });
   });
 }
