@@ -27,7 +27,7 @@ def test_lent_slots_never_run_more_steps_at_once_or_any_twice(baton):
         return run
 
     runs = [five.start(run) for run in range(130)]
-    baton.worker([five], slots=2, lease="2m")
+    baton.worker([five], slots=2, prefetch="auto", lease="2m")
 
     assert [run.result(120) for run in runs] == list(range(130))
     assert sorted(calls) == [(run, step) for run in range(130) for step in range(5)]
