@@ -74,7 +74,8 @@ export async function startBaton(options: StartBatonOptions = {}): Promise<TestB
   try {
     const { httpPort, grpcPort } = await portsOf(server);
     const address = `127.0.0.1:${grpcPort}`;
-    const client = createClient({ address, namespace: options.namespace, codec: options.codec });
+    const { namespace, codec, secretsInText } = options;
+    const client = createClient({ address, namespace, codec, secretsInText });
     stops.push(async () => client.close());
     const worker = workerOf(options, address);
     if (worker !== undefined) {

@@ -5,6 +5,7 @@ import traceback
 
 from .errors import BatonError, Fatal
 from .gen.wire import JobError
+from .secret_text import without_tags
 
 _PACKAGE = os.path.dirname(__file__) + os.sep
 
@@ -38,6 +39,7 @@ def message_of(raised: BaseException) -> str:
 
 def shortened(text: str, characters_max: int) -> str:
     """Valid Unicode, cut in the middle: a traceback ends with what matters most."""
+    text = without_tags(text)
     if len(text) > characters_max:
         half = (characters_max - 3) // 2
         text = f"{text[:half]} … {text[-half:]}"

@@ -62,6 +62,11 @@ def with_references(json: bytes, secrets_in_text: bool | None) -> bytes:
     return replace_references(json, replace)
 
 
+def without_tags(text: str) -> str:
+    """For errors and logs: a reader could send a tag back as input, to pass for `secret(name)`."""
+    return _REFERENCE.sub(r"\1${secret.\2}", text)
+
+
 def replace_references(json: bytes, replace: Callable[[re.Match[str]], str]) -> bytes:
     """Group 1 of a match is the second dollar, which makes it text."""
     return _REFERENCE.sub(replace, json.decode()).encode() if b"${secret." in json else json

@@ -7,7 +7,18 @@ from typing import Annotated
 import pytest
 from pydantic import Field
 
-from batonq import BatonError, Client, secret, task
+from batonq import (
+    BatonError,
+    Client,
+    Fatal,
+    RunFailedError,
+    StepFailed,
+    UndoByCall,
+    Worker,
+    secret,
+    task,
+    workflow,
+)
 from batonq.client.http.driver import block
 from batonq.client.http.transport import Request
 from batonq.outbox import OUTBOX_SQL, Outbox, Relay
@@ -57,6 +68,51 @@ def test_the_outbox_follows_its_client_and_that_the_environment(database, monkey
         assert [received.get(timeout=60) for _ in range(2)] == [(TEXTS, VALUE)] * 2
 
 
+def test_handlers_follow_the_option_of_their_worker(baton):
+    @task(max_attempts=1)
+    def forward() -> None:
+        take.enqueue(TEXTS, secret("key")).result(60)
+
+    baton.worker([forward], secrets_in_text=False)
+    forward.enqueue().result(60)
+
+    assert received.get_nowait() == (TEXTS, VALUE)
+
+
+def test_the_calls_of_a_function_fill_only_secret_and_no_tag_is_stored(baton):
+    def fail():
+        raise Fatal(secret("key"))
+
+    @workflow
+    async def child(ctx, texts: list[str]):
+        await ctx.call("take", take.prepare(texts, "none"))
+
+    @workflow
+    async def calling(ctx, texts: list[str]):
+        texts.append(await ctx.step("read", secret, "key"))
+        try:
+            await ctx.step("fail", fail)
+        except StepFailed as failure:
+            texts.append(str(failure).split()[-1])
+        ctx.log.info(secret("key"), extra={"key": secret("key")})
+        undo = UndoByCall(take, lambda _: take.prepare(texts, secret("key")))
+        await ctx.call("take", take.prepare(texts, secret("key")), compensate=undo)
+        await ctx.call("child", child.prepare([secret("key")]))
+        await ctx.call("all", take, {"texts": TEXTS[:1], "key": secret("key")}, fill_secrets=True)
+        fail()
+
+    baton.worker([calling, child])
+    run = calling.start([*TEXTS, secret("key")])
+    with pytest.raises(RunFailedError) as ended:
+        run.result(120)
+
+    text = "${secret.key}"
+    own = ([*TEXTS, text, text, text], VALUE)
+    calls = [received.get_nowait() for _ in range(received.qsize())]
+    assert calls == [own, ([text], "none"), ([f"hello {VALUE}"], VALUE), own]
+    assert secret("key") not in repr([ended.value.run, *run.logs()])
+
+
 def test_a_schedule_stores_text_escaped():
     client, input = Client(secrets_in_text=False), {"texts": TEXTS[:1], "key": secret("key")}
 
@@ -82,6 +138,7 @@ def test_what_would_silently_mean_something_else_is_refused():
         lambda: take.enqueue([], "$" + secret("key")),
         lambda: secret("a b"),
         lambda: Client(secrets_in_text="false"),
+        lambda: Worker([take], secrets_in_text="false"),
     ):
         with pytest.raises(BatonError, match="secret"):
             wrong()

@@ -54,6 +54,11 @@ export function withReferences(json: string, secretsInText: boolean | undefined)
   });
 }
 
+/** For errors and logs: whoever reads a tag could send it back as input, where it would pass for `secret(name)`. */
+export function withoutTags(text: string): string {
+  return text.includes(SECRET_BEGIN) ? text.replaceAll(REFERENCE, `$1${SECRET_BEGIN}$2}`) : text;
+}
+
 /** @throws BatonError invalid_argument: text such as "false" must not pass for true */
 export function checkSecretsInText(given: boolean | undefined): boolean | undefined {
   if (given === undefined || typeof given === "boolean") return given;

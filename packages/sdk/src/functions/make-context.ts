@@ -2,9 +2,10 @@
 import { randomUUID } from "node:crypto";
 
 import { refuse } from "../base/errors.ts";
-import { jsonText } from "../base/json-text.ts";
+import { jsonText, taggedJson } from "../base/json-text.ts";
 import { DELAY_MS_MAX } from "../base/limits.ts";
 import { optionNames } from "../base/option-names.ts";
+import { withReferences } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { readRetryPolicy } from "../jobs/enqueue-options.ts";
@@ -226,11 +227,11 @@ function callOf(
 ): Unnamed {
   if (typeof target === "string" || isTask(target)) {
     const task = typeof target === "string" ? target : target.name;
-    const request = { ...options, retry: readRetryPolicy(options.retry), task, input };
+    const request = { ...options, retry: readRetryPolicy(options.retry), task };
     return {
       kind: "task",
       target: checkedName(task),
-      work: { ...asking(request), fillsSecrets: fillSecrets },
+      work: askingForTask(request, input, fillSecrets),
     };
   }
   if (
@@ -310,6 +311,15 @@ function waitOf(
 /** @param request a step of a workflow definition */
 function asking(request: object): StepRequest {
   return { request: Buffer.from(jsonText("step", request)), fillsSecrets: false };
+}
+
+/** The server fills all references of an input or none, so beside a `secret(name)` the other text is escaped. */
+function askingForTask(request: object, input: unknown, fillSecrets: boolean): StepRequest {
+  const tagged = taggedJson("step", { input });
+  const hasSecret = tagged !== withReferences(tagged, true);
+  const rest = withReferences(tagged, fillSecrets || !hasSecret).slice(1);
+  const text = `${jsonText("step", request).slice(0, -1)}${rest === "}" ? "" : ","}${rest}`;
+  return { request: Buffer.from(text), fillsSecrets: fillSecrets || hasSecret };
 }
 
 function withoutReplay(replay: Replay, logOf: (() => TaskLog) | undefined): TaskLog {

@@ -252,7 +252,7 @@ export type NamedWork =
 /** The options of jobs apply only to tasks. */
 export interface FunctionCallOptions<Result, UndoInput = unknown>
   extends StepJobOptions, Undoable<Result, UndoInput> {
-  /** Fills in `${secret.name}` in the input of a task. Leave it off for input that contains your users' text. @default false */
+  /** Also fills in the text `${secret.name}` in the input of a task, even if a user has typed it. `secret(name)` needs no option. @default false */
   readonly fillSecrets?: boolean | undefined;
 }
 

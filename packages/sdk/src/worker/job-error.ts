@@ -4,6 +4,7 @@ import {
   ERROR_MESSAGE_CHARACTERS_MAX,
   ERROR_STACK_CHARACTERS_MAX,
 } from "../base/limits.ts";
+import { withoutTags } from "../base/secret.ts";
 import { inspected, shown } from "../base/shown.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 import { truncateCharacters } from "./truncate.ts";
@@ -24,8 +25,8 @@ export function toWireError(thrown: unknown, code = textOf(() => codeOf(thrown))
 export function wireError(code: string, message: string, stack = ""): JobError {
   return {
     code: truncateCharacters(code, ERROR_CODE_CHARACTERS_MAX),
-    message: truncateCharacters(message, ERROR_MESSAGE_CHARACTERS_MAX),
-    stack: truncateCharacters(stack, ERROR_STACK_CHARACTERS_MAX),
+    message: truncateCharacters(withoutTags(message), ERROR_MESSAGE_CHARACTERS_MAX),
+    stack: truncateCharacters(withoutTags(stack), ERROR_STACK_CHARACTERS_MAX),
   };
 }
 

@@ -15,6 +15,7 @@ import {
   LOG_LINES_WAITING_MAX,
   LOG_MESSAGE_BYTES_MAX,
 } from "../base/limits.ts";
+import { withoutTags } from "../base/secret.ts";
 import { inspected } from "../base/shown.ts";
 import type { LogBatch, LogEntry } from "../gen/baton/v1/worker.ts";
 import type { LogLevel } from "../jobs/views.ts";
@@ -144,7 +145,7 @@ const EMPTY = Buffer.alloc(0);
 /** The text of a log line, whatever it is given. */
 export function encodeMessage(message: unknown): string {
   const text = typeof message === "string" ? message : inspected(message);
-  return truncateBytes(text, LOG_MESSAGE_BYTES_MAX);
+  return truncateBytes(withoutTags(text), LOG_MESSAGE_BYTES_MAX);
 }
 
 /** The fields of a log line as JSON, or a note why they were left out. */
@@ -152,7 +153,7 @@ export function encodeFields(fields: Readonly<Record<string, unknown>> | undefin
   if (fields === undefined || fields === null) return EMPTY;
   try {
     const text = JSON.stringify({ ...fields });
-    const bytes = Buffer.from(escapeOpaque(text));
+    const bytes = Buffer.from(escapeOpaque(withoutTags(text)));
     if (bytes.length <= LOG_FIELDS_BYTES_MAX) return bytes;
     return encodeNote(
       `fields of ${bytes.length} bytes were left out, at most ${LOG_FIELDS_BYTES_MAX} fit`,

@@ -10,6 +10,7 @@ import {
 } from "../base/limits.ts";
 import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
 import { optionNames } from "../base/option-names.ts";
+import { checkSecretsInText } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
@@ -91,6 +92,12 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   readonly loader?: string | undefined;
   /** `run` wraps each attempt, and `enqueue` each `ctx.enqueue`. */
   readonly middleware?: readonly Middleware[] | undefined;
+  /**
+   * As for a client, for `ctx.enqueue`. False: only `secret(name)` names a secret.
+   *
+   * @default BATON_SECRETS_IN_TEXT, or else true with a warning
+   */
+  readonly secretsInText?: boolean | undefined;
   /** @default warnings and errors to stderr */
   readonly logger?: WorkerLogger | undefined;
 }
@@ -105,7 +112,7 @@ export interface FunctionWorkerOptions extends Omit<WorkerOptions, "tasks"> {
 export interface WorkerSettings {
   readonly connection: Connection;
   /** For clients that reach the same place. */
-  readonly connectionOptions: ConnectionOptions;
+  readonly connectionOptions: ConnectionOptions & Pick<WorkerOptions, "secretsInText">;
   readonly tasks: ReadonlyMap<string, Task>;
   /** Modules of isolated tasks, by task. */
   readonly isolatedFiles: ReadonlyMap<string, string>;
@@ -147,6 +154,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   logger: true,
   loader: true,
   middleware: true,
+  secretsInText: true,
   address: true,
   namespace: true,
   apiKey: true,
@@ -200,6 +208,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   checkText("source", source);
   checkText("version", version);
   checkLabels(labels);
+  checkSecretsInText(options.secretsInText);
   return {
     connection: resolveConnection(options),
     connectionOptions,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, secret, task, workflow } from "@baton/sdk";
+import { createClient, createWorker, Fatal, secret, task, workflow } from "@baton/sdk";
 import type { Client, ClientOptions } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 import { z } from "zod";
@@ -10,6 +10,7 @@ import { z } from "zod";
 import { anOutbox, logger } from "../outbox/an-outbox.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
+import { forwarding, forwardIsolated } from "./isolated-forward.ts";
 
 const VALUE = "tangerine-value";
 /** What users can type. The last is a guess of the tag. */
@@ -28,13 +29,29 @@ describe("a client with secretsInText: false", () => {
     maxAttempts: 1,
     run: (input: unknown) => received.push(input),
   });
-  const forward = task({
-    name: "forward",
-    maxAttempts: 1,
-    run: async (input: unknown, ctx) => (await ctx.enqueue(take, input)).id,
-  });
+  const forward = task({ ...forwarding, name: "forward" });
   const input = { texts: TEXTS, [TEXTS[0] ?? ""]: `Bearer ${secret("key")}` };
   const expected = { texts: TEXTS, [TEXTS[0] ?? ""]: `Bearer ${VALUE}` };
+  const calling = workflow({
+    name: "calling",
+    run: async (texts: string[], ctx) => {
+      const result = await ctx.step("read", () => secret("key"));
+      const error = await ctx
+        .step("fail", () => Promise.reject(new Fatal(secret("key"))))
+        .catch((failure: Error) => failure.message.split(" ").at(-1));
+      ctx.log.info(secret("key"), { key: secret("key") });
+      await ctx.call(
+        "take",
+        take,
+        { texts, result, error, key: secret("key") },
+        {
+          tags: ["${secret.key}"],
+          compensate: { call: take, input: () => [texts, secret("key")] },
+        },
+      );
+      throw new Fatal(secret("key"));
+    },
+  });
   let site: Awaited<ReturnType<typeof anOutbox>>;
   let client: Client;
   const connect = (options: ClientOptions, t: Pick<TestContext, "after"> | typeof cleanup) => {
@@ -51,7 +68,8 @@ describe("a client with secretsInText: false", () => {
     site = await anOutbox(cleanup, settings);
     client = connect({ secretsInText: false }, cleanup);
     await client.secrets.set("key", VALUE);
-    const worker = createWorker({ address: site.server.address, tasks: [take, forward], logger });
+    const { address } = site.server;
+    const worker = createWorker({ address, tasks: [take, forward], workflows: [calling], logger });
     cleanup.after(() => worker.stop());
     await worker.start();
   });
@@ -123,6 +141,33 @@ describe("a client with secretsInText: false", () => {
     assert.doesNotMatch(JSON.stringify(await client.getJob(childId)), /tangerine/);
   });
 
+  it("is what ctx.enqueue uses in a worker with that option, also in isolated tasks", async (t) => {
+    const tasks = [task({ ...forwarding, name: "own" }), forwardIsolated];
+    const worker = createWorker({ address: site.server.address, tasks, secretsInText: false });
+    t.after(() => worker.stop());
+    await worker.start();
+
+    for (const one of tasks) {
+      await client.enqueue(one.name, input);
+
+      assert.deepEqual(await nextInput(), expected);
+    }
+  });
+
+  it("fills only secret() in the calls of a function, and stores no tag", async () => {
+    const run = await client.runs.start(calling, [...TEXTS, secret("key")]);
+
+    const text = "${secret.key}";
+    const texts = [...TEXTS, text];
+    assert.deepEqual(await nextInput(), { texts, result: text, error: text, key: VALUE });
+    assert.deepEqual(await nextInput(), [texts, VALUE]);
+    const ended = await client.runs.wait(run.id);
+    const job = await client.getJob(ended.steps.find(({ name }) => name === "take")?.jobId ?? "");
+    assert.ok(job.tags.includes(text));
+    const stored = JSON.stringify([ended, await Array.fromAsync(run.logs())]);
+    assert.ok(!stored.includes(secret("key")), stored);
+  });
+
   it("stores and validates secret() as the plain reference", async () => {
     const short = task({ name: "short", input: z.literal("${secret.key}"), run: () => 0 });
 
@@ -148,6 +193,7 @@ describe("a client with secretsInText: false", () => {
     await assert.rejects(client.enqueue(take, `$${secret("key")}`), refused);
     assert.throws(() => secret("a b"), refused);
     assert.throws(() => createClient(Object({ secretsInText: "false" })), refused);
+    assert.throws(() => createWorker(Object({ tasks: [take], secretsInText: "false" })), refused);
   });
 
   it("is not the default, which fills text too", async (t) => {

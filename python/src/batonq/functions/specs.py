@@ -12,8 +12,9 @@ from ..client.submissions import Key, workflow_name
 from ..duration import Duration
 from ..errors import refuse, shown
 from ..gen.options import CallOptions, RetryPolicy, RunOptions
-from ..json_text import to_json
+from ..json_text import tagged_json, to_json
 from ..options import read_options
+from ..secret_text import with_references
 from ..tasks import Call, Rate, Task
 from .results import UNTYPED, ResultType
 from .step import Code, Request, Spec, UndoCall, UndoCode
@@ -160,12 +161,12 @@ def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | Un
 
 
 def input_of(target: object, value: object) -> bytes:
-    """The input of a call, checked if the code of its target is known."""
+    """The input of a call, with tags. It is checked if the code of its target is known."""
     if isinstance(value, Call | RunCall):
-        return to_json("input", value.input)
-    text = to_json("input", value)
+        return tagged_json("input", value.input)
+    text = tagged_json("input", value)
     if isinstance(target, Task | Workflow):
-        target.signature.arguments_of(text)
+        target.signature.arguments_of(with_references(text, secrets_in_text=True))
     return text
 
 
@@ -189,7 +190,11 @@ def call_of(
             f"call needs a task, a workflow, a task's name or a WorkflowName, got {shown(target)}"
         )
     head = to_json("step", {**request, kind: checked_name(name)})
-    work = Request(b'%b,"input":%b}' % (head[:-1], text), fills_secrets)
+    plain = with_references(text, secrets_in_text=True)
+    if kind == "task" and plain != text and not fills_secrets:
+        # The server fills all references of an input or none, so the other text is escaped.
+        plain, fills_secrets = with_references(text, secrets_in_text=False), True
+    work = Request(b'%b,"input":%b}' % (head[:-1], plain), fills_secrets)
     return Spec(kind, work, target=name)
 
 

@@ -16,6 +16,7 @@ from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse, shown
 from ..gen import wire
 from ..options import read_options
+from ..secret_text import read_secrets_in_text
 from ..tasks import Task
 from ..values import Codec, read_codec
 from .activation import FUNCTION_PREFIX, Function
@@ -60,6 +61,8 @@ class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
     """For the jobs that handlers enqueue. Default: as for `Client`."""
     codec: Codec | str | None
     """Encrypts payloads. Default: `BATON_CODEC_KEYS`."""
+    secrets_in_text: bool | None
+    """For the jobs that handlers enqueue. Default: as for `Client`."""
     around: Around | None
     """Makes a context manager that wraps each handler and step, in its thread."""
 
@@ -80,6 +83,7 @@ class Settings:
         connection = worker_options(self.connection)
         self.endpoint = read_endpoint(connection)
         self.codec = read_codec(connection.get("codec"))
+        read_secrets_in_text(connection.get("secrets_in_text"))
         self.around = options.get("around")
         self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
         self.jobs_per_process: int = plain.get("jobsPerProcess", 1_000)
