@@ -1,6 +1,7 @@
 """`ctx.transaction` with each driver. An attempt fails after each first commit."""
 
-from contextlib import asynccontextmanager, contextmanager
+from collections import Counter
+from contextlib import asynccontextmanager, contextmanager, suppress
 
 import pytest
 
@@ -15,10 +16,12 @@ sqlalchemy = pytest.importorskip("sqlalchemy")
 def play(baton, database):
     """Runs a transaction and its compensation, and returns the run's error and the ledger."""
 
-    def play(begin, book):
+    def play(begin, book, **options):
         @workflow
         async def order(ctx):
-            await ctx.transaction("book", begin, book, 5, compensate=book, retry={"base": 0})
+            await ctx.transaction(
+                "book", begin, book, 5, compensate=book, retry={"base": 0}, **options
+            )
             raise Fatal("declined")
 
         with psycopg.connect(database, autocommit=True) as db:
@@ -104,3 +107,61 @@ def test_the_commit_is_durable_where_the_default_is_not(play, database):
     _, ledger = play(lambda: psycopg.connect(database, options="-c synchronous_commit=off"), book)
 
     assert ledger == [(1,), (1,)]
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_lost_connection_in_the_check_does_not_fail_a_step_that_has_committed(
+    play, database, is_async
+):
+    begun = Counter()
+
+    def begin():
+        key = current_step().idempotency_key
+        begun[key] += 1
+        if begun[key] in (2, 3):
+            raise psycopg.OperationalError("the database is restarting")
+        return (psycopg.AsyncConnection if is_async else psycopg).connect(database)
+
+    def book(tx, amount):
+        tx.execute("insert into ledger values (%s)", [amount])
+        return -amount
+
+    async def book_async(tx, amount):
+        await tx.execute("insert into ledger values (%s)", [amount])
+        return -amount
+
+    error, ledger = play(begin, book_async if is_async else book, max_attempts=1)
+
+    assert "declined" in error and "compensat" not in error
+    assert ledger == [(-5,), (5,)]
+
+
+def test_a_commit_that_fails_silently_is_retried(play, database):
+    @contextmanager
+    def begin():
+        with psycopg.connect(database) as tx:
+            yield tx
+            if current_step().attempt == 1:
+                # PostgreSQL answers the commit of an aborted transaction with a rollback.
+                with suppress(psycopg.DataError):
+                    tx.execute("select 1 / 0")
+
+    def book(tx, amount):
+        tx.execute("insert into ledger values (%s)", [amount])
+        return -amount
+
+    error, ledger = play(begin, book)
+
+    assert "declined" in error and "compensat" not in error
+    assert ledger == [(-5,), (5,)]
+
+
+def test_code_that_commits_by_itself_does_not_pass_for_undone(play, database):
+    def book(tx, amount):
+        tx.execute("insert into ledger values (%s)", [amount])
+        tx.commit()
+
+    error, ledger = play(lambda: psycopg.connect(database), book)
+
+    assert "compensation_failed" in error
+    assert ledger == [(5,)]

@@ -1,6 +1,7 @@
 /** `ctx.transaction`: commits the writes of a step together with its result, in the application's PostgreSQL. */
 import { once } from "node:events";
 
+import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { pause } from "../base/timeout.ts";
 import { tolerate } from "../base/untidy.ts";
@@ -51,12 +52,14 @@ export async function runOnce(
       const own = encode(await run(tx, transactionId));
       signal.throwIfAborted();
       text = await firstId(tx, WRITE, [own, key, transactionId]);
+      // Not `Fatal`, which would state that it had no effect. The next attempt finds the row, and fails for good.
+      if (text === undefined && (await firstId(tx, READ_KEY, [key])) !== undefined)
+        throw new BatonError("invalid_argument", `ctx.transaction ${STAYS_OPEN}`);
     }
     if (text !== undefined) finishedId = transactionId;
   };
   await transact(source, work, signal);
-  if (finishedId === undefined)
-    throw misuse("needs one transaction that stays open while its code runs");
+  if (finishedId === undefined) throw misuse(STAYS_OPEN);
   const committed = await readCommitted(source, key, finishedId);
   if (committed !== undefined) return decode(committed);
   throw new Error(
@@ -97,15 +100,20 @@ export function undoOnce(
   undo: (result: unknown, tx: unknown) => unknown,
 ): Promise<unknown> {
   return runOnce(source, own, async (tx, transactionId) => {
-    await firstId(tx, CLAIM, [key, transactionId]);
+    if ((await firstId(tx, CLAIM, [key, transactionId])) !== undefined) return;
     const text = await firstId(tx, READ, [key]);
-    if (text !== undefined) await undo(decode(text), tx);
+    if (text === undefined) throw new Fatal(COMMITTED_EARLY, { code: "result_lost" });
+    await undo(decode(text), tx);
   });
 }
 
 function decode(text: string): unknown {
   return text === "" ? undefined : parseTrusted(text, "result");
 }
+
+const STAYS_OPEN = "needs one transaction that stays open while its code runs";
+const COMMITTED_EARLY =
+  "the code of ctx.transaction has committed by itself, without a result; undo it by hand and skip this step";
 
 /** Together they outlast a restart of PostgreSQL. */
 const CHECK_DELAYS_MS = [0, 200, 1_000, 4_000, 10_000];
@@ -121,6 +129,7 @@ const CLAIM = `with claimed as (
         on conflict do nothing returning key)
   select key as id from claimed`;
 const READ = "select result as id from baton_outbox.step_result where key = $1::text";
+const READ_KEY = "select key as id from baton_outbox.step_result where key = $1::text";
 const READ_COMMITTED = `${READ} and pg_xact_status($2::text::xid8) = 'committed'`;
 const WRITE = `with written as (
     update baton_outbox.step_result set result = $1::text

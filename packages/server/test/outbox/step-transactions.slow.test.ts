@@ -110,6 +110,27 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
     assert.deepEqual(await takeLedger(), []);
   });
 
+  it("is unresolved when its code commits by itself", async (t) => {
+    const run = await start(t, (ctx) =>
+      ctx.transaction(
+        "book",
+        site.pool,
+        (tx) => tx.query(`${insert("early")}; commit`).then(() => 1),
+        {
+          retry,
+          compensate: () => undefined,
+        },
+      ),
+    );
+
+    const { unresolved } = await site.client.runs.wait(run.id);
+
+    assert.deepEqual(
+      [await takeLedger(), unresolved.map(({ step }) => step)],
+      [["early"], ["book"]],
+    );
+  });
+
   it("fails inside an outer transaction, which can still roll back", async (t) => {
     await site.inTransaction(async (outer) => {
       const inside = (work: Work) => work(outer);

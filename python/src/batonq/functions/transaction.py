@@ -1,6 +1,8 @@
 """`ctx.transaction`: commits the writes of a step with its result, in the user's PostgreSQL."""
 
+import asyncio
 import inspect
+import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack
 from typing import Any
@@ -20,10 +22,18 @@ _CLAIM = """insert into baton_outbox.step_result (key)
             select cast(%(key)s as text) where cast(pg_current_xact_id() as text) = %(id)s
                 on conflict do nothing returning key"""
 _READ = "select result from baton_outbox.step_result where key = %(key)s"
+_READ_KEY = "select key from baton_outbox.step_result where key = %(key)s"
 _WRITE = """update baton_outbox.step_result set result = %(result)s
              where key = %(key)s and cast(pg_current_xact_id() as text) = %(id)s returning result"""
 # The status finds an outer transaction that is still open, and the row a rollback to a savepoint.
 _READ_COMMITTED = _READ + " and pg_xact_status(cast(cast(%(id)s as text) as xid8)) = 'committed'"
+# Together they outlast a restart of PostgreSQL.
+_CHECK_DELAYS_S = (0, 0.2, 1, 4, 10)
+_STAYS_OPEN = "needs one transaction that stays open while its code runs"
+_COMMITTED_EARLY = (
+    "the code of ctx.transaction has committed by itself, without a result; "
+    "undo it by hand and skip this step"
+)
 _SAME_KIND = "needs def with a blocking database, and async def with an asynchronous one"
 
 
@@ -59,8 +69,9 @@ class Database:
         """Runs `code(tx, result)` if the key has committed, and else bars a late attempt."""
 
         async def work(tx: Any, id: str) -> str:
-            await self._value(tx, _CLAIM, key=key, id=id)
-            if (text := await self._value(tx, _READ, key=key)) is not None:
+            if await self._value(tx, _CLAIM, key=key, id=id) is None:
+                if (text := await self._value(tx, _READ, key=key)) is None:
+                    raise Fatal(_COMMITTED_EARLY, code="result_lost")
                 await self._call(code, tx, self._result.decode(text.encode()))
             return ""
 
@@ -80,13 +91,36 @@ class Database:
                 result = await work(tx, id)
                 step.raise_if_stopped()
                 text = await self._value(tx, _WRITE, key=key, id=id, result=result)
+                if text is None and await self._value(tx, _READ_KEY, key=key):
+                    # `Fatal` would state that it had no effect. The next attempt fails for good.
+                    raise BatonError("invalid_argument", f"ctx.transaction {_STAYS_OPEN}")
         if text is None:
-            raise _misuse("needs one transaction that stays open while its code runs")
+            raise _misuse(_STAYS_OPEN)
         # `engine.connect` and `Session` look like `engine.begin`, but roll back without an error.
-        async with AsyncExitStack() as stack:
-            if await self._value(await self._enter(stack), _READ_COMMITTED, key=key, id=id) is None:
-                raise _misuse("needs a context manager that commits, such as engine.begin")
+        if not await self._has_committed(key, id):
+            # Not `Fatal`: the cause can pass, and an outer transaction may still commit.
+            advice = "it needs a context manager that commits, such as engine.begin"
+            raise BatonError("invalid_argument", f"ctx.transaction did not commit; {advice}")
         return text
+
+    async def _has_committed(self, key: str, id: str) -> bool:
+        """An error here would fail a step that has written, so it is retried."""
+        delays, answer = iter(_CHECK_DELAYS_S), None
+        while answer is None:
+            try:
+                async with AsyncExitStack() as stack:
+                    tx = await self._enter(stack)
+                    answer = await self._value(tx, _READ_COMMITTED, key=key, id=id) is not None
+            except Exception:
+                if answer is not None:
+                    break
+                if (seconds := next(delays, None)) is None:
+                    raise
+                if self._is_async:
+                    await asyncio.sleep(seconds)
+                else:
+                    time.sleep(seconds)
+        return answer
 
     async def _enter(self, stack: AsyncExitStack) -> Any:
         manager = self._begin()
