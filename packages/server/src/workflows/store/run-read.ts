@@ -105,12 +105,15 @@ export function runHistory(
 
 /** The jobs of a run's steps, without those of branches, in the order in which they were made. */
 export async function runStepJobs(db: Db, id: string, limit: number): Promise<readonly StepJob[]> {
-  const rows = await db.query<Omit<StepJob, "startedAt"> & { started_at: Date | null }>(sql`
+  const rows = await db.query<Omit<StepJob, "startedAt"> & { started_at: Date | null }>(
+    sql`
     select id, step, attempt, leased_at as started_at from baton.job where run_id = ${id} and branch is null
     union all
     select id, step, attempt, started_at from baton.job_finished where run_id = ${id} and branch is null
      order by id
-     limit ${limit}`);
+     limit ${limit}`,
+    "run_step_jobs",
+  );
   return rows.map((row) => ({ ...row, startedAt: row.started_at ?? undefined }));
 }
 
@@ -133,7 +136,8 @@ export function runBranches(
   failuresMax: number,
 ): Promise<readonly StepBranchesRow[]> {
   const number = sql`(step % ${STEP_NUMBERS}::integer)`;
-  return db.query<StepBranchesRow>(sql`
+  return db.query<StepBranchesRow>(
+    sql`
     select step, are_runs,
            count(*)::integer as started,
            (count(*) filter (where state not in ('succeeded', 'dead', 'failed', 'cancelled')))::integer as running,
@@ -153,7 +157,9 @@ export function runBranches(
                     select (parent_step % ${STEP_NUMBERS}::integer), parent_branch, id, outcome::text, true
                       from baton.run_finished where parent_id = ${id} and parent_branch is not null) as work
              order by step, branch, id desc) as latest
-     group by step, are_runs`);
+     group by step, are_runs`,
+    "run_step_branches",
+  );
 }
 
 /** When the waits of a run are over. */
@@ -217,12 +223,15 @@ export function runStepChildren(
   id: string,
   limit: number,
 ): Promise<readonly { readonly id: string; readonly step: number }[]> {
-  return db.query(sql`
+  return db.query(
+    sql`
     select id, parent_step as step from baton.run where parent_id = ${id} and parent_branch is null
     union all
     select id, parent_step as step from baton.run_finished where parent_id = ${id} and parent_branch is null
      order by id
-     limit ${limit}`);
+     limit ${limit}`,
+    "run_children",
+  );
 }
 
 export function toSummary(row: RunListRow): RunSummary {

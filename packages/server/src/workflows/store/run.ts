@@ -389,10 +389,13 @@ export async function runOutcome(
   namespaceId: number,
   id: string,
 ): Promise<EndedRun["outcome"] | "running" | undefined> {
-  const [row] = await db.query<{ readonly outcome: EndedRun["outcome"] | "running" }>(sql`
+  const [row] = await db.query<{ readonly outcome: EndedRun["outcome"] | "running" }>(
+    sql`
     select 'running'::baton.run_state as outcome from baton.run where id = ${id} and namespace_id = ${namespaceId}
     union all
-    select outcome from baton.run_finished where id = ${id} and namespace_id = ${namespaceId}`);
+    select outcome from baton.run_finished where id = ${id} and namespace_id = ${namespaceId}`,
+    "run_outcome",
+  );
   return row?.outcome;
 }
 
