@@ -152,6 +152,21 @@ const CORRECTIONS: readonly Correction[] = [
   },
   {
     release: "90241035",
+    wrongResult: "A cancelled run failed to undo the effect that its cancel had caused.",
+    explains: ofRun(
+      ["state"],
+      ({ program, before, after }) =>
+        before.code === "compensation_failed" &&
+        after.state === "cancelled" &&
+        paymentsOf(program.body).some(
+          ({ id, undo }) =>
+            undo === "fails" &&
+            countOf(before.effects[id], "request") > countOf(after.effects[id], "request"),
+        ),
+    ),
+  },
+  {
+    release: "90241035",
     wrongResult: "A throw aborted steps and calls that had begun.",
     isByChance: true,
     explains: ofEffects(({ conduct, undo }, _before, after) => {

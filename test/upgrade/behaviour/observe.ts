@@ -32,11 +32,11 @@ export interface Deployment {
 
 type End = Pick<Observation, "state" | "code" | "output">;
 
-const CONCURRENCY = 100;
+const CONCURRENCY = 25;
 /** Payments wait for each other, so each needs a slot. */
 const SLOTS = 10 * CONCURRENCY;
 /** A pause ends no wait. */
-const POLL_MS = 2_000;
+const POLL_MS = 5_000;
 
 /** @returns an observation for each program */
 export async function observe(
