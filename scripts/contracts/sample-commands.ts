@@ -27,6 +27,7 @@ outbox install
 outbox list
 outbox retry --all
 outbox discard --all
+outbox prune
 
 DONE=id submit copy 1 --tags a --unique-key a --wait
 DEAD=id submit fail 1 --wait

@@ -93,10 +93,11 @@ export function createCommand(): Command {
     onDatabase("prune", "Deletes old results of ctx.transaction whose runs Baton no longer has."),
   )
     .option("--older-than <duration>", "keep younger results (default: 30d)", parseDuration)
+    .option("--json", "print JSON")
     .action(async (flags: Flags & ConnectionFlags & { readonly olderThan?: number }) => {
       const options = { ...(await connectionOf(flags)), olderThanMs: flags.olderThan };
       const count = await useOutbox(flags, (own) => own.prune(options));
-      await writeLine(`Pruned: ${count}`);
+      await (flags.json ? writeJson({ count }) : writeLine(`Pruned: ${count}`));
     });
   return outbox;
 }
