@@ -9,8 +9,11 @@ import { warn } from "../output/warnings.ts";
 
 export const ENV_FILE_OPTION = "--env-file";
 const SETTING = /^(?:BATON_|DATABASE_URL$)/;
-/** A noncharacter, which stands for `#` while Node parses. */
-const HASH = "\uFFFF";
+/** Noncharacters, which stand for `#`, `"` and a backslash while Node parses. */
+const [HASH, QUOTE, BACKSLASH] = ["\uFFFF", "\uFDD0", "\uFDD1"];
+const START = String.raw`^([ \t]*(?:export[ \t]+)?[\w.-]+[ \t]*=)[ \t]*`;
+const EMPTY = new RegExp(`${START}$`, "gm");
+const QUOTED = new RegExp(String.raw`${START}"((?:[^"\\\n]|\\.)*)"(?=[ \t]*(?:#.*)?$)`, "gm");
 
 /**
  * Sets the variables of each `--env-file`, before any option is read. The environment wins, and then the last file.
@@ -38,7 +41,7 @@ export function loadEnvFiles(argv: readonly string[]): readonly string[] {
   return rest;
 }
 
-function variablesOf(file: string, onDoubt?: (message: string) => void): NodeJS.ProcessEnv {
+export function variablesOf(file: string, onDoubt?: (message: string) => void): NodeJS.ProcessEnv {
   let text: string;
   try {
     text = decodeText(readFileSync(file));
@@ -51,11 +54,15 @@ function variablesOf(file: string, onDoubt?: (message: string) => void): NodeJS.
     );
   }
   // Node ends a value at any `#`, which cuts passwords. A shell does so only after a space.
-  const cut = parseEnv(text);
-  const variables = parseEnv(text.replaceAll(/(?<=\S)#/g, HASH));
-  for (const [name, value] of Object.entries(variables)) {
-    variables[name] = value?.replaceAll(HASH, "#");
-    if (variables[name] !== cut[name])
+  const mended = mendedForNode(text);
+  const cut = parseEnv(mended);
+  const variables: NodeJS.ProcessEnv = {};
+  for (const [key, value] of Object.entries(parseEnv(mended.replaceAll(/(?<=\S)#/g, HASH)))) {
+    // Node leaves it in the name of an empty value.
+    const name = key.replace(/^export\s+/, "");
+    const whole = value?.replaceAll(HASH, "#");
+    variables[name] = whole?.replaceAll(QUOTE, '"').replaceAll(BACKSLASH, "\\");
+    if (whole !== cut[key])
       onDoubt?.(
         `${file}: the # in ${name} is read as part of its value. Put the value in quotes, or a space before a comment.`,
       );
@@ -67,6 +74,14 @@ function variablesOf(file: string, onDoubt?: (message: string) => void): NodeJS.
   });
   if (line < 0) return variables;
   throw new CliError("invalid_file", `${file}:${line + 1}: expected NAME=value`, { path: file });
+}
+
+/** Node takes the next line for the value of `NAME= `, and ends a quoted value at an escaped quote. */
+function mendedForNode(text: string): string {
+  return text.replaceAll(EMPTY, "$1").replaceAll(QUOTED, (line, start: string, value: string) => {
+    if (!value.includes('"')) return line;
+    return `${start}"${value.replaceAll("\\\\", BACKSLASH).replaceAll('\\"', QUOTE)}"`;
+  });
 }
 
 /** A warning if `.env` has variables that are not set. @param which all, or only Baton's settings */
