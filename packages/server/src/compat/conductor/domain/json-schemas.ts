@@ -8,13 +8,15 @@ export function option(schema: z.ZodType<number>): z.ZodType<number> {
   return z.preprocess(rounded, schema);
 }
 
-/** A boolean of a body or a query. Python writes it as `True`. */
+/** A boolean of a body or a query. Python writes it as `True`, and Spring also takes `on`, `yes` and `1`. */
 export const flag = z.preprocess(asFlag, z.boolean().nullish()).optional();
 
 function asFlag(value: unknown): unknown {
   if (Number.isInteger(value)) return value !== 0;
   if (value === "") return null;
-  return typeof value === "string" && /^(true|false)$/i.test(value) ? /^t/i.test(value) : value;
+  if (typeof value !== "string") return value;
+  if (/^(true|on|yes|1)$/i.test(value)) return true;
+  return /^(false|off|no|0)$/i.test(value) ? false : value;
 }
 
 /** For parameters that a release took for false whatever other text they had. */

@@ -4,7 +4,7 @@ import { it } from "node:test";
 import { aConductorDoor } from "../../../../test/compat/a-conductor-door.ts";
 import { testCleanup } from "../../../../test/suite.ts";
 
-it("reads flags as Python writes them", async (t) => {
+it("reads flags as Python and shell scripts write them", async (t) => {
   const door = await aConductorDoor(testCleanup(t));
   const tasks = [{ name: "ask", taskReferenceName: "ask", type: "HUMAN" }];
   const register = async (version: number, query = "") =>
@@ -39,5 +39,7 @@ it("reads flags as Python writes them", async (t) => {
   );
   assert.equal(await lengthOf("/event/conductor:e?activeOnly=False"), 1);
   assert.equal(await lengthOf("/event/conductor:e"), 0);
+  assert.equal(await lengthOf("/event/conductor:e?activeOnly=0"), 1);
+  assert.equal(await register(2, "?overwrite=yes"), 200);
   assert.equal((await door.call("GET", "/v1/jobs?includePayloads=True")).status, 200);
 });
