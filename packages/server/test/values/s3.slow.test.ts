@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import dns from "node:dns";
 import type { RequestListener } from "node:http";
+import path from "node:path";
 import { before, describe, it, type TestContext } from "node:test";
 import { inspect } from "node:util";
 
@@ -13,6 +14,7 @@ import { localServer } from "../../../tasks/test/local-server.ts";
 import { readConfig } from "../../src/config/config.ts";
 import { sql } from "../../src/db/sql.ts";
 import { openBucket, type Bucket } from "../../src/values/dispatch/bucket.ts";
+import { aDebianPostgres, lacksDebianPostgres, runClient } from "../debian-postgres.ts";
 import { suiteCleanup, testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import {
@@ -68,11 +70,7 @@ describe("large values in S3", { skip: lacksCondaPrograms("weed") }, () => {
     assert.equal((await site.keys()).length, 6);
 
     await first.skipTime(3 * DAY_MS);
-    // Each start prunes once.
-    await until(async () => {
-      await site.start();
-      return (await site.keys()).length <= kept.length;
-    });
+    await site.pruneTo(kept.length);
 
     const { client } = await site.start();
     assert.deepEqual(await site.keys(), kept);
@@ -178,6 +176,45 @@ describe("large values in S3", { skip: lacksCondaPrograms("weed") }, () => {
     const { Versions } = await store.s3.listObjectVersions({ Bucket, Prefix: intact });
     assert.equal(Versions?.length, 1);
   });
+
+  it(
+    "outlive their retention for a dump that is restored later",
+    { skip: lacksDebianPostgres() },
+    async (t) => {
+      const Bucket = "dumped";
+      await store.s3.createBucket({ Bucket });
+      await store.s3.putBucketVersioning({
+        Bucket,
+        VersioningConfiguration: { Status: "Enabled" },
+      });
+      const own = testCleanup(t);
+      const { url, directory } = await aDebianPostgres(own);
+      const site = await aBucketSite(own, store, Bucket);
+      const first = await site.start({ DATABASE_URL: url });
+      await first.client.tasks.put(append);
+      const job = await first.client.enqueue(append, LARGE);
+      const dump = path.join(directory, "baton.dump");
+      await runClient("pg_dump", [url, "--schema=baton", "--format=custom", `--file=${dump}`]);
+      await first.work({ tasks: [append] });
+      await job.result();
+      await first.skipTime(3 * DAY_MS);
+      await site.pruneTo(0, { DATABASE_URL: url });
+
+      const restored = url.replace(/postgres$/, "restored");
+      await runClient("psql", [url, "-c", "create database restored"]);
+      await runClient("pg_restore", [
+        `--dbname=${restored}`,
+        "--no-owner",
+        "--single-transaction",
+        dump,
+      ]);
+      const { client, work } = await site.start({ DATABASE_URL: restored });
+
+      await until(async () => (await site.keys()).length === 2);
+      await work({ tasks: [append] });
+      assert.ok((await client.job(job.id).result()) === `${LARGE}!`);
+    },
+  );
 
   it("are named by the doctor while they are missing from the bucket", async (t) => {
     const site = await aBucketSite(t, store);
@@ -326,7 +363,11 @@ async function lostValues(client: Client): Promise<readonly string[]> {
 }
 
 /** A database, a prefix and a proxy for one test. */
-async function aBucketSite(t: TestContext, { endpoint, s3 }: Seaweedfs, Bucket = BUCKET) {
+async function aBucketSite(
+  t: ReturnType<typeof testCleanup>,
+  { endpoint, s3 }: Seaweedfs,
+  Bucket = BUCKET,
+) {
   const cleanup = testCleanup(t);
   const prefix = `${randomUUID()}/`;
   const proxy = await aCuttableProxy(cleanup, endpoint);
@@ -345,5 +386,16 @@ async function aBucketSite(t: TestContext, { endpoint, s3 }: Seaweedfs, Bucket =
         from baton.value_part`);
     return counts;
   };
-  return { proxy, start, keys, parts };
+  /** Each start prunes once, unless the next one comes too soon. */
+  const pruneTo = (count: number, settings = {}): Promise<void> => {
+    let restartAtMs = 0;
+    return until(async () => {
+      if (performance.now() >= restartAtMs) {
+        await start(settings);
+        restartAtMs = performance.now() + 2_000;
+      }
+      return (await keys()).length <= count;
+    });
+  };
+  return { proxy, start, keys, parts, pruneTo };
 }
