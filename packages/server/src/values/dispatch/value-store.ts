@@ -44,7 +44,10 @@ export class ValueStore {
       const bytes = key.index * PART_BYTES + data.length;
       const upload = { jobId, bytes, isForBucket: this.#bucket !== undefined };
       const bytesMax = await this.#query((db) => store.valueQuotaExceeded(db, key, upload));
-      if (bytesMax !== undefined) throw quotaExceeded(`${bytesMax} bytes of stored values`);
+      if (bytesMax !== undefined) {
+        await this.#discard(key);
+        throw quotaExceeded(`${bytesMax} bytes of stored values`);
+      }
       const begun = await this.#query((db) => store.partBegin(db, key, upload));
       if (begun?.isStored === true) return;
       if (begun?.isOpen !== true) throw valueNotFound(key.id);
@@ -87,6 +90,13 @@ export class ValueStore {
       afterId = ids.at(-1);
     }
     if (bucketError instanceof Error) throw bucketError;
+  }
+
+  /** The first parts of a refused upload would fill the quota for an hour. */
+  async #discard(key: store.PartKey): Promise<void> {
+    const length = await this.#query((db) => db.transaction((tx) => store.valueDiscard(tx, key)));
+    const keys = Array.from({ length }, (_, index) => objectKey({ ...key, index }));
+    if (length > 0) await this.#bucket?.delete(keys).catch(this.#onError);
   }
 
   /** A result goes to PostgreSQL while the bucket fails: its attempt could time out, and the work would be repeated. */

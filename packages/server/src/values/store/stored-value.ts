@@ -94,7 +94,7 @@ function liveJob(
          and ${tasks === undefined ? sql`true` : sql`lane.task = any(${[...tasks]}::text[])`}`;
 }
 
-/** The quota of bytes that a value would exceed by growing to this size. What a live job makes exceeds none. */
+/** The quota of bytes that a value would exceed by growing to this size. What a live job makes exceeds none, and what was discarded stays refused. */
 export async function valueQuotaExceeded(
   db: Db,
   part: CallersPart,
@@ -105,6 +105,8 @@ export async function valueQuotaExceeded(
       from baton.namespace
      where id = ${part.namespaceId}
        and case when stored_bytes_max is null or exists (select from ${liveJob(part, jobId)}) then false
+                when exists (select from baton.stored_value
+                              where id = ${part.id} and namespace_id = ${part.namespaceId} and is_abandoned) then true
                 else stored_bytes_max < (select ${bytes}::integer + coalesce(sum(bytes), 0) from baton.stored_value
                                           where namespace_id = ${part.namespaceId} and id <> ${part.id}) end`);
   return row?.bytesMax;
@@ -123,6 +125,7 @@ export async function partInsert(
   await db.query(sql`
     insert into baton.value_part (value_id, index, data)
     select ${id}::uuid, ${index}::integer, ${data}::bytea from set_config('backend_flush_after', '256kB', true)
+     where not exists (select from baton.stored_value where id = ${id} and is_abandoned)
         on conflict do nothing`);
 }
 
@@ -143,6 +146,24 @@ export async function partFind(db: Db, part: CallersPart): Promise<Buffer | null
   const data = Buffer.alloc(bytes);
   for (const { start, text } of slices) data.write(text, start, "base64");
   return data;
+}
+
+/** Empties an upload that nothing uses. Its row stays for the sweep, and refuses late parts. @returns its number of objects */
+export async function valueDiscard(tx: Db, { namespaceId, id }: PartKey): Promise<number> {
+  // Waits for a submit that is becoming its owner.
+  await tx.query(
+    sql`select from baton.stored_value where id = ${id} and namespace_id = ${namespaceId} for update`,
+  );
+  const [row] = await tx.query<{ objectCount: number }>(sql`
+    with value as (
+      update baton.stored_value set is_abandoned = true, bytes = 0
+       where id = ${id} and namespace_id = ${namespaceId} and not exists (select from baton.value_owner where value_id = ${id})
+      returning id, object_count
+    ), parts as (
+      delete from baton.value_part where value_id in (select id from value)
+    )
+    select object_count as "objectCount" from value`);
+  return row?.objectCount ?? 0;
 }
 
 /** Locks the next values that are past their grace period, except those that are getting an owner. */
