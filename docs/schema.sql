@@ -1381,6 +1381,8 @@ create table baton.worker (
   gone_at timestamp with time zone,
   namespace_id integer not null,
   is_polling boolean default false not null,
+  caller text,
+  credential_id text,
   constraint worker_pkey PRIMARY KEY (id),
   constraint worker_instance_key UNIQUE (namespace_id, instance)
 );

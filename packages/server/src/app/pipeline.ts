@@ -111,7 +111,11 @@ export class Pipeline {
         ended && one instanceof AbortSignal ? AbortSignal.any([one, ended]) : one,
       );
       const answers = this.#declared.run(this.#place.context, ...given);
-      const isUnchanged = !ended && !tasks && isPermitted(this.#caller, "payloads:read");
+      const isUnchanged =
+        !ended &&
+        !tasks &&
+        isPermitted(this.#caller, "payloads:read") &&
+        isPermitted(this.#caller, "runs:read");
       return isUnchanged || !isStream(answers) ? answers : this.#shownEach(answers, given);
     } catch (error) {
       this.#recordFailure(error, asked, false);
@@ -157,8 +161,10 @@ export class Pipeline {
     }
   }
 
-  #shown(answer: unknown): unknown {
-    const { tasks: rule, payloads } = this.#declared;
+  #shown(whole: unknown): unknown {
+    const { tasks: rule, payloads, withoutRuns } = this.#declared;
+    const answer =
+      withoutRuns && !isPermitted(this.#caller, "runs:read") ? withoutRuns(whole) : whole;
     const tasks = allowedTasks(this.#caller);
     const own =
       tasks && typeof rule === "object" && "listed" in rule ? rule.listed(answer, tasks) : answer;

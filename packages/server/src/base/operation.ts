@@ -55,6 +55,8 @@ export interface Policy<Context, Given extends readonly unknown[], Answer> {
   readonly confirmsOnlyReplicated?: true;
   /** What callers without `payloads:read` do not get. */
   readonly payloads: "none" | Payloads<Answer>;
+  /** The answer for callers without `runs:read`, if it can repeat the payloads of runs. */
+  readonly withoutRuns?: (answer: Answer) => Answer;
 }
 
 /** @typeParam Result a promise of `Answer`, or a stream of them */

@@ -4,19 +4,23 @@ import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
 import type { Caller } from "../../src/base/scope.ts";
+import type { Database } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 
 function keyFor(...tasks: string[]): Caller {
-  return { name: randomUUID(), permissions: "all", tasks: new Set(tasks) };
+  return { name: tasks.join(), permissions: "all", tasks: new Set(tasks) };
 }
 
 describe("an id that a client chooses", () => {
   const cleanup = suiteCleanup();
   let engine: StartedEngine;
+  let db: Database;
   before(async () => {
-    engine = await anEngine(await aDatabase(cleanup), cleanup);
+    db = await aDatabase(cleanup);
+    engine = await anEngine(db, cleanup);
   });
 
   async function aBusyWorker(task: string) {
@@ -65,12 +69,53 @@ describe("an id that a client chooses", () => {
     assert.deepEqual(await again.succeed(job, "paid"), []);
   });
 
+  it("does not let another identity take a worker's place, until the worker's key is revoked", async () => {
+    const { id: credentialId } = await engine.operations.keyCreate({
+      name: "mail",
+      roles: ["worker"],
+    });
+    const tasks = [{ name: "mail" }];
+    const worker = await aPlayedWorker(engine, {
+      tasks,
+      caller: { ...keyFor("mail"), credentialId },
+    });
+    await engine.operations.submit([{ task: "mail", input: "null" }]);
+    const held = [refOf(await worker.job())];
+    const asOther = (caller: Caller) =>
+      aPlayedWorker(engine, { instance: worker.instance, connection: 2, tasks, held, caller });
+
+    await assert.rejects(asOther({ ...keyFor("mail"), name: "other" }), {
+      code: "permission_denied",
+    });
+    await assert.rejects(asOther({ name: "other", permissions: "all" }), {
+      code: "permission_denied",
+    });
+
+    await engine.operations.keyRevoke(credentialId);
+    assert.deepEqual((await asOther({ ...keyFor("mail"), name: "other" })).welcome.stale, []);
+  });
+
   it("is free again when its worker has left", async () => {
     const worker = await aPlayedWorker(engine, { tasks: [{ name: "report" }] });
     worker.connection.drain();
     await worker.connection.closed(true);
 
     assert.equal((await asThumb(worker.instance)).instance, worker.instance);
+  });
+
+  it("lets only callers of a request's tasks release its receipt", async () => {
+    await engine.operations.taskPut({ name: "order" });
+    const requestId = `ffffffff${randomUUID().slice(8)}`;
+    await engine.operations.submit([{ task: "order", input: "1" }], [], requestId);
+    const isHeldAfter = async (caller: Caller) => {
+      await (await engine.entrance.enterAs(caller)).receiptRelease([requestId]);
+      const rows = await db.query(sql`
+        select from baton.receipt where request_id = ${requestId} and expires_at > baton.clock() + interval '1 year'`);
+      return rows.length > 0;
+    };
+
+    assert.equal(await isHeldAfter(keyFor("thumb")), true);
+    assert.equal(await isHeldAfter(keyFor("order")), false);
   });
 
   it("shows a request's jobs only to callers of their tasks", async () => {

@@ -60,7 +60,8 @@ describe("stored values", () => {
       const { input } = (await admin(`GET /jobs/${jobId}`, null, REFERENCES)).json();
       return { jobId, reference: JSON.stringify(input), id: String(input.$baton.split(":")[1]) };
     };
-    return { admin, thumb: caller(await keyFor("submitter")), client, options, keyFor, aPayroll };
+    const thumb = caller(await keyFor("submitter"));
+    return { admin, thumb, caller, client, options, keyFor, aPayroll };
   }
 
   it("of another task cannot be read, named or extended", async () => {
@@ -95,6 +96,29 @@ describe("stored values", () => {
 
     assert.equal(await job.result(), LARGE + LARGE);
     await assert.rejects(submitter.enqueue(thumb, LARGE), { code: "resource_exhausted" });
+  });
+
+  it("of a run are open only to the workers of its jobs", async () => {
+    const { admin, caller, client, keyFor } = await aTeam();
+    const worker = caller(await keyFor("worker"));
+    const statusIn = async (name: string) => {
+      const steps = { go: { task: name, input: 1 } };
+      await admin(`PUT /workflows/${name}`, JSON.stringify({ name, steps }));
+      const { id } = await client.runs.start(name, LARGE);
+      const { input } = (await admin(`GET /runs/${id}`, null, REFERENCES)).json();
+      return (await worker(`GET /values/${input.$baton.split(":")[1]}`)).status;
+    };
+
+    assert.deepEqual([await statusIn("payroll"), await statusIn("thumb")], [404, 200]);
+  });
+
+  it("take nothing of the quota once it has refused them", async () => {
+    const { client } = await aTeam();
+    await client.setQuota({ storedBytesMax: 4 * MIB });
+
+    await assert.rejects(client.enqueue("thumb", LARGE.repeat(4)), { code: "resource_exhausted" });
+
+    await client.enqueue("thumb", LARGE);
   });
 
   it("are not made of data whose escapes hide the form of a reference", async () => {

@@ -223,11 +223,12 @@ function matchingSteps(term: SearchTerm, { hasPayloads }: SearchScope): readonly
   ];
 }
 
+const IS_NOT_OF_FUNCTION = sql`item.run_id is null or item.lane_id not in ${FUNCTION_LANES}`;
+
 /** The jobs of a function only repeat what its run has, so they are found by their ids and their task alone. */
 function isShownJob(terms: readonly SearchTerm[]): Statement {
   if (terms.some(({ text }) => text.startsWith(FUNCTION_TASK_PREFIX))) return sql`true`;
-  const isOther = sql`item.run_id is null or item.lane_id not in ${FUNCTION_LANES}`;
-  return sql`(${joined([isOther, ...terms.filter(({ isIdPart }) => isIdPart).map(hasId)], sql` or `)})`;
+  return sql`(${joined([IS_NOT_OF_FUNCTION, ...terms.filter(({ isIdPart }) => isIdPart).map(hasId)], sql` or `)})`;
 }
 
 function hasId({ text }: SearchTerm): Statement {
@@ -238,14 +239,17 @@ function hasId({ text }: SearchTerm): Statement {
 /** A searched field. A hit names the first one that matches. */
 type Field = readonly [name: MatchedField, text: Statement, isMatch: Statement];
 
-function fieldsOf(term: SearchTerm, { hasPayloads }: SearchScope): readonly Field[] {
+function fieldsOf(term: SearchTerm, { hasPayloads, hasRuns }: SearchScope): readonly Field[] {
+  const shown = (text: Statement): Statement =>
+    hasRuns ? text : sql`(case when ${IS_NOT_OF_FUNCTION} then ${text} end)`;
+  const [input, result] = [shown(sql`item.input`), shown(sql`item.result`)];
   const field = (name: MatchedField, text: Statement): Field => [name, text, has(text, term)];
   if (term.path !== undefined) {
-    const text = term.path.root === "input" ? sql`item.input` : sql`item.result`;
+    const text = term.path.root === "input" ? input : result;
     return [[term.path.root, text, hasAtPath(text, term, term.path)]];
   }
   const error = errorText(sql`item.error`);
-  const payloads = [field("input", sql`item.input`), field("result", sql`item.result`)];
+  const payloads = [field("input", input), field("result", result)];
   return [
     ...(term.isIdPart ? [["id", sql`item.id::text`, hasId(term)] as const] : []),
     field("correlationId", sql`item.correlation_id`),

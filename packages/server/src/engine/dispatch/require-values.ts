@@ -10,7 +10,7 @@ import { valueUnusable } from "../store/value-owner.ts";
 /** @param payloads JSON texts @throws AppError payload_too_large, value_not_found */
 export async function requireValues(
   db: Database,
-  scope: Scope,
+  scope: Pick<Scope, "namespaceId" | "caller">,
   payloads: readonly string[],
 ): Promise<void> {
   const values = payloads.filter(hasOpaque).flatMap((payload) => {

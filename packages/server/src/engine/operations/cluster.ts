@@ -129,8 +129,8 @@ export const CLUSTER = {
 };
 
 /**
- * A connection gets the jobs of the worker whose id it shows, and viewers can read that id. So the id belongs to the callers that may
- * run all of that worker's tasks. It cannot belong to one credential, which may be rotated while the worker holds jobs.
+ * A connection gets the jobs of the worker whose id it shows. So even a key with the same name as that worker's must be allowed to run all
+ * of its tasks.
  */
 async function requireOwnWorker(
   { db, namespaceId }: EngineContext,

@@ -81,12 +81,12 @@ export const JOB_CHANGES = {
     permission: "jobs:submit",
     isChange: false,
     namespace: "existing",
-    // Only the caller that made a request knows its id.
+    // The statement checks them: they are known only from the receipts.
     tasks: "unrestricted",
     object: (requestIds) => requestIds[0],
     payloads: "none",
-    run: ({ db, namespaceId }: EngineContext, requestIds: readonly string[]) =>
-      releaseRequests(db, namespaceId, requestIds),
+    run: (context: EngineContext, requestIds: readonly string[]) =>
+      releaseRequests(context.db, context, requestIds),
   }),
   /** Ends a job (`cancelled`), or tells its worker to stop it (`running`). @throws AppError job_not_found, job_finished */
   cancel: operation({

@@ -29,7 +29,7 @@ import {
   jobList,
 } from "../store/jobs/job-read.ts";
 import type { EngineContext } from "./context.ts";
-import { JOB_PAYLOADS, OF_FILTER, withinTasks } from "./job-policy.ts";
+import { JOB_PAYLOADS, OF_FILTER, withinTasks, withoutRunPayloads } from "./job-policy.ts";
 
 /** Rows of each table that a count for programs looks at: up to seconds of PostgreSQL's time. */
 const EXACT_COUNT_MAX = 1_000_000;
@@ -63,6 +63,7 @@ export const JOB_LISTS = {
     },
     object: "none",
     payloads: { items: JOB_PAYLOADS },
+    withoutRuns: (found) => ({ ...found, items: found.items.map(withoutRunPayloads) }),
     run: async (context: EngineContext, options: JobListOptions): Promise<Page<JobView>> => {
       const { filter = {}, limit = LIST_LIMIT_DEFAULT, shared } = options;
       checkLimit(limit, LIST_LIMIT_MAX);

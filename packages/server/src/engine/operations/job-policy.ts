@@ -8,7 +8,7 @@ import { omitted, type Payloads } from "../../base/payloads.ts";
 import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
-import type { JobError } from "../domain/job.ts";
+import { FUNCTION_TASK_PREFIX, type JobError } from "../domain/job.ts";
 import { EVENT_TASK, queueOf, SYSTEM_QUEUE } from "../domain/new-job.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import type { JobView } from "../domain/views/job-view.ts";
@@ -36,6 +36,15 @@ export const JOB_PAYLOADS: Payloads<JobView> = {
   progress: omitted,
   error: withoutOutput,
 };
+
+/** The jobs of a function repeat the input and output of its run. */
+export function isOfFunction({ task, runId }: JobView): boolean {
+  return runId !== undefined && task.startsWith(FUNCTION_TASK_PREFIX);
+}
+
+export function withoutRunPayloads(job: JobView): JobView {
+  return isOfFunction(job) ? { ...job, input: undefined, result: undefined } : job;
+}
 
 /**
  * A polling worker's output of a failed or postponed attempt is stored as a JSON object in the error's stack. Workers need that

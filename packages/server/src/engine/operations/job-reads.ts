@@ -12,11 +12,13 @@ import { attemptList, jobSpecGet, jobStep, logList } from "../store/jobs/job-rea
 import type { EngineContext } from "./context.ts";
 import {
   checkJobId,
+  isOfFunction,
   JOB_PAYLOADS,
   OF_JOB,
   requireJob,
   requireOwnJob,
   withoutOutput,
+  withoutRunPayloads,
 } from "./job-policy.ts";
 
 export interface LogOptions extends PageOptions {
@@ -30,6 +32,7 @@ export const JOB_READS = {
     ...OF_JOB,
     permission: "jobs:read",
     payloads: JOB_PAYLOADS,
+    withoutRuns: withoutRunPayloads,
     run: async (context: EngineContext, jobId: string): Promise<JobView> => {
       const { db, holds, namespaceId } = context;
       const job = await holds.explainOne(namespaceId, await requireJob(context, jobId));
@@ -43,6 +46,8 @@ export const JOB_READS = {
   jobSpecGet: operation({
     ...OF_JOB,
     permission: "payloads:read",
+    alsoNeeds: async (context, jobId) =>
+      isOfFunction(await requireJob(context, jobId)) ? ["runs:read"] : [],
     payloads: "none",
     run: async ({ db, namespaceId }: EngineContext, jobId: string): Promise<JobSpec> => {
       checkJobId(jobId);
@@ -91,6 +96,7 @@ export const JOB_READS = {
     ...OF_JOB,
     permission: "jobs:read",
     payloads: JOB_PAYLOADS,
+    withoutRuns: withoutRunPayloads,
     run: (context: EngineContext, jobId: string, signal: AbortSignal): AsyncIterable<JobView> => {
       checkJobId(jobId);
       return context.watchers.watchJob(context, jobId, signal);

@@ -35,7 +35,8 @@ export function valuesOwn(db: Db, payloads: readonly Owned[]): Promise<unknown> 
 
 /**
  * The condition that a row called `stored_value` is in a namespace, and open to a caller. One that is restricted to tasks gets the values
- * of their jobs, and those that no job or run has. If it is a worker, it gets those of runs too, which functions read.
+ * of their jobs, and those that no job or run has. If it is a worker, it gets those of the runs that have a live job of its
+ * tasks too, which functions read.
  */
 export function isValueOf({
   namespaceId,
@@ -46,15 +47,18 @@ export function isValueOf({
 
 function isOfTasks(caller: Caller): Statement {
   if (caller.tasks === undefined) return sql`true`;
+  const isOwn = sql`task = any(${[...caller.tasks]}::text[])`;
   return sql`(
-    select case when bool_or(task = any(${[...caller.tasks]}::text[])) then true
-                when bool_or(is_run) then ${isPermitted(caller, "workers:connect")}::boolean
+    select case when bool_or(${isOwn}) then true
+                when bool_or(is_run) then ${isPermitted(caller, "workers:connect")}::boolean and bool_or(has_own_job)
                 else count(task) = 0 end
       from (select (select task from baton.lane
                      where id = coalesce((select lane_id from baton.job where id = owner_id),
                                          (select lane_id from baton.job_finished where id = owner_id limit 1))) as task,
                    exists (select from baton.run where id = owner_id offset 0)
-                   or exists (select from baton.run_finished where id = owner_id offset 0) as is_run
+                   or exists (select from baton.run_finished where id = owner_id offset 0) as is_run,
+                   exists (select from baton.job join baton.lane on lane.id = job.lane_id
+                            where job.run_id = owner_id and ${isOwn} offset 0) as has_own_job
               from baton.value_owner
              where value_id = stored_value.id) as owner)`;
 }
@@ -62,7 +66,7 @@ function isOfTasks(caller: Caller): Statement {
 /** The id of one of these values that the caller has not, or that lacks a part. */
 export async function valueUnusable(
   db: Db,
-  scope: Scope,
+  scope: Pick<Scope, "namespaceId" | "caller">,
   values: readonly { readonly id: string; readonly bytes: number }[],
 ): Promise<string | undefined> {
   const partCounts = values.map(({ bytes }) => Math.max(1, Math.ceil(bytes / PART_BYTES)));

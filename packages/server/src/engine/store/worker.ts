@@ -1,4 +1,5 @@
 /** Statements about workers. The lease protocol stands in job-lease.ts. */
+import type { Caller } from "../../base/scope.ts";
 import { ALL, isAmong, type Among } from "../../db/among.ts";
 import { bigintArray, integerArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
@@ -21,6 +22,20 @@ export interface NewWorker extends Pick<WorkerHello, HelloField> {
   readonly leaseMs: number;
   /** Kept as `is_polling` by its first connection: see {@link workerDetachedPolling}. */
   readonly outlivesServer?: boolean | undefined;
+  /** Absent without access control. */
+  readonly caller?: Pick<Caller, "name" | "credentialId"> | undefined;
+}
+
+/**
+ * The condition that a row called `worker` belongs to another identity. Viewers can read its id, and a connection with that id gets its
+ * jobs. An identity is a name, which a refreshed token keeps. A key that is replaced under a new name frees the id when it ends.
+ */
+function isOfOther({ caller }: Pick<NewWorker, "caller">): Statement {
+  return sql`(
+    worker.gone_at is null and (worker.caller <> ${caller?.name ?? null}::text) is true
+    and not exists (select from baton.credential
+                     where credential.id = worker.credential_id
+                       and (revoked_at is not null or kind = 'key' and expires_at <= baton.clock())))`;
 }
 
 /** One connection of a worker. */
@@ -38,7 +53,7 @@ export interface WorkerKey {
  * that by {@link workerReplaced} and makes the worker reconnect within its lease.
  *
  * @param isRepeat the answer to an earlier run was lost: the row may have this very connection already
- * @returns undefined when the row has the same or a higher number
+ * @returns undefined when the row has the same or a higher number, or belongs to another identity
  */
 export async function workerAttach(
   db: Db,
@@ -48,26 +63,35 @@ export async function workerAttach(
   const [key] = await db.query<WorkerKey>(
     sql`
     insert into baton.worker (namespace_id, instance, connection, server_id, name, host, pid, sdk, slots, tasks, queues,
-                              labels, lease_ms, is_polling)
+                              labels, lease_ms, is_polling, caller, credential_id)
     values (${worker.namespaceId}, ${worker.instance}, ${worker.connection}, ${worker.serverId}, ${worker.name}, ${worker.host}, ${worker.pid},
             ${worker.sdk}, ${worker.slots}, ${worker.tasks}, ${worker.queues}, ${JSON.stringify(worker.labels)},
-            ${worker.leaseMs}, ${worker.outlivesServer === true})
+            ${worker.leaseMs}, ${worker.outlivesServer === true}, ${worker.caller?.name ?? null}, ${worker.caller?.credentialId ?? null})
     on conflict (namespace_id, instance) do update
        set server_id = excluded.server_id, name = excluded.name, host = excluded.host, pid = excluded.pid,
            sdk = excluded.sdk, slots = excluded.slots, tasks = excluded.tasks, queues = excluded.queues,
            labels = excluded.labels, lease_ms = excluded.lease_ms, is_draining = false,
+           caller = excluded.caller, credential_id = excluded.credential_id,
            connection = coalesce(nullif(excluded.connection, 0), worker.connection + 1),
            connected_at = baton.clock(), detached_at = null, gone_at = null
-     where worker.connection < excluded.connection
-        or excluded.connection = 0
-        or worker.gone_at is not null
-        or (${isRepeat}::boolean
-            and worker.connection = excluded.connection
-            and worker.server_id = excluded.server_id)
+     where not ${isOfOther(worker)}
+       and (worker.connection < excluded.connection
+            or excluded.connection = 0
+            or worker.gone_at is not null
+            or (${isRepeat}::boolean
+                and worker.connection = excluded.connection
+                and worker.server_id = excluded.server_id))
     returning id, connection`,
     "worker_attach",
   );
   return key;
+}
+
+export async function workerIsOfOther(db: Db, worker: NewWorker): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.worker
+     where namespace_id = ${worker.namespaceId} and instance = ${worker.instance} and ${isOfOther(worker)}`);
+  return rows.length > 0;
 }
 
 /** The tasks that the worker with this id offers, unless it has said good-bye, and those of the jobs that it holds. */

@@ -2,6 +2,7 @@
 import { AppError } from "../../base/errors.ts";
 import { isUuid, uuidOf, type RequestId } from "../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../base/limits.ts";
+import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import {
@@ -37,14 +38,14 @@ export async function settleRequest(
 /** Lets held receipts expire. @throws AppError invalid_argument, outcome_unknown, unavailable */
 export async function releaseRequests(
   db: Database,
-  namespaceId: number,
+  scope: Scope,
   requestIds: readonly string[],
 ): Promise<void> {
   if (requestIds.length > BULK_JOBS_MAX || !requestIds.every(isUuid)) {
     const message = `requestIds must be at most ${BULK_JOBS_MAX} UUIDs`;
     throw new AppError("invalid_argument", message, { field: "requestIds" });
   }
-  if (await withRetry(db, () => receiptRelease(db, namespaceId, requestIds))) return;
+  if (await withRetry(db, () => receiptRelease(db, scope, requestIds))) return;
   throw new AppError(
     "outcome_unknown",
     "Cannot hold receipts while a server of an older release is running. Finish the upgrade.",

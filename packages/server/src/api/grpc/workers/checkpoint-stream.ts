@@ -49,7 +49,13 @@ export class CheckpointStream {
           `A checkpoint has at most ${RECORDS_PER_CHECKPOINT_MAX} records, got ${records.length}.`,
         );
       const runId = connection.runOf({ jobId, attempt });
-      if (runId === undefined) {
+      const sent =
+        runId === undefined ? [] : records.map((one) => recordFromMessage(one, payloadBytesMax));
+      const opaque = sent.flatMap(payloadsOf).filter(hasOpaque);
+      if (
+        runId === undefined ||
+        (opaque.length > 0 && (await connection.refusesValues({ jobId, attempt }, opaque)))
+      ) {
         this.#answer({
           jobId,
           attempt,
@@ -67,7 +73,7 @@ export class CheckpointStream {
         attempt,
         revision,
         awaitsCall,
-        records: records.map((one) => recordFromMessage(one, payloadBytesMax)),
+        records: sent,
       });
       bytes += records.reduce(
         (sum, { record, request }) => sum + bytesOf(record) + (request?.length ?? 0),
@@ -107,6 +113,13 @@ export class CheckpointStream {
       this.#acks = [];
     });
   }
+}
+
+function payloadsOf({ record, request = null, returned = [] }: SentRecord): readonly string[] {
+  return [
+    record.output ?? JSON.stringify(request),
+    ...returned.map(({ payload }) => JSON.stringify(payload ?? null)),
+  ];
 }
 
 function bytesOf(record: wire.StepRecord | undefined): number {

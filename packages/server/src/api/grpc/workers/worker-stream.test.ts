@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it, type TestContext } from "node:test";
 import {
+  Checkpoint,
   Hello,
   LogEntry,
   Outcome,
@@ -12,7 +13,7 @@ import {
   WorkerMessage,
   WorkerServiceService,
 } from "@baton/sdk/contract";
-import { status as Rpc } from "@grpc/grpc-js";
+import { Metadata, status as Rpc } from "@grpc/grpc-js";
 
 import { anEngine, type StartedEngine } from "../../../../test/an-engine.ts";
 import { aDatabase } from "../../../../test/database.ts";
@@ -30,6 +31,7 @@ type DownCase = NonNullable<ServerMessage["message"]>["$case"];
 type Down<Case extends DownCase> = Extract<NonNullable<ServerMessage["message"]>, { $case: Case }>;
 
 const PAYLOAD_BYTES_MAX = 1_000;
+const MISSING_VALUE = Buffer.from(`{"$baton":"stored:${randomUUID()}:1:${"0".repeat(64)}:::"}`);
 
 describe("WorkerService.Connect", () => {
   const cleanup = suiteCleanup();
@@ -57,7 +59,9 @@ describe("WorkerService.Connect", () => {
   /** A stream that says nothing by itself. */
   const aStream = (t: TestContext) => {
     const { path, responseDeserialize } = WorkerServiceService.connect;
-    const call = bench.client.makeBidiStreamRequest(path, asBuffer, responseDeserialize);
+    const metadata = new Metadata();
+    metadata.set("baton-values", "references");
+    const call = bench.client.makeBidiStreamRequest(path, asBuffer, responseDeserialize, metadata);
     const messages: ServerMessage[] = [];
     let ended: { readonly code: number; readonly details: string } | undefined;
     call.on("data", (message: ServerMessage) => messages.push(message));
@@ -123,6 +127,11 @@ describe("WorkerService.Connect", () => {
       if (job.state === state) return;
     assert.fail(`never ${state}`);
   };
+  const errorCodeOf = async (jobId: string): Promise<string | undefined> => {
+    const first = async () => (await engine.operations.attemptList(jobId))[0];
+    await until(async () => (await first())?.outcome !== undefined);
+    return (await first())?.error?.code;
+  };
   const workerOf = async ({ workerId }: Hello) =>
     (await engine.operations.workerList()).find((worker) => worker.id === workerId);
 
@@ -144,6 +153,37 @@ describe("WorkerService.Connect", () => {
       messageBytesMax: MESSAGE_BYTES_MAX,
       payloadBytesMax: PAYLOAD_BYTES_MAX,
     });
+  });
+
+  it("fails an attempt whose result refers to a value that the worker cannot read", async (t) => {
+    const { fence, send } = await aWorkerWithAJob(t);
+
+    const outcome = Outcome.fromPartial({ ...fence, kind: "succeeded", result: MISSING_VALUE });
+    send({ $case: "outcomes", value: { sequence: 1, outcomes: [outcome] } });
+
+    assert.equal(await errorCodeOf(fence.jobId), "value_not_found");
+  });
+
+  it("stores no step of a function that refers to such a value", async (t) => {
+    const task = "function:copy";
+    const { send, next } = await aWorker(t, {
+      tasks: [TaskDefinition.fromPartial({ name: task })],
+    });
+    await engine.operations.workflowPut({ name: "copy", steps: {}, function: { task } });
+    await engine.operations.runStart({ workflow: "copy", input: "1" });
+    const { jobId, attempt } = present((await next("jobs")).value.jobs[0]);
+
+    const record = { name: "copy", kind: "step", state: "succeeded", output: MISSING_VALUE };
+    const checkpoint = Checkpoint.fromPartial({
+      jobId,
+      attempt,
+      revision: 1,
+      records: [{ record }],
+    });
+    send({ $case: "checkpoints", value: { checkpoints: [checkpoint] } });
+
+    assert.equal((await next("checkpointAcks")).value.acks[0]?.isStale, true);
+    assert.equal(await errorCodeOf(jobId), "value_not_found");
   });
 
   it("gives jobs down, takes outcomes up and acknowledges them by their number", async (t) => {

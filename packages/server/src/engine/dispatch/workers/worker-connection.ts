@@ -1,18 +1,25 @@
 /** What a connected worker reports: outcomes, progress, logs and heartbeats. */
+import { hasOpaque } from "@baton/sdk/internal";
+
+import { AppError } from "../../../base/errors.ts";
 import { LOG_LINES_PER_ATTEMPT_MAX } from "../../../base/limits.ts";
+import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { fenceOf, type AttemptRef, type NewLogLine } from "../../domain/job.ts";
+import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../domain/job.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
 import { secretInputs } from "../../store/secret.ts";
+import { valuesOwn } from "../../store/value-owner.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
+import { requireValues } from "../require-values.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
 import type { HeldAttempt, WorkerSession } from "./worker-session.ts";
 
 export interface ConnectionParts {
   readonly db: Database;
+  readonly scope: Pick<Scope, "namespaceId" | "caller">;
   readonly session: WorkerSession;
   readonly secrets: WorkerSecrets;
   readonly outcomes: Outcomes;
@@ -30,6 +37,8 @@ export interface SentProgress extends AttemptRef {
   readonly value: string | undefined;
   readonly isTransferring?: boolean | undefined;
 }
+
+const VALUE_CODES: ReadonlySet<string> = new Set(["value_not_found", "payload_too_large"]);
 
 /** One worker's open stream. */
 export class WorkerConnection {
@@ -64,8 +73,11 @@ export class WorkerConnection {
    * Books outcomes; resolves when they are durable or refused, with the refused ones. Log lines that came before are
    * written first: a client that sees a job's end sees all it said.
    */
-  async outcomes(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptRef[]> {
+  async outcomes(sent: readonly AttemptOutcome[]): Promise<readonly AttemptRef[]> {
     this.#heard();
+    const outcomes = sent.some(({ result }) => hasOpaque(result))
+      ? await this.#checked(sent)
+      : sent;
     const logsWritten = this.#parts.reports.logsWritten();
     if (logsWritten !== undefined) await logsWritten;
     return this.#parts.outcomes.report(this.#parts.session, this.#parts.secrets.outcomes(outcomes));
@@ -193,6 +205,15 @@ export class WorkerConnection {
     return this.#parts.refer(ref);
   }
 
+  /** Fails an attempt if what it has sent refers to stored values that this worker cannot read. @returns whether it did */
+  async refusesValues(ref: AttemptRef, payloads: readonly string[]): Promise<boolean> {
+    const error = await this.#valueError(payloads);
+    const { session, outcomes } = this.#parts;
+    const held = session.find(ref.jobId, ref.attempt);
+    if (error && held) outcomes.end(session, held, { kind: "retry", error });
+    return error !== undefined;
+  }
+
   /** Whether jobs may be ready that the worker can run. */
   get hasBacklog(): boolean {
     return (this.#parts.session.group?.backlogCount ?? 0) > 0;
@@ -207,6 +228,30 @@ export class WorkerConnection {
   /** The stream is over. @param inOrder the worker closed it, and all its outcomes are booked */
   closed(inOrder: boolean): Promise<void> {
     return this.#parts.onClosed(inOrder);
+  }
+
+  /** A reference in a result would open its value to the readers of the job. */
+  async #checked(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptOutcome[]> {
+    const { db } = this.#parts;
+    const checked: AttemptOutcome[] = [];
+    for (const outcome of outcomes) {
+      const { result = "", ...rest } = outcome;
+      const error = await this.#valueError([result]);
+      if (error === undefined && this.#holds(outcome))
+        await withRetry(db, async () => valuesOwn(db, [{ id: rest.jobId, input: result }]));
+      checked.push(error ? { ...rest, kind: "retry", error } : outcome);
+    }
+    return checked;
+  }
+
+  async #valueError(payloads: readonly string[]): Promise<JobError | undefined> {
+    try {
+      await requireValues(this.#parts.db, this.#parts.scope, payloads);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof AppError) || !VALUE_CODES.has(error.code)) throw error;
+      return { code: error.code, message: error.message };
+    }
   }
 
   #holds({ jobId, attempt }: AttemptRef): boolean {

@@ -6,7 +6,7 @@ import {
   TASKS_MAX,
   WORKERS_PER_SERVER_MAX,
 } from "../../../base/limits.ts";
-import type { Scope } from "../../../base/scope.ts";
+import { LOCAL_ADMINISTRATOR, type Caller, type Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
@@ -29,6 +29,7 @@ import {
   workerDetach,
   workerDrain,
   workerEndPolling,
+  workerIsOfOther,
   workerReplaced,
 } from "../../store/worker.ts";
 import type { Effects } from "../../transactions/effects.ts";
@@ -115,7 +116,7 @@ export class WorkerDoor {
    * Takes a worker in.
    *
    * @param onWelcome called once, before the first job goes down `sink`
-   * @throws AppError invalid_argument, resource_exhausted, connection_replaced, unavailable
+   * @throws AppError invalid_argument, permission_denied, resource_exhausted, connection_replaced, unavailable
    */
   async connect(
     scope: Omit<Scope, "namespace">,
@@ -168,14 +169,16 @@ export class WorkerDoor {
     const { serverId } = this.#options;
     const bookedAt = serverId();
     refuseOver(sink);
-    const key = await withRetry(db, (isRepeat) =>
-      workerAttach(
-        db,
-        { ...hello, labels, namespaceId, tasks, queues, serverId: bookedAt, leaseMs },
-        isRepeat,
-      ),
-    );
-    if (key === undefined) throw connectionReplaced();
+    const worker = {
+      ...hello,
+      ...{ labels, namespaceId, tasks, queues, serverId: bookedAt, leaseMs },
+      caller: caller === LOCAL_ADMINISTRATOR ? undefined : caller,
+    };
+    const key = await withRetry(db, (isRepeat) => workerAttach(db, worker, isRepeat));
+    if (key === undefined) {
+      const isOfOther = await withRetry(db, () => workerIsOfOther(db, worker));
+      throw isOfOther ? workerIdTaken(hello.instance) : connectionReplaced();
+    }
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
@@ -235,7 +238,7 @@ export class WorkerDoor {
       await withRetry(db, () => workerDetach(db, key, 0));
       throw error;
     }
-    return this.#connection(session, secrets);
+    return this.#connection(session, secrets, caller);
   }
 
   /** Tells all workers to go elsewhere, and lets no more in. */
@@ -347,10 +350,11 @@ export class WorkerDoor {
     if (lost.length > 0) this.#onDetached();
   }
 
-  #connection(session: WorkerSession, secrets: WorkerSecrets): WorkerConnection {
+  #connection(session: WorkerSession, secrets: WorkerSecrets, caller: Caller): WorkerConnection {
     const { db, owners, outcomes, reports, workers, lease, now, announce } = this.#options;
     return new WorkerConnection({
       db,
+      scope: { namespaceId: session.namespaceId, caller },
       session,
       secrets,
       outcomes,
@@ -417,6 +421,11 @@ function refuseOver(sink: WorkerSink): void {
 
 function isRevoked(reason: unknown): boolean {
   return reason instanceof AppError && reason.details["reason"] === "revoked";
+}
+
+function workerIdTaken(instance: string): AppError {
+  const message = `Cannot connect as worker ${instance}: it belongs to another identity until its lease ends. Use a new worker_id.`;
+  return new AppError("permission_denied", message);
 }
 
 function leaseLost(): AppError {

@@ -10,6 +10,7 @@
  */
 import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
+import { isPermitted, type Scope } from "../../../base/scope.ts";
 import { bigintArray, integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { isDuplicateError } from "../../../db/errors.ts";
@@ -137,17 +138,32 @@ export async function receiptSettle(
   return row.ids.map((id, index) => ({ id, isDuplicate: row.is_duplicates?.[index] === true }));
 }
 
-/** Lets held receipts expire like others. @returns false while a server runs that writes no receipts */
+/**
+ * Lets held receipts expire like others, except those of jobs or runs that the caller could not have asked for. They cannot belong to one
+ * identity: relays with different keys finish each other's entries.
+ *
+ * @returns false while a server runs that writes no receipts
+ */
 export async function receiptRelease(
   db: Db,
-  namespaceId: number,
+  { namespaceId, caller }: Pick<Scope, "namespaceId" | "caller">,
   requestIds: readonly string[],
 ): Promise<boolean> {
+  const tasks = caller.tasks && [...caller.tasks];
+  const hasRuns =
+    !tasks && (isPermitted(caller, "runs:start") || isPermitted(caller, "runs:change"));
   const rows = await db.query(sql`
     with released as (
       update baton.receipt
          set expires_at = least(expires_at, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms')
        where namespace_id = ${namespaceId} and request_id = any(${uuidArray(requestIds)}::uuid[]) and ${IS_HELD} and ids <> '{}'
+         and (${hasRuns}::boolean or not exists (
+               select from baton.run where id = any(ids) union all select from baton.run_finished where id = any(ids)))
+         and (${tasks === undefined}::boolean or not exists (
+               select from baton.lane
+                where task <> all(${tasks ?? []}::text[])
+                  and lane.id in (select lane_id from baton.job where id = any(ids)
+                                  union all select lane_id from baton.job_finished where id = any(ids))))
     )
     select from baton.server where not writes_receipts and stopped_at is null`);
   return rows.length === 0;
