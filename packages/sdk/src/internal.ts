@@ -42,6 +42,7 @@ export {
   escapeOpaque,
   hasOpaque,
   hasOpaqueForm,
+  OPAQUE,
   OPAQUE_MARKER,
   opaqueText,
   opaqueValuesIn,

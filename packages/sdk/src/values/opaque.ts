@@ -27,7 +27,7 @@ export interface OpaqueValue {
   readonly base64: string;
 }
 
-const OPAQUE =
+export const OPAQUE =
   /(\{\s*"\$baton"\s*:\s*")(~*)(?:stored:([\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}):(\d{1,9}):([\da-f]{64})|encoded(?=:[^:])):([\w.-]{0,64}):([\da-f]{0,128}):([A-Za-z\d+/=]*)"\s*\}/g;
 
 export function opaqueText({

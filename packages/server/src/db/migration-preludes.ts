@@ -2,10 +2,29 @@
  * Statements that run in the transaction of a migration, before it. They keep the meaning of what an earlier release has stored,
  * which only this moment can tell from what later releases store. A released migration cannot be edited to do that.
  */
-import { sql, type Statement } from "./sql.ts";
+import { OPAQUE, OPAQUE_MARKER } from "@baton/sdk/internal";
+
+import { joined, sql, type Statement } from "./sql.ts";
 
 /** A reference to a secret, as `secret-text.ts` finds it, or its escape. */
 const SECRET_REFERENCE = String.raw`\$?\$\{secret\.[^{}"\\\s]+\}`;
+
+/** What `escapeOpaque` puts a tilde behind. */
+const OPAQUE_START = String.raw`(?=${OPAQUE.source})\{\s*"\$baton"\s*:\s*"`;
+
+/** @param texts and `json`: the columns with payloads */
+function escapeOpaqueIn(
+  table: Statement,
+  texts: readonly Statement[],
+  json?: Statement,
+): Statement {
+  const escaped = (column: Statement): Statement =>
+    sql`${column} = regexp_replace(${column}::text, ${OPAQUE_START}, '\\&~', 'g')`;
+  const columns = json === undefined ? texts : [...texts, json];
+  const changes = [...texts.map(escaped), ...(json ? [sql`${escaped(json)}::json`] : [])];
+  const tests = columns.map((column) => sql`strpos(${column}::text, ${OPAQUE_MARKER}) > 0`);
+  return sql`${table} as (update baton.${table} set ${joined(changes, sql`, `)} where ${joined(tests, sql` or `)})`;
+}
 
 /** By the name of the migration. */
 export const MIGRATION_PRELUDES: Readonly<Record<string, Statement>> = {
@@ -22,4 +41,16 @@ export const MIGRATION_PRELUDES: Readonly<Record<string, Statement>> = {
   // See `Program.rules`. As text, because `jsonb` refuses a program with NUL.
   "0100-event-positions": sql`
     update baton.program set program = ('{"rules":75,' || substr(program::text, 2))::json`,
+  // Until now, what looks like a stored or encrypted value is data.
+  "0138-stored-values": sql`
+    with ${escapeOpaqueIn(sql`job`, [sql`input`])},
+         ${escapeOpaqueIn(sql`job_finished`, [sql`input`, sql`result`])},
+         ${escapeOpaqueIn(sql`run`, [sql`input`], sql`state`)},
+         ${escapeOpaqueIn(sql`run_finished`, [sql`input`, sql`output`], sql`state`)},
+         ${escapeOpaqueIn(sql`run_step`, [], sql`changes`)},
+         ${escapeOpaqueIn(sql`run_value`, [sql`value`])},
+         ${escapeOpaqueIn(sql`run_command`, [sql`input`])},
+         ${escapeOpaqueIn(sql`run_entry`, [sql`input`, sql`output`])},
+         ${escapeOpaqueIn(sql`function_record`, [sql`output`])}
+    select`,
 };
