@@ -156,7 +156,7 @@ const CORRECTIONS: readonly Correction[] = [
     explains: ofRun(
       ["state"],
       ({ program, before, after }) =>
-        before.code === "compensation_failed" &&
+        LEFTOVER_CODE.test(JSON.stringify(before.code ?? "")) &&
         after.state === "cancelled" &&
         paymentsOf(program.body).some(
           ({ id, undo }) =>
