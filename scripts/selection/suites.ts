@@ -200,6 +200,17 @@ export const SUITES: readonly Suite[] = [
     inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`, MIGRATIONS, "proto/**"],
   },
   {
+    name: "upgrades of Python and agents",
+    tests: ["test/upgrade/programs-0139/*.slow.test.ts"],
+    inputs: [
+      "python/src/**",
+      `${SDK}/{ai,functions}/**`,
+      "test/upgrade/programs-0139/**",
+      MIGRATIONS,
+      "proto/**",
+    ],
+  },
+  {
     name: "Python",
     tests: ["test/python/*.slow.test.ts"],
     inputs: [
