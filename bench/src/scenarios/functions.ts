@@ -57,7 +57,13 @@ export const FUNCTIONS: Scenario = {
     await using stack = new AsyncDisposableStack();
     const { target: address } = stack.use(await turn.system.start(turn.house));
     const client = stack.adopt(createClient({ address }), (own) => own.close());
-    const worker = createWorker({ address, tasks: [noop], workflows: [loop, sleeper], slots: 200 });
+    const worker = createWorker({
+      address,
+      tasks: [noop],
+      workflows: [loop, sleeper],
+      slots: 200,
+      prefetch: "auto",
+    });
     await stack.adopt(worker, (own) => own.stop()).start();
     const share = turn.options.jobs / JOBS_DEFAULT;
     await measureLoops(turn, client, share);

@@ -229,6 +229,7 @@ export interface Undoable<Result, UndoInput> {
   /**
    * Undoes the step if it loses a race, or its run fails, is cancelled or times out. Code runs as a step, with the step's retry
    * options. `byKey` gets the step's idempotency key in place of its result, and also runs if the step only may have taken effect.
+   * If the key is unused, it must block its later use: a frozen worker can still act.
    */
   readonly compensate?:
     | ((result: Result, step: StepContext) => unknown)

@@ -79,7 +79,7 @@ Target = Task[..., Any] | Workflow[..., Any] | WorkflowName | str
 class UndoByKey:
     """A compensation that gets its step's idempotency key, and also runs for a step in doubt.
 
-    It must do nothing if the key was never used.
+    If the key is unused, it must block its later use: a frozen worker can still act.
     """
 
     code: Callable[[str], object]
