@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash, randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, task, type ClientOptions } from "@baton/sdk";
+import { createClient, createWorker, task, workflow, type ClientOptions } from "@baton/sdk";
 
 import { aServer, type TestServer } from "../cli.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -63,6 +63,46 @@ describe("stored values", () => {
     const thumb = caller(await keyFor("submitter"));
     return { admin, thumb, caller, client, options, keyFor, aPayroll };
   }
+
+  it("pass through the functions of workers that are restricted to them", async (t) => {
+    const { client, options } = await aTeam();
+    const thumb = task({ name: "thumb", maxAttempts: 1, run: (text: string) => `${text}t` });
+    const child = workflow({
+      name: "child",
+      async run(text: string, ctx): Promise<string> {
+        if (ctx.run.generation === 2) return text;
+        const called = await ctx.call("thumb", thumb, await ctx.step("own", () => `${text}s`));
+        return ctx.continueAsNew(called + (await ctx.waitFor<string>("more")));
+      },
+    });
+    const parent = workflow({
+      name: "parent",
+      run: (text: string, ctx) => ctx.call("child", child, text),
+    });
+    await client.workflows.put(child);
+    const keyOf = async (name: string, tasks: string[]) =>
+      (await client.keys.create({ name, roles: ["worker", "submitter"], tasks })).key;
+    for (const worker of [
+      createWorker({ ...options(await keyOf("thumb", ["thumb"])), tasks: [thumb] }),
+      createWorker({
+        ...options(await keyOf("child", ["function:child", "thumb"])),
+        workflows: [child],
+      }),
+      createWorker({ ...options(ADMIN_KEY), workflows: [parent] }),
+    ]) {
+      t.after(() => worker.stop());
+      await worker.start();
+    }
+
+    const run = await client.runs.start(parent, LARGE);
+    let childId;
+    for await (const { steps } of run.watch())
+      if ((childId = steps.find((one) => one.childId)?.childId)) break;
+    assert.ok(childId);
+    await client.runs.signal(childId, { name: "more", payload: LARGE });
+
+    assert.ok((await run.result()) === `${LARGE}st${LARGE}`);
+  });
 
   it("of another task cannot be read, named or extended", async () => {
     const { admin, thumb, aPayroll } = await aTeam();

@@ -152,7 +152,8 @@ export async function receiptRelease(
   const tasks = caller.tasks && [...caller.tasks];
   const hasRuns =
     !tasks && (isPermitted(caller, "runs:start") || isPermitted(caller, "runs:change"));
-  const rows = await db.query(sql`
+  const rows = await db.query(
+    sql`
     with released as (
       update baton.receipt
          set expires_at = least(expires_at, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms')
@@ -165,7 +166,9 @@ export async function receiptRelease(
                   and lane.id in (select lane_id from baton.job where id = any(ids)
                                   union all select lane_id from baton.job_finished where id = any(ids))))
     )
-    select from baton.server where not writes_receipts and stopped_at is null`);
+    select from baton.server where not writes_receipts and stopped_at is null`,
+    "receipt_release",
+  );
   return rows.length === 0;
 }
 
