@@ -44,6 +44,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "packages/server/src/cli/commands/server.slow.test.ts": 55,
   "test/containers/podman.slow.test.ts": 55,
   "packages/server/src/cli/input/files.slow.test.ts": 55,
+  "test/upgrade/values.slow.test.ts": 60,
   "test/python/package.slow.test.ts": 50,
   "test/torture/database-faults.test.ts": 50,
   "test/torture/schedules.test.ts": 50,

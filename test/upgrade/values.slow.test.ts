@@ -12,7 +12,7 @@ import { until } from "../../packages/server/test/until.ts";
 import { aSite, logger } from "../../packages/server/test/values/a-site.ts";
 import { missingHistory } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
-import { Release, TODAY } from "./release.ts";
+import { Release, TODAY, WAIT } from "./release.ts";
 
 const LARGE = "x".repeat(1_500_000);
 const codec = `k:${randomBytes(32).toString("base64")}`;
@@ -149,12 +149,12 @@ it(
 
     const read = async (path: string) => (await fetch(`${origin}/api/v1/${path}`)).json();
     for (const job of jobs) {
-      assert.deepEqual(await job.result({ timeoutMs: 30_000 }), data);
+      assert.deepEqual(await job.result(WAIT), data);
       assert.partialDeepStrictEqual(await read(`jobs/${job.id}`), { input: data, result: data });
     }
     for (const run of [...ended, ...open]) {
       const expected = { input: data, output: [data, data, data, data] };
-      assert.deepEqual(await run.result({ timeoutMs: 30_000 }), expected.output);
+      assert.deepEqual(await run.result(WAIT), expected.output);
       assert.partialDeepStrictEqual(await read(`runs/${run.id}`), expected);
     }
   },
