@@ -185,6 +185,19 @@ const CORRECTIONS: readonly Correction[] = [
   },
   {
     release: "90241035",
+    wrongResult: "A cancelled run failed for a doubt of its child, although no compensation had.",
+    explains: ofRun(
+      ["state"],
+      ({ program, before, after }) =>
+        before.code === "child_compensation_failed" &&
+        after.state === "cancelled" &&
+        paymentsOf(program.body).every(
+          ({ id, undo }) => undo !== "fails" || countOf(before.effects[id], "charge") === 0,
+        ),
+    ),
+  },
+  {
+    release: "90241035",
     wrongResult: "Unchanged code paused its run after a restart, and kept the money.",
     explains: ({ before, after }) => before.state === "paused" && after.state === "failed",
   },
