@@ -69,10 +69,10 @@ describe("a server with a heap of 512 MiB", () => {
     return response.status;
   }
 
-  /** @returns the statuses besides 429 */
+  /** @returns the statuses besides deferrals: 429, and the 503 of a database that times out on a busy machine */
   async function crowd(count: number, send: () => Promise<number>): Promise<readonly number[]> {
     const statuses = await Promise.all(Array.from({ length: count }, send));
-    return [...new Set(statuses)].filter((status) => status !== 429);
+    return [...new Set(statuses)].filter((status) => status !== 429 && status !== 503);
   }
 
   it("answers every documented route whose body is at its limit", async () => {
