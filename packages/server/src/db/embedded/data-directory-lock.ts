@@ -35,8 +35,9 @@ export async function lockDataDirectory(
     keepAlive: true,
   });
   const lost = Promise.withResolvers<void>();
+  let connectionError: unknown;
   client.on("error", (error) => {
-    asConnectionError(error);
+    connectionError ??= asConnectionError(error);
     lost.resolve();
   });
   await client.connect().catch((error: unknown) => {
@@ -47,8 +48,10 @@ export async function lockDataDirectory(
     await client.query("set idle_session_timeout = 0");
     await acquire(client, options.waitMs ?? WAIT_MS_DEFAULT, options.signal);
   } catch (error) {
+    // If the connection broke between two tries, the driver refuses the next with an error that has no code.
+    const cause = connectionError ?? error;
     await client.end();
-    throw error;
+    throw cause;
   }
   return { lost: lost.promise, release: () => client.end() };
 }
