@@ -63,7 +63,7 @@ def with_references(json: bytes, secrets_in_text: bool | None) -> bytes:
 
 
 def without_tags(text: str) -> str:
-    """For errors and logs: a reader could send a tag back as input, to pass for `secret(name)`."""
+    """For errors and logs: a leaked tag in an input would be accepted as `secret(name)`."""
     return _REFERENCE.sub(r"\1${secret.\2}", text)
 
 

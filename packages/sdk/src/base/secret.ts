@@ -54,7 +54,7 @@ export function withReferences(json: string, secretsInText: boolean | undefined)
   });
 }
 
-/** For errors and logs: whoever reads a tag could send it back as input, where it would pass for `secret(name)`. */
+/** Removes tags from errors and logs. A leaked tag in an input would be accepted as `secret(name)`. */
 export function withoutTags(text: string): string {
   return text.includes(SECRET_BEGIN) ? text.replaceAll(REFERENCE, `$1${SECRET_BEGIN}$2}`) : text;
 }

@@ -9,10 +9,10 @@ import { joined, sql, type Statement } from "./sql.ts";
 /** A reference to a secret, as `secret-text.ts` finds it, or its escape. */
 const SECRET_REFERENCE = String.raw`\$?\$\{secret\.[^{}"\\\s]+\}`;
 
-/** What `escapeOpaque` puts a tilde behind. */
+/** The prefix of an opaque value, after which `escapeOpaque` inserts a tilde. */
 const OPAQUE_START = String.raw`(?=${OPAQUE.source})\{\s*"\$baton"\s*:\s*"`;
 
-/** @param texts and `json`: the columns with payloads */
+/** A CTE that escapes a table's payloads. @param texts columns of type text @param json a column of type json */
 function escapeOpaqueIn(
   table: Statement,
   texts: readonly Statement[],
@@ -41,7 +41,7 @@ export const MIGRATION_PRELUDES: Readonly<Record<string, Statement>> = {
   // See `Program.rules`. As text, because `jsonb` refuses a program with NUL.
   "0100-event-positions": sql`
     update baton.program set program = ('{"rules":75,' || substr(program::text, 2))::json`,
-  // Until now, what looks like a stored or encrypted value is data.
+  // Earlier schemas have no stored or encrypted values, so anything in their format is user data.
   "0138-stored-values": sql`
     with ${escapeOpaqueIn(sql`job`, [sql`input`])},
          ${escapeOpaqueIn(sql`job_finished`, [sql`input`, sql`result`])},
