@@ -57,7 +57,9 @@ describe("bulks of runs with limits", () => {
           from pg_locks
           join pg_stat_activity using (pid)
          where datname = current_database() and wait_event_type = 'Lock' and locktype = 'advisory'
-         group by pid`);
+         group by pid
+        -- Limits have locks with two keys. Storing the definition waits for one with a single key.
+        having bool_or(not granted and objsubid = 2)`);
       return rows.map(({ count }) => count);
     };
 
