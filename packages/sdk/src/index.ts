@@ -206,6 +206,8 @@ export type {
   Middleware,
   PendingJob,
   RunMiddleware,
+  StepInfo,
+  StepMiddleware,
 } from "./middleware/middleware.ts";
 export { channelKind, ruleKind } from "./plugins/extensions.ts";
 export type {
@@ -246,10 +248,15 @@ export type { RunToken, RunTokenOptions, RunTokens } from "./workflows/run-token
 export type { RunFilter } from "./workflows/run-filter.ts";
 export type { FunctionCheck } from "./workflows/workflow-views.ts";
 export type {
+  DurableOptions,
+  DurableSettings,
   FunctionSettings,
   PlainFunctionOptions,
+  SchemaDurableOptions,
   SchemaFunctionOptions,
 } from "./functions/define-function.ts";
+export { durable } from "./workflows/durable.ts";
+export type { FatalErrors } from "./jobs/fatal-errors.ts";
 export { StepFailed } from "./functions/step-failed.ts";
 export type { TransactionSource } from "./functions/step-transaction.ts";
 export type {

@@ -18,14 +18,21 @@ export { valueText } from "./base/logger.ts";
 export { retryDelayMs } from "./jobs/retry-delay.ts";
 export {
   FAILURE,
+  foldDoubt,
   foldRecord,
   HALT,
+  INPUT,
   isFinal,
   isMarker,
   SECOND_STOP,
   STOP,
   UNWIND,
-} from "./functions/fold-record.ts";
+} from "./functions/core/fold-record.ts";
+export {
+  planCompensations,
+  type PlannedUndo,
+  type PlanRequest,
+} from "./portable/plan-compensations.ts";
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";

@@ -7,7 +7,7 @@ import {
   type ToolSet,
 } from "ai";
 
-import { trusted } from "../functions/step.ts";
+import { trusted } from "../base/trusted.ts";
 import type { FunctionApprovalOptions, WorkflowContext } from "../functions/workflow-context.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import type { AgentStream } from "./agent-chunk.ts";

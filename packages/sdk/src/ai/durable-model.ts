@@ -12,7 +12,7 @@ import {
   type LanguageModel,
 } from "ai";
 
-import { trusted } from "../functions/step.ts";
+import { trusted } from "../base/trusted.ts";
 import type {
   FunctionStepOptions,
   StepContext,
@@ -26,7 +26,7 @@ import { modelError } from "./model-error.ts";
 import type { Model, ModelPart, ModelRequest, ModelResponse } from "./model-interface.ts";
 import { collectResponse, partsOf } from "./response-parts.ts";
 import { modelStepName, numbered } from "./step-names.ts";
-import { fromTagged, toTagged } from "./tagged-json.ts";
+import { fromTagged, toTagged } from "../base/tagged-json.ts";
 
 export interface DurableModelOptions extends Omit<FunctionStepOptions<unknown>, "compensate"> {
   /** Gets an `AgentChunk` for each delta and tool call, also under `generateText`. */

@@ -9,7 +9,7 @@ import type { InferToolInput, InferToolOutput, Tool, ToolExecutionOptions, ToolS
 import { refuse } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { StepFailed } from "../functions/step-failed.ts";
-import { trusted } from "../functions/step.ts";
+import { trusted } from "../base/trusted.ts";
 import type {
   FunctionApprovalOptions,
   FunctionStepOptions,
@@ -19,7 +19,7 @@ import type {
 import type { AgentStream } from "./agent-chunk.ts";
 import { guardApproval } from "./durable-approval.ts";
 import { numbered, toolStepName } from "./step-names.ts";
-import { fromTagged, toTagged } from "./tagged-json.ts";
+import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { askApproval, originalOf } from "./tool-approval.ts";
 
 export interface ToolStepOptions<Output = unknown> extends FunctionStepOptions<Output> {

@@ -6,11 +6,9 @@ import { generateText } from "ai";
 
 import { aModel, anAgent, ASK, calling, toolsOf } from "../../test/agent-fixture.ts";
 import { deferred } from "../base/deferred.ts";
-import { Course } from "../functions/course.ts";
-import { Execution, type ActivationEnd } from "../functions/execution.ts";
-import { isFinal } from "../functions/fold-record.ts";
-import { bodyOf, codeOf } from "../functions/function-task.ts";
-import { LateResults } from "../functions/late-results.ts";
+import { isFinal } from "../functions/core/fold-record.ts";
+import type { ActivationEnd } from "../functions/execution.ts";
+import { codeOf, newExecution } from "../functions/function-task.ts";
 import { MemoryHistory } from "../functions/testing/memory-history.ts";
 import { testFunction } from "../functions/testing/test-function.ts";
 import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
@@ -25,12 +23,11 @@ const KILL = new Error("killed");
 async function runWithKills(agent: Workflow, server: MemoryHistory): Promise<ActivationEnd> {
   const code = codeOf(agent[WORKFLOW].function?.task);
   assert(code !== undefined);
-  const late = new LateResults();
-  const body = bodyOf(code, { id: "run", generation: 1, input: null });
-  const execution = new Execution(
+  const execution = await newExecution(
+    code,
     {
       ...{ runId: "run", worker: {}, registered: undefined, resultBytesMax: 1_000_000 },
-      ...{ log, logger: log, late, lingerMs: 0, signal: new AbortController().signal },
+      ...{ log, logger: log, lingerMs: 0, signal: new AbortController().signal },
       isDraining: () => false,
       checkpoint: async (revision, records) => {
         const at = records.findIndex(({ record }) => isFinal(record));
@@ -39,9 +36,10 @@ async function runWithKills(agent: Workflow, server: MemoryHistory): Promise<Act
         throw KILL;
       },
     },
-    new Course(body, { late, isOriginal: false, keyPrefix: "run", patienceMs: 0 }),
+    { id: "run", generation: 1, input: null },
+    { isOriginal: false, mismatchDelayMs: 0 },
   );
-  return execution.activate(undefined).catch((error: unknown) => {
+  return execution.activate().catch((error: unknown) => {
     if (error !== KILL) throw error;
     return runWithKills(agent, server);
   });

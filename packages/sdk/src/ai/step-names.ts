@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 
 import type { ModelRequest } from "./model-interface.ts";
-import { toTagged } from "./tagged-json.ts";
+import { toTagged } from "../base/tagged-json.ts";
 
 /** As `toISOString`, `toString` and `toUTCString` of a date write it, and `toLocaleString` with a numeric date. */
 const INSTANT =

@@ -9,7 +9,7 @@ import {
   type AgentChunk,
   type AgentStream,
 } from "./agent-chunk.ts";
-import { toTagged } from "./tagged-json.ts";
+import { toTagged } from "../base/tagged-json.ts";
 
 const BEGINNING_CHARACTERS = 4_000;
 

@@ -1,48 +1,48 @@
 /** Replays a function's code over the history of a run, without running any step. */
-import { messageOf } from "../worker/job-error.ts";
 import type { FunctionCheck } from "../workflows/workflow-views.ts";
-import type { Course } from "./course.ts";
-import { isBug } from "./deployment.ts";
-import { FAILURE } from "./fold-record.ts";
-import { lookToEnd, STRAY_MS } from "./look-ahead.ts";
-import type { Replay } from "./replay.ts";
+import { isMarker } from "./core/fold-record.ts";
+import type { Program } from "./program.ts";
+import type { Waiter } from "./waiter.ts";
 
-/** @param course has the history, and has not started @returns why a worker would pause the run */
-export async function mismatchOf(course: Course): Promise<string | undefined> {
-  do for (let next = course.advance(); next !== undefined; next = course.advance()) await next;
-  while (course.end === undefined && course.isAdrift && (await course.wait(STRAY_MS)));
-  return course.replay.mismatch;
+/** How long a check lets the code await something that is no step, such as an import. */
+export const STRAY_MS = 5_000;
+
+/** @param program has not started @param lingerMs see `ExecutionHost` @returns why a worker would pause the run */
+export async function mismatchOf(
+  program: Program,
+  waiter: Waiter,
+  lingerMs: number,
+): Promise<string | undefined> {
+  const waitMs = (): number =>
+    program.end ? 0 : program.awaitsOther ? STRAY_MS : program.departure ? lingerMs : 0;
+  do for (let next = program.advance(); next !== undefined; next = program.advance()) await next;
+  while (waitMs() > 0 && (await waiter.wait(waitMs())));
+  const { mismatch, cursor } = program.replay;
+  const missed = program.end === undefined ? cursor.firstMissed?.name : undefined;
+  const stalled =
+    program.rules === "durable" && missed
+      ? `The code awaits something that is no step before the recorded step ${missed}.`
+      : undefined;
+  return mismatch ?? program.departure ?? stalled;
 }
 
-export async function checkFunction(runId: string, course: Course): Promise<FunctionCheck> {
-  const mismatch = await mismatchOf(course);
-  const { replay } = course;
-  const next = [...replay.unplaced].filter((step) => !step.cancellation && step.name !== FAILURE);
-  const warnings = mismatch === undefined ? await warningsOf(replay) : [];
+export async function checkFunction(
+  runId: string,
+  program: Program,
+  waiter: Waiter,
+): Promise<FunctionCheck> {
+  // A check goes through many runs.
+  const mismatch = await mismatchOf(program, waiter, 100);
+  const { open, history, cursor } = program.replay;
+  const next = [...open.values()].filter(
+    ({ name, cancellation }) => !cancellation && !isMarker(name) && !history.steps.has(name),
+  );
+  const warnings = (mismatch === undefined && (await program.warnings?.())) || [];
   return {
     runId,
     mismatch,
     newSteps: next.map(({ name }) => name),
-    unusedSteps: replay.trail.unused.map(({ name }) => name),
+    unusedSteps: cursor.unused.map(({ name }) => name),
     ...(warnings.length > 0 && { warnings }),
   };
-}
-
-async function warningsOf(replay: Replay): Promise<readonly string[]> {
-  const warnings: string[] = [];
-  for (const { name, isAdded, isPassedOver } of replay.unplaced)
-    if (isAdded && !isPassedOver)
-      warnings.push(
-        `The added step ${name} will run, although the run is past it. To leave it out for such runs, use if (ctx.patched("name")).`,
-      );
-  const removed = replay.trail.takeMarkers().filter(([name]) => name.startsWith("(removed) "));
-  for (const [name] of removed)
-    warnings.push(
-      `The code no longer has the recorded step ${name.slice("(removed) ".length)}. Declare it as removed or renamed.`,
-    );
-  const { ending } = (await lookToEnd(replay)).fork;
-  // A made-up result has every property, so a recorded one lacks it.
-  if (isBug(ending?.value) && /of (undefined|null)\b/.test(messageOf(ending?.value)))
-    warnings.push(`The code may throw when the run goes on: ${messageOf(ending?.value)}`);
-  return warnings;
 }

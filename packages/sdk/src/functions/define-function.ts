@@ -1,4 +1,4 @@
-/** `workflow({ run })`: the options of a durable function, and its definition. */
+/** The options of a durable function, and its definition. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { refuse } from "../base/errors.ts";
@@ -12,23 +12,36 @@ import { readOptions } from "../time/time-options.ts";
 import type { WORKFLOW, Workflow } from "../workflows/typed-workflow.ts";
 import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
 import { stableSchemaOf } from "../workflows/workflow-input.ts";
-import { checkRun, functionTask, type DurableFunction } from "./function-task.ts";
+import { checkRun, functionTask } from "./function-task.ts";
+import { loadLegacy, type DurableFunction } from "./open-program.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
 
 /** Job options apply to the jobs that run the function. Their cancel grace is 1 hour by default. */
-export interface FunctionSettings
+export interface DurableSettings
   extends
     Pick<
       WorkflowDefinition,
       "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure"
     >,
     OptionsAt<"function"> {
-  /** After a stop, only steps inside `ctx.cleanup` start, and all others reject with `Cancelled`. Recommended. @default false */
-  readonly strict?: boolean | undefined;
   /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
   readonly renamed?: Readonly<Record<string, string>> | undefined;
   /** Steps that runs may have recorded, and that the code has dropped on purpose. A final `*` matches any rest. */
   readonly removed?: readonly string[] | undefined;
+}
+
+export interface SchemaDurableOptions<Schema extends StandardSchemaV1, Output>
+  extends DurableSettings, Pick<SchemaFunctionOptions<Schema, Output>, "run"> {
+  /** Any Standard Schema v1 validator. It runs once, and the run keeps the value that it gives. */
+  readonly input: Schema;
+}
+
+export type DurableOptions<Input, Output> = Omit<PlainFunctionOptions<Input, Output>, "strict">;
+
+/** Of the older form, `workflow({ run })`. */
+export interface FunctionSettings extends DurableSettings {
+  /** After a stop, only steps inside `ctx.cleanup` start, and all others reject with `Cancelled`. Recommended. @default false */
+  readonly strict?: boolean | undefined;
 }
 
 export interface SchemaFunctionOptions<
@@ -75,7 +88,10 @@ const NAME_CHARACTERS_MAX = 119;
 const CANCEL_GRACE_MS = 3_600_000;
 
 /** @throws BatonError invalid_argument */
-export function defineFunction(given: LooseFunctionOptions): {
+export function defineFunction(
+  given: LooseFunctionOptions,
+  form: "durable" | "workflow",
+): {
   readonly definition: WorkflowDefinition;
   readonly extras: Workflow[typeof WORKFLOW];
 } {
@@ -93,7 +109,7 @@ export function defineFunction(given: LooseFunctionOptions): {
       `the name of a function must be 1 to ${NAME_CHARACTERS_MAX} characters, got ${shown(name)}`,
     );
   if (typeof run !== "function")
-    refuse(`workflow "${name}" needs a function run(input, ctx), got ${shown(run)}`);
+    refuse(`${form} "${name}" needs a function run(input, ctx), got ${shown(run)}`);
   if (schema !== undefined && !isStandardSchema(schema))
     refuse(
       `input of workflow "${name}" must be a Standard Schema (zod 4, valibot, arktype …), got ${shown(schema)}`,
@@ -105,7 +121,12 @@ export function defineFunction(given: LooseFunctionOptions): {
     refuse(
       `renamed must be like { "old name": "new name" } or { "old *": "new *" }, with each name once, got ${shown(renamed)}`,
     );
-  const code: DurableFunction = { name, schema, run, isStrict, renamed, removed };
+  if (form === "durable" && given.strict !== undefined)
+    refuse("durable has no option strict: its stops are always strict");
+  // Now, before a deployment can replace the files of this process.
+  if (form === "workflow") loadLegacy().catch(() => undefined);
+  const rules = form === "durable" ? form : isStrict ? "strict" : "lenient";
+  const code: DurableFunction = { name, schema, run, rules, renamed, removed };
   const ofJobs = { cancelGraceMs: CANCEL_GRACE_MS, ...pickOptions(JOB_ROWS, settings) };
   const task = functionTask(code, pickOptions(optionsAt("task"), ofJobs));
   // Runs can start before a worker has defined the task.

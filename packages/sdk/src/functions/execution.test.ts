@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import { testContext } from "../testing.ts";
-import { Course } from "./course.ts";
-import { Execution } from "./execution.ts";
-import { bodyOf, type DurableFunction } from "./function-task.ts";
-import { LateResults } from "./late-results.ts";
+import { newExecution } from "./function-task.ts";
+import type { DurableFunction } from "./open-program.ts";
 import { MemoryHistory } from "./testing/memory-history.ts";
 
 describe("a worker that has frozen past its lease", () => {
@@ -16,20 +15,27 @@ describe("a worker that has frozen past its lease", () => {
         await ctx.step("first", () => ran.push("first"));
         await ctx.step("second", () => ran.push("second"), options);
       };
-      const code = { name: "f", schema: undefined, isStrict: true, renamed: {}, removed: [], run };
-      const [server, late] = [new MemoryHistory(0, () => assert.fail()), new LateResults()];
-      const body = bodyOf(code, { id: "", generation: 1, input: null });
+      const code = {
+        name: "f",
+        schema: undefined,
+        rules: "durable",
+        renamed: {},
+        removed: [],
+        run,
+      } as const;
+      const server = new MemoryHistory(0, () => assert.fail());
       const { log, signal } = testContext();
       const host = {
         ...{ runId: "", worker: {}, registered: undefined, resultBytesMax: 100, lingerMs: 0 },
-        ...{ log, logger: log, signal, late, isDraining: () => false },
-        checkpoint: server.checkpoint.bind(server),
+        ...{ log, logger: log, signal, isDraining: () => false },
+        checkpoint: (known: number, sent: NewStepRecord[]) => server.checkpoint(known, sent),
         // It freezes during the last checkpoint before the second step.
         hasLease: () => server.revision < ("compensate" in options ? 2 : 1),
       };
-      const course = new Course(body, { late, keyPrefix: "", isOriginal: true, patienceMs: 0 });
+      const start = { id: "", generation: 1, input: null, revision: 0 };
+      const execution = await newExecution(code, host, start, { isOriginal: true });
 
-      const end = await new Execution(host, course).activate(0);
+      const end = await execution.activate();
 
       assert.deepEqual([end, ran], [{ kind: "held" }, ["first"]]);
     });

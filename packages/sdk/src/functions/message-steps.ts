@@ -11,22 +11,21 @@ import {
   type RunAddress,
   type RunMessage,
 } from "../workflows/run-address.ts";
-import type { Replay } from "./replay.ts";
-import { currentScope, type StepSpec } from "./step.ts";
+import { posting, type StepSpec } from "./core/step.ts";
+import { asCleanUp, type Steps } from "./program.ts";
 import type { ReceivedMessage, StepTimeout } from "./workflow-context.ts";
 
 /**
  * Records a reply or a published value. It resolves at once, so that the record shares the checkpoint of the next step, which starts
  * only after that. The function has gone on by then, so no stop may cancel it.
  */
-export function post(replay: Replay, spec: Omit<StepSpec, "work">, value: unknown): Promise<void> {
-  const request = value === undefined ? undefined : Buffer.from(jsonText(spec.name, value));
-  const scope = { ...currentScope.getStore(), isCleanUp: true, branches: [] };
-  currentScope.run(scope, () => replay.create({ ...spec, work: { request, fillsSecrets: false } }));
+export function post(steps: Steps, spec: Omit<StepSpec, "work">, value: unknown): Promise<void> {
+  const work = posting(value === undefined ? undefined : jsonText(spec.name, value));
+  void asCleanUp(() => steps.create({ ...spec, work }));
   return Promise.resolve();
 }
 
-export function receivedOf(replay: Replay, { name, output, arrival }: StepRecord): ReceivedMessage {
+export function receivedOf(steps: Steps, { name, output, arrival }: StepRecord): ReceivedMessage {
   // Named after its wait, since replies can come in any order.
   const spec = {
     name: name.replace("signal:", "reply:").replace(/~(?=\d+$)/, "#"),
@@ -35,7 +34,7 @@ export function receivedOf(replay: Replay, { name, output, arrival }: StepRecord
   };
   return {
     payload: output && parseTrusted(output, "payload"),
-    reply: (value) => post(replay, spec, value ?? null),
+    reply: (value) => post(steps, spec, value ?? null),
   };
 }
 
@@ -52,8 +51,7 @@ export function outgoingStep(
     return { kind, work: { fillsSecrets: false } };
   if (message !== undefined) checkRunMessage(message);
   const { timeoutMs } = readOptions(options, ["timeoutMs"]);
-  const request = Buffer.from(jsonText("step", { ...addressOf(to), ...message, timeoutMs }));
-  return { kind, work: { request, fillsSecrets: false } };
+  return { kind, work: posting(jsonText("step", { ...addressOf(to), ...message, timeoutMs })) };
 }
 
 function addressOf(to: RunAddress): object {

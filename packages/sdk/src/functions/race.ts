@@ -1,139 +1,99 @@
-/** `ctx.race`: records the winner, and sees to the losers. */
-import type { Replay } from "./replay.ts";
-import { currentScope, instantly, isWait, type Branch, type Step, type StepSpec } from "./step.ts";
-import { signalOf } from "./unread-signals.ts";
+/** `ctx.race`. The order of the records decides it, so the function goes on at once, and the race's own record follows. */
+import { isWait, posting, type Step } from "./core/step.ts";
+import type { DurableProgram } from "./durable-program.ts";
+import { asCleanUp, currentScope, type Branch, type Branches } from "./program.ts";
+import { PromisedStep, StepPromise } from "./promised-step.ts";
 import type { RaceBranch } from "./workflow-context.ts";
+
+export const RACE_FORM =
+  'ctx.race("name", { first: () => …, second: () => … }), which cancels its losers.';
 
 interface Runner {
   readonly key: string;
   readonly promise: Promise<unknown>;
   /** It is this step. */
-  readonly step?: Step | undefined;
-  /** It is a function. With neither, it is a promise whose steps are not known. */
+  readonly step?: PromisedStep | undefined;
+  /** It is a function. */
   readonly branch?: Branch;
 }
 
+type Racing = Pick<DurableProgram, "replay" | "lifecycle" | "open" | "refuse">;
+
 export async function race(
-  replay: Replay,
+  program: Racing,
   name: string,
-  branches: readonly (readonly [string, RaceBranch])[],
+  branches: Branches,
   keep: readonly unknown[],
 ): Promise<{ readonly winner: string; readonly value: unknown }> {
-  const { history, trail, delivered: origin } = replay;
-  const throwIfStopped = replay.watchForStop();
-  const runners = branches.map(([key, given]) => enter(replay, key, given));
+  const { replay, lifecycle } = program;
+  const { history, cursor } = replay;
+  for (const [key, given] of branches)
+    if (typeof given !== "function" && !(given instanceof StepPromise) && !keep.includes(key))
+      program.refuse(
+        `the branch ${key} of race ${name} is a promise whose steps cannot be cancelled; pass a function: ${key}: () => …`,
+      );
+  const runners = branches.map(([key, given]) => enter(program, key, given));
   // Of steps that have ended before the race, the earliest wins.
   const endOf = ({ step }: Runner): number =>
-    (step && !replay.open.has(step.name) && history.steps.get(step.name)?.number) || 2 ** 31;
+    (step?.state === "settled" && history.steps.get(step.name)?.number) || 2 ** 31;
   const first = await Promise.race(
     runners
       .toSorted((a, b) => endOf(a) - endOf(b))
-      .map(({ key, promise }) => settled(promise).then(() => key)),
+      .map((one) =>
+        one.promise.then(
+          () => one,
+          () => one,
+        ),
+      ),
   );
-  const decisive = runners.find(({ key }) => key === first)?.step ?? replay.delivered;
-  const { arrival } = history.steps.get(decisive?.name ?? "") ?? {};
-  const recorded = history.steps.get(trail.nameOf(name));
-  const expected = runners.find(({ key }) => JSON.stringify(key) === String(recorded?.output));
-  const losers = runners
-    .filter(({ key }) => key !== (expected?.key ?? first) && !keep.includes(key))
-    .flatMap((loser) => drop(replay, loser, origin))
-    .filter(({ spec }) => spec.kind === "signal" || spec.kind === "approval");
-  // A signal can reach a loser before its cancellation does. The next wait must get it.
-  await Promise.all(losers.map(({ promise }) => settled(promise)));
-  if (recorded === undefined) throwIfStopped();
-  const winner = await record(replay, { name, arrival }, first, losers).catch((error: unknown) => {
-    // The race has itself been cancelled, so nothing reads its signals.
-    for (const step of [...losers, ...runners.flatMap((one) => one.step ?? [])])
-      if (step.spec.kind === "signal" && !replay.open.has(step.name))
-        Object.assign(step, { isReturned: false, cancellation: "race" });
-    throw error;
-  });
-  const { promise } = runners.find(({ key }) => key === winner) ?? {};
-  if (promise !== undefined) return { winner, value: await promise };
-  replay.reject(`Race ${name} was won by ${winner}, but the code no longer has that branch.`);
-  return new Promise<never>(() => undefined);
+  const { isCleanUp, branches: outer = [] } = currentScope.getStore() ?? {};
+  // A stop or an outer race has cancelled all branches.
+  if (
+    (lifecycle.stopReason !== undefined && isCleanUp !== true) ||
+    outer.some(({ isLost }) => isLost)
+  )
+    return { winner: first.key, value: await first.promise };
+  const { output } = history.steps.get(cursor.nameOf(name)) ?? {};
+  const winner = output ? runners.find(({ key }) => JSON.stringify(key) === String(output)) : first;
+  if (winner === undefined) {
+    replay.reject(
+      `Race ${name} was won by ${String(output)}, but the code no longer has that branch.`,
+    );
+    return new Promise<never>(() => undefined);
+  }
+  const others = runners.filter((one) => one !== winner && !keep.includes(one.key));
+  const losers = others.flatMap(({ step, branch }) => step ?? (branch ? lose(branch) : []));
+  const { arrival } = history.steps.get(winner.step?.name ?? "") ?? lifecycle.delivered ?? {};
+  const work = posting(JSON.stringify(winner.key));
+  const names = losers.map((one) => one.name);
+  lifecycle.raced(
+    asCleanUp(() => program.open({ name, kind: "race", work, arrival, losers: names })),
+    losers,
+  );
+  return { winner: winner.key, value: await winner.promise };
 }
 
-async function record(
-  replay: Replay,
-  { name, arrival }: Pick<StepSpec, "name" | "arrival">,
-  first: string,
-  losers: readonly Step[],
-): Promise<string> {
-  const signals = losers.filter(({ spec }) => spec.kind === "signal");
-  const returned = signals.flatMap((step) => signalOf(replay, step));
-  for (const step of signals) step.isReturned = true;
-  const step = replay.create({
-    name,
-    kind: "race",
-    work: instantly(() => first),
-    winner: first,
-    arrival,
-    returned,
-  });
-  // A later request may be about something else, so the decision cannot pass to it.
-  const approved = losers.find(
-    (one) =>
-      one.spec.kind === "approval" && replay.history.steps.get(one.name)?.state === "succeeded",
-  );
-  if (approved !== undefined)
-    step.attached = {
-      warning: `${approved.name} was approved just after it had lost the race ${name}.`,
-    };
-  return step.promise;
-}
-
-function enter(replay: Replay, key: string, given: RaceBranch): Runner {
+function enter(program: Racing, key: string, given: RaceBranch): Runner {
   if (typeof given === "function") {
     const branch: Branch = { steps: [], isLost: false };
     const outer = currentScope.getStore();
     const scope = { ...outer, branches: [...(outer?.branches ?? []), branch] };
     return { key, branch, promise: currentScope.run(scope, async () => given()) };
   }
-  const original = replay.stepOf(given);
+  const original = given instanceof StepPromise ? given.step : undefined;
   if (original === undefined) return { key, promise: given };
   let step = original.successor ?? original;
-  const { state, dueMs = step.spec.dueMs } = replay.history.steps.get(step.name) ?? {};
-  const isTimer = step.spec.kind === "sleep" && step.cancellation === "race";
+  const { dueMs = step.spec.dueMs } = program.replay.history.steps.get(step.name) ?? {};
   // A wait that has lost an earlier race goes on, until the same instant.
-  if (step.isReturned || (isTimer && state !== "succeeded"))
-    step = original.successor = replay.create({ ...step.spec, dueMs });
+  if (step.cancellation === "race" && isWait(step.spec.kind) && step.spec.kind !== "approval")
+    step = original.successor = program.open({ ...step.spec, dueMs });
   return { key, step, promise: step.promise };
 }
 
-/** @param origin the step after which the race began @returns the steps that it has cancelled */
-function drop(replay: Replay, { step, branch, promise }: Runner, origin: Step | undefined): Step[] {
-  if (step !== undefined) {
-    step.loss = "maybe";
-    replay.cancel(step, "race");
-    return [step];
-  }
-  if (branch !== undefined) {
-    branch.isLost = true;
-    for (const one of branch.steps) {
-      one.loss = "lost";
-      replay.cancel(one, "race");
-    }
-    return branch.steps.filter(({ name }) => replay.open.has(name));
-  }
-  for (const one of replay.open.values())
-    if (isWait(one.spec.kind) && stepsSince(origin, one).length > 0) one.loss ??= "maybe";
-  void settled(promise).then(() => {
-    for (const one of stepsSince(origin, replay.delivered)) one.loss ??= "maybe";
-  });
-  return [];
-}
-
-/** A step and its causes, back to the origin; none if it does not stem from that. */
-function stepsSince(origin: Step | undefined, last: Step | undefined): readonly Step[] {
-  const steps: Step[] = [];
-  for (let link = last?.lineage; link !== origin?.lineage; link = link.cause) {
-    if (link === undefined) return [];
-    if (link.step !== undefined) steps.push(link.step);
-  }
-  return steps;
-}
-
-function settled(promise: Promise<unknown>): Promise<unknown> {
-  return promise.then(undefined, () => undefined);
+/** @returns its steps that must be cancelled or undone */
+function lose(branch: Branch): PromisedStep[] {
+  branch.isLost = true;
+  const matters = ({ state, spec }: Step): boolean =>
+    state !== "settled" || spec.undo !== undefined;
+  return branch.steps.filter((step) => step instanceof PromisedStep).filter(matters);
 }

@@ -7,6 +7,7 @@ import type { JobError } from "../gen/baton/v1/job.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { controlOf, TimedOut } from "../jobs/control-errors.ts";
 import { retryDelayMs } from "../jobs/retry-delay.ts";
+import { aroundStep } from "../middleware/around-step.ts";
 import { ChunkSource } from "../streams/chunk-source.ts";
 import { encodeProgress } from "../worker/attempt-context.ts";
 import type { Activation } from "../worker/checkpoints.ts";
@@ -14,21 +15,20 @@ import type { Ending } from "../worker/attempt.ts";
 import { classifyOutcome } from "../worker/classify-outcome.ts";
 import { afterChunks, returned, threw, type Settlement } from "../worker/execute.ts";
 import { ownCodeOf, wireError } from "../worker/job-error.ts";
-import { isMarker } from "./fold-record.ts";
-import type { LateResults } from "./late-results.ts";
-import { currentScope, type Step, type StepCode } from "./step.ts";
+import { isMarker } from "./core/fold-record.ts";
+import type { Step, StepCode } from "./core/step.ts";
+import { currentScope } from "./program.ts";
 import type { StepContext } from "./workflow-context.ts";
 
 export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotencyKey"> {
-  readonly runId: string;
+  readonly workflow: string;
+  readonly host: Activation & { readonly log: TaskLog };
   /** Before this attempt. */
   readonly failures: number;
   /** An earlier attempt may have had the effect. */
-  readonly isInDoubt: boolean;
-  readonly late: LateResults;
-  readonly log: TaskLog;
-  readonly streams: Pick<Activation, "openChunks" | "hasStreams">;
-  readonly resultBytesMax: number;
+  readonly wasInDoubt: boolean;
+  /** Gets the result of an attempt if no record may get it. */
+  readonly keepResult: (result: Promise<unknown>) => void;
   /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
   readonly onEnd: (record: NewStepRecord | undefined) => void;
 }
@@ -51,6 +51,8 @@ export class StepAttempt {
   #span: StepSpan | undefined;
   #chunks: ChunkSource | undefined;
   #isOver = false;
+  /** Middleware has passed the attempt on to the code. */
+  #hasRun = false;
   #timeout: Ending | undefined;
 
   constructor(step: Step, code: StepCode, facts: AttemptFacts) {
@@ -61,7 +63,8 @@ export class StepAttempt {
 
   start(): void {
     const { run, timeoutMs } = this.#code;
-    const { attempt, idempotencyKey, log, runId } = this.#facts;
+    const { attempt, idempotencyKey, workflow, host } = this.#facts;
+    const { log, runId, stepLayers = [] } = host;
     if (timeoutMs > 0) this.#cancelTimer = startTimer(timeoutMs, () => this.#timeOut(), false);
     const controller = (): AbortController => (this.#controller ??= new AbortController());
     const context: StepContext = {
@@ -75,16 +78,16 @@ export class StepAttempt {
       },
     };
     const step = this.#step;
-    if (
-      this.#facts.streams.hasStreams?.() === true &&
-      step.spec.kind === "step" &&
-      !isMarker(step.name)
-    )
-      this.#openChunks().announce();
-    const work = (): Promise<unknown> => currentScope.run({ step }, async () => run(context));
+    const isOfUser = step.spec.kind === "step" && !isMarker(step.name);
+    if (isOfUser && host.hasStreams?.() === true) this.#openChunks().announce();
+    const code = (): unknown => ((this.#hasRun = true), run(context));
+    const call = async (): Promise<unknown> =>
+      isOfUser && stepLayers.length > 0
+        ? aroundStep(stepLayers, { ...context, name: step.name, workflow, runId }, code)
+        : code();
+    const work = (): Promise<unknown> => currentScope.run({ step }, call);
     this.#result = step.context.runInAsyncScope(() => {
-      if (step.spec.kind === "step" && !isMarker(step.name))
-        this.#span = startStepSpan(step.name, runId, attempt);
+      if (isOfUser) this.#span = startStepSpan(step.name, runId, attempt);
       return this.#span === undefined ? work() : this.#span.run(work);
     });
     void this.#result.then(returned, threw).then((settlement) => {
@@ -100,7 +103,7 @@ export class StepAttempt {
     // Code that outlives its attempt must not take the place of the next one.
     this.#chunks ??= this.#isOver
       ? new ChunkSource(() => undefined)
-      : this.#facts.streams.openChunks?.(this.#step.name);
+      : this.#facts.host.openChunks?.(this.#step.name);
     if (this.#isOver) void this.#chunks?.close();
     return (
       this.#chunks ?? refuse("streams and progress need a worker of the same version of @baton/sdk")
@@ -119,36 +122,46 @@ export class StepAttempt {
   }
 
   #settle(settlement: Settlement): void {
-    if (this.#timeout !== undefined) return this.#end(this.#timeout);
+    if (this.#timeout !== undefined) return this.#end(this.#timeout, true);
     if (settlement.kind === "threw" && this.#controller?.signal.aborted === true)
-      return this.#end(undefined);
-    const { resultBytesMax } = this.#facts;
-    const facts = {
-      task: "",
-      knownTasks: [],
-      stopReason: undefined,
-      resultBytesMax,
-      isExact: true,
-    };
-    const ending = classifyOutcome(settlement, facts);
-    if (ending.kind === "snoozed" && ending.closesLimits) this.closesLimitsMs = ending.delayMs;
-    if (settlement.kind !== "threw") {
+      return this.#end(undefined, true);
+    const { resultBytesMax, fatal } = this.#facts.host;
+    const ending = classifyOutcome(settlement, {
+      ...{ task: "", knownTasks: [], stopReason: undefined, resultBytesMax, isExact: true },
+      fatal: [this.#code.fatal, fatal],
+    });
+    const { isIdempotent, mustSettle } = this.#step.spec;
+    const { wasInDoubt } = this.#facts;
+    if (settlement.kind === "returned") {
       if (ending.kind !== "succeeded") this.keepResult();
-      return this.#end(ending);
+      const isSettled =
+        mustSettle !== true || Reflect.get(Object(settlement.value), "settled") === true;
+      return this.#end(ending, ending.kind !== "succeeded" || !isSettled || undefined);
     }
-    const code = ownCodeOf(settlement.error);
-    if (ending.kind === "retry" && code !== undefined)
-      return this.#end({
-        ...ending,
-        error: wireError(code, ending.error.message, ending.error.stack),
-      });
-    this.#end(ending, this.#facts.isInDoubt || controlOf(settlement.error)?.kind !== "fatal");
+    if (ending.kind === "snoozed") {
+      if (ending.closesLimits) this.closesLimitsMs = ending.delayMs;
+      // A rate limit has refused the request.
+      return this.#end(
+        ending,
+        ending.closesLimits && isIdempotent !== undefined ? wasInDoubt : undefined,
+      );
+    }
+    const thrown = settlement.kind === "threw" ? settlement.error : undefined;
+    const code = controlOf(thrown) === undefined ? ownCodeOf(thrown) : undefined;
+    const own =
+      code !== undefined && "error" in ending
+        ? { ...ending, error: wireError(code, ending.error.message, ending.error.stack) }
+        : ending;
+    if (!this.#hasRun) return this.#end(own, wasInDoubt, true);
+    if (ending.kind !== "failed")
+      return this.#end(own, true, controlOf(thrown)?.kind === "retry_after");
+    // A refusal under a key answers for the earlier attempts under that key.
+    this.#end(own, isIdempotent === true ? false : wasInDoubt || undefined);
   }
 
   /** For the compensation, if no record gets it. */
   keepResult(): void {
-    const { late, idempotencyKey } = this.#facts;
-    if (this.#result && this.#step.spec.undo) late.add(idempotencyKey, this.#result);
+    if (this.#result && this.#step.spec.undo) this.#facts.keepResult(this.#result);
   }
 
   /** The code may go on, and only its limits wait for it. */
@@ -157,37 +170,36 @@ export class StepAttempt {
     if (this.#chunks?.isClosed === true) return;
     const message = `the attempt took longer than ${this.#code.timeoutMs} ms`;
     this.#timeout = { kind: "retry", error: wireError("timed_out", message) };
-    if (this.#code.limits === undefined) this.#end(this.#timeout);
-    else this.#cancelTimer = startTimer(LIMITED_GRACE_MS, () => this.#end(this.#timeout), false);
+    if (this.#code.limits === undefined) this.#end(this.#timeout, true);
+    else
+      this.#cancelTimer = startTimer(LIMITED_GRACE_MS, () => this.#end(this.#timeout, true), false);
     this.abort(new TimedOut("timed_out", message));
   }
 
-  /** @param isInDoubt if the step fails by it */
-  #end(ending: Ending | undefined, isInDoubt = true): void {
+  /** @param isInDoubt for the record @param isRetryAsked the code has asked for the next attempt itself */
+  #end(ending: Ending | undefined, isInDoubt: boolean | undefined, isRetryAsked = false): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#cancelTimer?.();
     this.#span?.end(ending && "error" in ending ? ending.error : undefined);
-    const record = ending && this.#recordOf(ending, isInDoubt);
+    const record = ending && this.#recordOf(ending, isInDoubt, isRetryAsked);
     if (this.#chunks === undefined) this.#facts.onEnd(record);
     else void this.#chunks.close().then(() => this.#facts.onEnd(record));
   }
 
-  #recordOf(ending: Ending, isInDoubt: boolean): NewStepRecord {
+  #recordOf(ending: Ending, isInDoubt: boolean | undefined, isRetryAsked: boolean): NewStepRecord {
     if (ending.kind === "succeeded")
-      return this.record({ state: "succeeded", output: ending.result });
+      return this.record({ state: "succeeded", output: ending.result, isInDoubt });
     const wait = (forMs: number): Buffer => Buffer.from(JSON.stringify({ wait: { forMs } }));
-    if (ending.kind === "snoozed") return this.record({ state: "waiting" }, wait(ending.delayMs));
+    if (ending.kind === "snoozed")
+      return this.record({ state: "waiting", isInDoubt }, wait(ending.delayMs));
     const { error } = ending;
     const failures = this.#facts.failures + 1;
-    if (ending.kind !== "retry" || failures >= this.#code.maxAttempts)
-      return this.record({
-        state: "failed",
-        error: explained(error),
-        isInDoubt: isInDoubt || undefined,
-      });
+    const mayRepeat = isRetryAsked || this.#step.spec.isIdempotent !== false;
+    if (ending.kind !== "retry" || !mayRepeat || failures >= this.#code.maxAttempts)
+      return this.record({ state: "failed", error: explained(error), isInDoubt });
     return this.record(
-      { state: "waiting", error },
+      { state: "waiting", error, isInDoubt: isInDoubt && undefined },
       wait(ending.delayMs ?? retryDelayMs(this.#code.retry ?? {}, failures, Math.random())),
     );
   }

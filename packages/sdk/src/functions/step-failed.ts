@@ -1,5 +1,8 @@
 import { brand } from "../base/brand.ts";
+import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
+
+const CAUSES_MAX = 2_000;
 
 /** A step of a durable function has failed. It replaces the original error, of which the history keeps only text. */
 export class StepFailed extends Error {
@@ -27,4 +30,28 @@ export class StepFailed extends Error {
     this.code = code === "Error" && !isCodeFinal ? (this.causeCode ?? code) : code;
     if (stack !== "") this.stack = `${this.name}: ${this.message}\ncaused by: ${stack}`;
   }
+}
+
+/** The error with which a step rejects. */
+export function errorOf({ name, error, kind, isKeyless = false }: StepRecord): StepFailed {
+  const recorded = error ?? { code: "cancelled", message: "It was cancelled.", stack: "" };
+  // A replay must see the code that the function has seen, also with a worker of schema 0121.
+  return new StepFailed(name, recorded, kind === "step" || isKeyless);
+}
+
+/** An error, its causes, and the members of an `AggregateError`. */
+export function causesOf(thrown: unknown): readonly Error[] {
+  const errors = new Set(thrown instanceof Error ? [thrown] : []);
+  // The loop also visits what it adds.
+  for (const error of errors) {
+    const members: unknown[] = error instanceof AggregateError ? error.errors : [];
+    for (const cause of [error.cause, members].flat())
+      if (cause instanceof Error && errors.size < CAUSES_MAX) errors.add(cause);
+  }
+  return [...errors];
+}
+
+/** The steps whose failures have caused an error. */
+export function stepsBehind(thrown: unknown): readonly string[] {
+  return causesOf(thrown).flatMap((error) => (error instanceof StepFailed ? error.step : []));
 }

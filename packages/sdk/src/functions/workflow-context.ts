@@ -2,6 +2,7 @@
 import type { JsonOf } from "../base/json-type.ts";
 import type { Omittable, TaskLog } from "../jobs/context.ts";
 import type { RetryPolicy } from "../gen/options.ts";
+import type { FatalErrors } from "../jobs/fatal-errors.ts";
 import type { Task } from "../jobs/task.ts";
 import type { JobRate } from "../jobs/task-limit.ts";
 import type { OutboxTransaction } from "../outbox/transaction.ts";
@@ -19,13 +20,16 @@ import type { RunAddress, RunMessage, SentMessage } from "../workflows/run-addre
  * A step rejects with `StepFailed`, or with `Cancelled` if it had not ended when the run was stopped: by a cancel, its timeout,
  * or a throw of the function.
  */
-export interface WorkflowContext<Input = never> {
+export interface WorkflowContext<Input = never> extends Omittable<{
+  /** Whether the code has certainly been here before. It is for telemetry: the steps of a function must not depend on it. */
+  readonly isReplaying?: boolean;
+}> {
   /** `generation` counts from 1, and grows with `continueAsNew` and restarts. */
   readonly run: { readonly id: string; readonly generation: number };
   /** Writes to the run's log, except during replay. */
   readonly log: TaskLog;
 
-  /** Runs code in this worker, at least once, and records its result as JSON. The code cannot use `ctx`. */
+  /** Runs code in this worker, and records its result as JSON. The code cannot use `ctx`. */
   readonly step: <Result, UndoInput = unknown>(
     name: string,
     run: (step: StepContext) => Result | Promise<Result>,
@@ -199,6 +203,8 @@ export interface StepTimeout extends Durations<"timeout"> {
 
 export interface FunctionStepOptions<Result, UndoInput = unknown>
   extends Undoable<Result, UndoInput>, Durations<"timeout"> {
+  /** Errors that count like `Fatal`: they had no effect, and the step fails at once. */
+  readonly fatal?: FatalErrors | undefined;
   /** Failed attempts until the step fails, 1 to 1,000. A `Fatal` error fails it at once. @default 3 */
   readonly maxAttempts?: number | undefined;
   /** @default exponential from 1 s to 1 h with full jitter */
@@ -227,9 +233,14 @@ export interface StepLimit {
 
 export interface Undoable<Result, UndoInput> {
   /**
+   * It has its effect once for each idempotency key, so it may run again when its outcome is unknown: after an error, a timeout or
+   * a lost worker, and to get the result that its compensation needs. Without `compensate`, a step runs again unless this is false.
+   */
+  readonly idempotent?: boolean | undefined;
+  /**
    * Undoes the step if it loses a race, or its run fails, is cancelled or times out. Code runs as a step, with the step's retry
    * options. `byKey` gets the step's idempotency key in place of its result, and also runs if the step only may have taken effect.
-   * If the key is unused, it must block its later use: a frozen worker can still act.
+   * Such a step stays unresolved unless `byKey` returns `{ settled: true }`: it has undone the effect, or blocked the key against a late request.
    */
   readonly compensate?:
     | ((result: Result, step: StepContext) => unknown)

@@ -19,6 +19,7 @@ import { readKnownOptions } from "../time/time-options.ts";
 import { checkLimit } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
 import { readRetryPolicy, type OptionsAt } from "./enqueue-options.ts";
+import { checkFatal, type FatalErrors } from "./fatal-errors.ts";
 import { optionsAt } from "./option-table.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
@@ -41,6 +42,8 @@ export interface TaskSettings extends OptionsAt<"task"> {
    * @default in the worker's process
    */
   readonly isolate?: string | undefined;
+  /** Errors that count like `Fatal`: they had no effect, and the job gets no further attempt. */
+  readonly fatal?: FatalErrors | undefined;
 }
 
 /** A task with a validator: the input's type flows from it. */
@@ -188,11 +191,13 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   inputSchema: true,
   limits: true,
   isolate: true,
+  fatal: true,
 });
 
 function checkOptions(options: LooseTaskOptions): void {
   const { name, input, run, limits = [] } = options;
   for (const limit of limits) checkLimit(limit);
+  checkFatal(options.fatal);
   if (typeof name !== "string" || !NAME.test(name)) {
     throw new BatonError(
       "invalid_argument",

@@ -2,6 +2,7 @@
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
+import type { StepContext } from "../functions/workflow-context.ts";
 import type { HandlerContext } from "../jobs/context.ts";
 import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
 
@@ -9,6 +10,7 @@ import type { EnqueueOptions } from "../jobs/enqueue-options.ts";
 export interface Middleware {
   readonly enqueue?: EnqueueMiddleware | undefined;
   readonly run?: RunMiddleware | undefined;
+  readonly step?: StepMiddleware | undefined;
 }
 
 /**
@@ -32,6 +34,19 @@ export type RunMiddleware = (
   next: (input?: unknown) => Promise<unknown>,
 ) => unknown;
 
+/**
+ * Runs around each attempt of a step or compensation whose code runs in the worker, and never in a replay. Call `next` once, or
+ * throw to fail the attempt. If `next` fails, an error of the middleware replaces its error. Once it has succeeded, its result counts.
+ */
+export type StepMiddleware = (step: StepInfo, next: () => Promise<unknown>) => unknown;
+
+export interface StepInfo extends StepContext {
+  /** With its number, such as `poll~2`; for a compensation, such as `charge.compensate`. */
+  readonly name: string;
+  readonly workflow: string;
+  readonly runId: string;
+}
+
 /** A job that is about to be submitted. */
 export interface PendingJob {
   readonly task: string;
@@ -47,16 +62,18 @@ export interface AcceptedJob {
   readonly isDuplicate: boolean;
 }
 
-const NAMES = optionNames<Middleware>({ enqueue: true, run: true });
+const NAMES = optionNames<Middleware>({ enqueue: true, run: true, step: true });
 
 /** @throws BatonError invalid_argument */
 export function checkMiddleware(middleware: readonly Middleware[]): void {
   const isValid = (one: Middleware): boolean =>
     typeof one === "object" &&
     one !== null &&
-    [one.enqueue, one.run].every((part) => part === undefined || typeof part === "function");
+    [one.enqueue, one.run, one.step].every(
+      (part) => part === undefined || typeof part === "function",
+    );
   if (!Array.isArray(middleware) || !middleware.every(isValid)) {
-    const message = `middleware must be an array of objects with the functions enqueue or run, got ${shown(middleware)}`;
+    const message = `middleware must be an array of objects with the functions enqueue, run or step, got ${shown(middleware)}`;
     throw new BatonError("invalid_argument", message, { option: "middleware" });
   }
   for (const one of middleware as readonly Middleware[]) checkOptionNames(one, NAMES);

@@ -6,7 +6,7 @@ import { BatonError } from "../base/errors.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import { redactJson, Redactor } from "../base/redactor.ts";
 import { pause } from "../base/timeout.ts";
-import { isFinal, isMarker } from "../functions/fold-record.ts";
+import { INPUT, isFinal, isMarker } from "../functions/core/fold-record.ts";
 import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
 import type { CheckpointAck, NewStepRecord, StepRecord } from "../gen/baton/v1/function.ts";
 import type { LeasedJob, Welcome } from "../gen/baton/v1/worker.ts";
@@ -225,8 +225,8 @@ export class AttemptValues {
     );
     try {
       // The server reads markers, such as the failure.
-      const output =
-        record.output && !isMarker(record.name) ? await sealed(record.output) : record.output;
+      const isPayload = !isMarker(record.name) || record.name === INPUT;
+      const output = record.output && isPayload ? await sealed(record.output) : record.output;
       const own =
         request &&
         (await this.#patiently(

@@ -335,7 +335,7 @@ export class Attempts {
     // An attempt that was given up is over, whatever its handler does.
     if (attempt.phase !== "running") return;
     if (thrown?.error instanceof Unreadable) return this.#end(attempt, thrown.error.ending);
-    const { values } = this.#options;
+    const { values, settings } = this.#options;
     const { secrets } = attempt.job;
     const isFunction = attempt.job.task.startsWith(FUNCTION_TASK_PREFIX);
     const told = classifyOutcome(settlement, {
@@ -345,6 +345,8 @@ export class Attempts {
       resultBytesMax: values.resultBytesMax(attempt.job, this.#resultBytesMax),
       outputBytesMax: isFunction ? this.resultBytesMax : undefined,
       isExact: isFunction,
+      fatal:
+        thrown && !isFunction ? [settings.tasks.get(attempt.job.task)?.fatal, settings.fatal] : [],
     });
     const ending =
       secrets === undefined ? told : withoutSecrets(told, new Redactor(secrets.secrets));

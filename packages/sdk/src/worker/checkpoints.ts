@@ -7,9 +7,12 @@ import type {
   CheckpointAck,
   Checkpoints,
   NewStepRecord,
+  PlanRequest,
   WakeUp,
 } from "../gen/baton/v1/function.ts";
 import { LeaseLost } from "../jobs/control-errors.ts";
+import type { FatalErrors } from "../jobs/fatal-errors.ts";
+import type { StepMiddleware } from "../middleware/middleware.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
 
@@ -34,11 +37,14 @@ export interface Activation {
     records: NewStepRecord[],
     isIdle?: boolean,
     awaitsCall?: boolean,
+    planRequest?: PlanRequest,
   ) => Promise<CheckpointAck>;
   readonly isDraining: () => boolean;
   /** The following are absent in a worker of an older copy of this package. */
   readonly supports?: (feature: string) => boolean;
   readonly connection?: number;
+  readonly fatal?: FatalErrors | undefined;
+  readonly stepLayers?: readonly StepMiddleware[];
   /** @returns undefined if the server keeps no versions */
   readonly codeVersionOf?: (run: object) => string | undefined;
   /** Begins what one attempt of a step writes to streams. */

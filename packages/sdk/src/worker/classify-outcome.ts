@@ -3,6 +3,7 @@ import { writeJson, type WrittenJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
 import { isStrict } from "../base/untidy.ts";
 import { controlOf } from "../jobs/control-errors.ts";
+import { isFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
 import type { Ending, StopReason } from "./attempt.ts";
 import type { Settlement } from "./execute.ts";
 import { messageOf, toWireError, wireError } from "./job-error.ts";
@@ -19,6 +20,8 @@ export interface EndingFacts {
   readonly outputBytesMax?: number | undefined;
   /** Refuses a result that JSON would change, because code goes on with it. */
   readonly isExact?: boolean;
+  /** As the task, the step or the worker declares them. */
+  readonly fatal?: readonly (FatalErrors | undefined)[];
 }
 
 /**
@@ -33,7 +36,7 @@ export function classifyOutcome(settlement: Settlement, facts: EndingFacts): End
       return encodeResult(settlement.value, facts);
     case "threw":
       return facts.stopReason === undefined
-        ? classifyError(settlement.error)
+        ? classifyError(settlement.error, facts)
         : endingOfStop(facts.stopReason, messageOf(settlement.error));
     case "unknown_task":
       return {
@@ -67,9 +70,10 @@ export function endingOfStop(reason: StopReason, message: string): Ending {
   }
 }
 
-function classifyError(error: unknown): Ending {
+function classifyError(error: unknown, { fatal = [] }: EndingFacts): Ending {
   const control = controlOf(error);
-  if (control === undefined) return { kind: "retry", error: toWireError(error) };
+  if (control === undefined)
+    return { kind: isFatal(error, ...fatal) ? "failed" : "retry", error: toWireError(error) };
   switch (control.kind) {
     case "fatal":
       return { kind: "failed", error: toWireError(error, control.code) };

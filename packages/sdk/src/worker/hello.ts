@@ -22,6 +22,7 @@ export function helloOf(
     queues: [...settings.queues],
     slots: settings.slots,
     prefetch: settings.prefetch,
+    knowsRules: true,
     automaticPrefetch: settings.isPrefetchAutomatic ? { lost: attempts.lost() } : undefined,
     labels: labelsOf(settings),
     host: hostname().slice(0, 128),

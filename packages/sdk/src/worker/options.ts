@@ -15,7 +15,13 @@ import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isCollectingTasks, isTask, type Task } from "../jobs/task.ts";
-import { layersOf, type Middleware, type RunMiddleware } from "../middleware/middleware.ts";
+import { checkFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
+import {
+  layersOf,
+  type Middleware,
+  type RunMiddleware,
+  type StepMiddleware,
+} from "../middleware/middleware.ts";
 import type { Durations } from "../time/duration.ts";
 import { readKnownOptions } from "../time/time-options.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
@@ -90,7 +96,9 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
    * their modules through it. @default Node imports them
    */
   readonly loader?: string | undefined;
-  /** `run` wraps each attempt, and `enqueue` each `ctx.enqueue`. */
+  /** Errors that count like `Fatal` in all its steps, and in all its tasks that are not isolated. */
+  readonly fatal?: FatalErrors | undefined;
+  /** `run` wraps each attempt of a job, `step` each attempt of a step, and `enqueue` each `ctx.enqueue`. */
   readonly middleware?: readonly Middleware[] | undefined;
   /**
    * As for a client, for `ctx.enqueue`. False: only `secret(name)` names a secret.
@@ -119,6 +127,8 @@ export interface WorkerSettings {
   readonly loader: string | undefined;
   readonly middleware: readonly Middleware[];
   readonly runLayers: readonly RunMiddleware[];
+  readonly stepLayers: readonly StepMiddleware[];
+  readonly fatal: FatalErrors | undefined;
   readonly workflows: readonly Workflow[];
   readonly queues: readonly string[];
   /** Changed by `Worker.setSlots`. */
@@ -154,6 +164,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   logger: true,
   loader: true,
   middleware: true,
+  fatal: true,
   secretsInText: true,
   address: true,
   namespace: true,
@@ -195,6 +206,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     logger,
     loader,
     middleware = [],
+    fatal,
     ...connectionOptions
   } = options;
   const other = workflows.findIndex((one) => !isWorkflow(one));
@@ -208,6 +220,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   checkText("source", source);
   checkText("version", version);
   checkLabels(labels);
+  checkFatal(fatal);
   checkSecretsInText(options.secretsInText);
   return {
     connection: resolveConnection(options),
@@ -221,6 +234,8 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     loader,
     middleware,
     runLayers: layersOf(middleware, "run"),
+    stepLayers: layersOf(middleware, "step"),
+    fatal,
     workflows,
     queues,
     slots,

@@ -234,6 +234,8 @@ class StreamWorker implements Worker {
       resultBytesMax: this.#attempts.resultBytesMax,
       logger: this.#settings.logger,
       registered: this.#registered,
+      fatal: this.#settings.fatal,
+      stepLayers: this.#settings.stepLayers,
       supports: (feature) => this.#features.includes(feature),
       codeVersionOf: (run) =>
         this.#features.includes("code-versions") ? this.#settings.codeVersionOf?.(run) : undefined,
@@ -246,12 +248,13 @@ class StreamWorker implements Worker {
         this.#outgoing.checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
         this.#planFlush();
       },
-      checkpoint: (revision, given, isIdle, onlyCalls) =>
+      checkpoint: (revision, given, isIdle, onlyCalls, planRequest) =>
         this.#values.checkpoint(attempt, given, async (records) => {
           this.#planFlush();
           const { slots } = this.#attempts;
           const awaitsCall = (onlyCalls === true && slots.isHalfFree) || undefined;
-          const ack = this.#outgoing.checkpoints.add(attempt, { revision, records, awaitsCall });
+          const checkpoint = { revision, records, awaitsCall, planRequest };
+          const ack = this.#outgoing.checkpoints.add(attempt, checkpoint);
           if (isIdle !== true || !slots.lends(attempt)) return ack;
           // A function that is held starts nothing, and goes on in a new job.
           return (await slots.lendUntil(attempt, ack)) ? ack : { ...(await ack), isHeld: true };

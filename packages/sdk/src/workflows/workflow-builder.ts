@@ -90,19 +90,8 @@ export function workflow<Input = unknown, Output = unknown>(
   options: PlainWorkflowOptions<Input, Output>,
 ): Workflow<Input, Output>;
 /**
- * Defines a workflow as a durable function: ordinary code that survives crashes, because the results of its steps are recorded. See
- * docs/functions.md.
+ * The older form of a durable function. New code uses `durable`; docs/older-functions.md shows the way.
  *
- * @example
- * export const order = workflow({
- *   name: "order",
- *   input: z.object({ id: z.string(), express: z.boolean() }),
- *   async run({ id, express }, ctx) {
- *     await ctx.step("charge", ({ idempotencyKey }) => charge(id, idempotencyKey));
- *     if (!express) await ctx.sleep("hold", "3d");
- *     return ctx.call("ship", ship, { id });
- *   },
- * });
  * @throws BatonError invalid_argument: an unknown option, or a bad name
  */
 export function workflow<Schema extends StandardSchemaV1, Output>(
@@ -113,7 +102,7 @@ export function workflow<Input = unknown, Output = unknown>(
 ): Workflow<Input, JsonOf<Output>>;
 export function workflow(options: LooseOptions | LooseFunctionOptions): Workflow {
   if ("steps" in options) return graphOf(options);
-  const { definition, extras } = defineFunction(options);
+  const { definition, extras } = defineFunction(options, "workflow");
   return workflowOf(jsonText("workflow", definition), extras);
 }
 
@@ -155,7 +144,8 @@ function graphOf(options: LooseOptions): Workflow {
 }
 
 /** @param definition JSON text */
-function workflowOf(definition: string, extras: Workflow[typeof WORKFLOW]): Workflow {
+/** @param definition JSON */
+export function workflowOf(definition: string, extras: Workflow[typeof WORKFLOW]): Workflow {
   const plain = parseTrusted<WorkflowDefinition>(definition, "workflow");
   const schedules: WorkflowSchedule[] = [];
   const made: Workflow<unknown> = {

@@ -36,7 +36,7 @@ export interface World {
   /** Does something after a random delay, and not before `dueMs`. */
   later(act: () => void, dueMs?: number): void;
   /** @returns cancels it */
-  startJob(run: MemoryRun, job: decision.StartedJob): () => void;
+  startJob(run: MemoryRun, job: decision.StartedJob): (sparesBegun?: boolean) => void;
 }
 
 export class MemoryRun {
@@ -55,7 +55,7 @@ export class MemoryRun {
   readonly #arrivals = new Map<string, number | undefined>();
   readonly #replies = new Map<number | undefined, unknown>();
   readonly #published = new Map<string | undefined, unknown>();
-  readonly #stops = new Map<number, () => void>();
+  readonly #stops = new Map<number, (sparesBegun?: boolean) => void>();
 
   constructor(world: World, input: string) {
     this.#world = world;
@@ -106,7 +106,13 @@ export class MemoryRun {
     return run;
   }
 
-  checkpoint(jobId: string, known: number, sent: wire.NewStepRecord[], isCancelled: boolean) {
+  checkpoint(
+    jobId: string,
+    known: number,
+    sent: wire.NewStepRecord[],
+    isCancelled: boolean,
+    planRequest?: wire.PlanRequest,
+  ) {
     if (this.end !== undefined || this.state.function?.job?.id !== jobId) return undefined;
     const isHeld = isCancelled || (this.pause !== undefined && this.state.ending === undefined);
     const unknown = () => this.records.filter(({ revision }) => revision > known);
@@ -122,7 +128,8 @@ export class MemoryRun {
     if (records.length > 0) this.decide({ kind: "checkpointed", records });
     const flags = { isHeld, isStale: false, hasMore: false };
     const page = { revision: this.revision, records: unknown().map(recordMessage) };
-    return { jobId, attempt: 0, ...flags, ...page };
+    const plan = planRequest ? [...history.planOf(this.records, planRequest)] : [];
+    return { jobId, attempt: 0, ...flags, ...page, plan };
   }
 
   #write(run: FunctionDraft): void {
@@ -149,6 +156,7 @@ export class MemoryRun {
       world.later(() => this.tell(due), dueMs);
     }
     for (const step of run.stopped) this.#stops.get(step)?.();
+    for (const step of run.withdrawn) this.#stops.get(step)?.(true);
     if (run.end !== undefined) this.#onEnd?.(run.end);
   }
 

@@ -103,11 +103,11 @@ export class MemorySite implements World {
     for (const lose of old.attempts) this.later(lose);
   }
 
-  startJob(run: MemoryRun, job: StartedJob): () => void {
+  startJob(run: MemoryRun, job: StartedJob): (sparesBegun?: boolean) => void {
     const controller = new AbortController();
     const { signal } = controller;
     let attempt = 0;
-    const end = (how: Pick<Ended, "state" | "result" | "error" | "isInDoubt">) =>
+    const end = (how: Pick<Ended, "state" | "result" | "error" | "isInDoubt" | "isRefused">) =>
       run.tell({ kind: "ended", step: job.step, jobId: job.id, attempt, ...how });
     const start = () => {
       if (signal.aborted) return end({ state: "cancelled", isInDoubt: attempt > 0 });
@@ -123,11 +123,13 @@ export class MemorySite implements World {
             state: signal.aborted ? "cancelled" : "dead",
             error: { code: error.code ?? "Error", message: error.message },
             isInDoubt: attempt > 1 || !(error instanceof Fatal),
+            isRefused: error instanceof Fatal,
           }),
         );
     };
     this.later(start);
-    return () => controller.abort(new Cancelled());
+    return (sparesBegun) =>
+      sparesBegun && attempt > 0 ? undefined : controller.abort(new Cancelled());
   }
 
   async #handle(run: MemoryRun, started: StartedJob, attempt: number, signal: AbortSignal) {
@@ -144,11 +146,11 @@ export class MemorySite implements World {
       ...this.streams.host(scope, () => worker.teller.delay().then(isFenced)),
       ...{ runId: run.id, worker, logger: log, registered: undefined, resultBytesMax: BYTES_MAX },
       ...{ isDraining: () => false, hasLease: () => worker.isAlive, wake: quiet },
-      checkpoint: async (revision, records) => {
+      checkpoint: async (revision, records, _isIdle, _awaitsCall, planRequest) => {
         if (worker.isAlive && isFenced()) this.streams.audit(scope, records);
         await worker.teller.delay();
         if (this.#draw(10) === 9) run.checkpoint(id, revision, records, signal.aborted);
-        const ack = run.checkpoint(id, revision, records, signal.aborted);
+        const ack = run.checkpoint(id, revision, records, signal.aborted, planRequest);
         await worker.teller.delay();
         return ack ?? Promise.reject(new LeaseLost("stale"));
       },

@@ -2,7 +2,7 @@
 import type { StepContext, WorkflowContext } from "@baton/sdk";
 import type { NewStepRecord } from "@baton/sdk/contract";
 
-import { currentScope } from "../../../sdk/src/functions/step.ts";
+import { currentScope } from "../../../sdk/src/functions/program.ts";
 import { ChunkSource } from "../../../sdk/src/streams/chunk-source.ts";
 import type { Activation } from "../../../sdk/src/worker/checkpoints.ts";
 

@@ -1,10 +1,11 @@
 /** The server's side of docs/protocol.md for one run, in memory and on a clock that only tests move. */
 import { StepRecord, type CheckpointAck, type NewStepRecord } from "../../gen/baton/v1/function.ts";
 import { parseTrusted } from "../../jobs/from-wire.ts";
+import { planCompensations, type PlanRequest } from "../../portable/plan-compensations.ts";
 import { wireError } from "../../worker/job-error.ts";
-import { isFinal, SECOND_STOP, STOP } from "../fold-record.ts";
-import { History } from "../history.ts";
-import { isOutgoing } from "../step.ts";
+import { isFinal, SECOND_STOP, STOP } from "../core/fold-record.ts";
+import { History } from "../core/history.ts";
+import { isOutgoing } from "../core/step.ts";
 import { MemoryPermits } from "./memory-permits.ts";
 
 interface Request {
@@ -50,12 +51,20 @@ export class MemoryHistory {
     return Math.min(...this.waits.map((wait) => this.#dueOf(wait)));
   }
 
-  async checkpoint(known: number, sent: readonly NewStepRecord[]): Promise<CheckpointAck> {
+  async checkpoint(
+    known: number,
+    sent: readonly NewStepRecord[],
+    planRequest?: PlanRequest,
+  ): Promise<CheckpointAck> {
     await Promise.all(sent.filter((one) => !this.#takePermits(one)).map((one) => this.#take(one)));
     this.endReadyWaits();
     const flags = { isStale: false, isHeld: false, hasMore: false };
     const records = this.#records.slice(known);
-    return { jobId: "", attempt: 1, ...flags, revision: this.revision, records };
+    const { history } = this;
+    const plan = planRequest
+      ? planCompensations(history.steps, ({ name }) => history.isInDoubt(name), planRequest)
+      : [];
+    return { jobId: "", attempt: 1, ...flags, revision: this.revision, records, plan };
   }
 
   append(fields: Partial<StepRecord> & Pick<StepRecord, "name">): void {

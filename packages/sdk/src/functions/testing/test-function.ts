@@ -8,18 +8,18 @@ import type { JsonOf } from "../../base/json-type.ts";
 import { checkOptionNames, isOneEditApart, optionNames } from "../../base/option-names.ts";
 import { shown } from "../../base/shown.ts";
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
-import { controlOf } from "../../jobs/control-errors.ts";
+import { controlOf, Fatal } from "../../jobs/control-errors.ts";
 import { parseTrusted } from "../../jobs/from-wire.ts";
 import { MemoryStreams } from "../../streams/memory-streams.ts";
 import { DURATION_EXAMPLES, readDuration, type Duration } from "../../time/duration.ts";
 import { messageOf, toWireError, wireError } from "../../worker/job-error.ts";
 import { WORKFLOW, type Workflow } from "../../workflows/typed-workflow.ts";
-import { Course } from "../course.ts";
-import { Execution, type ActivationEnd } from "../execution.ts";
-import { isFinal, isMarker, STOP } from "../fold-record.ts";
-import { bodyOf, codeOf, type DurableFunction } from "../function-task.ts";
-import { LateResults } from "../late-results.ts";
-import { isOutgoing, trusted, type Step, type StepSpec } from "../step.ts";
+import { trusted } from "../../base/trusted.ts";
+import { isFinal, isMarker, STOP } from "../core/fold-record.ts";
+import { isOutgoing, type StepSpec } from "../core/step.ts";
+import type { ActivationEnd, Execution, ExecutionHost } from "../execution.ts";
+import { codeOf, newExecution } from "../function-task.ts";
+import type { DurableFunction } from "../open-program.ts";
 import { MemoryHistory } from "./memory-history.ts";
 import type { TestFunctionOptions, TestRun, TestStep } from "./test-run.ts";
 import { checkRunMessage, type RunMessage } from "../../workflows/run-address.ts";
@@ -67,7 +67,6 @@ class MemoryRun implements TestRun<never> {
   readonly chunks = this.#streams.chunks;
   readonly #options: TestFunctionOptions;
   readonly #server: MemoryHistory;
-  readonly #late = new LateResults();
   readonly #timeoutMs: number;
   /** What earlier replays of this code have asked for, by step. */
   readonly #seen = new Map<string, string>();
@@ -224,10 +223,12 @@ class MemoryRun implements TestRun<never> {
       if (end.kind !== "held" && end.kind !== "mismatch") end = await this.#replay();
       if (end.kind === "suspended") return;
       if (end.kind !== "mismatch") this.#take(end);
-      else if (this.#isOriginal) throw nondeterministic(end.value);
+      else if (this.#isOriginal && !end.value.startsWith("The code fails"))
+        throw nondeterministic(end.value);
       else {
         const error = { code: "history_mismatch", message: end.value };
-        if (this.#server.history.steps.has(STOP)) return this.#end("failed", error);
+        const { steps, rules } = this.#server.history;
+        if (steps.has(STOP) && rules !== "durable") return this.#end("failed", error);
         return void Object.assign(this, { state: "paused", error });
       }
     }
@@ -258,7 +259,9 @@ class MemoryRun implements TestRun<never> {
     for (const { name, kind } of waits) this.#server.append({ name, kind, state: "cancelled" });
     const left = [...history.steps.values()].filter((step) => {
       const undo = history.steps.get(`${step.name}.compensate`);
-      if (undo !== undefined) return undo.state !== "succeeded";
+      if (undo !== undefined)
+        return undo.state !== "succeeded" || (undo.isUndoneByKey && undo.isInDoubt);
+      if (history.steps.get(`${step.name}.recover`)?.isInDoubt === false) return false;
       const isUnwanted = step.state === "succeeded" && state !== "succeeded";
       return step.isUndoable && (isUnwanted || history.isInDoubt(step.name));
     });
@@ -268,39 +271,42 @@ class MemoryRun implements TestRun<never> {
 
   /** Goes on until a further step has ended. */
   async #replay(): Promise<ActivationEnd> {
-    const [{ id }, generation, late] = [this, this.#generation, this.#late];
-    const body = bodyOf(this.#code, { id, generation, input: parseTrusted(this.#value, "input") });
-    const options = {
-      late,
-      isOriginal: this.#isOriginal,
-      keyPrefix: `${id}:${generation}`,
-      patienceMs: 0,
-    };
-    const course = new Course(body, options);
-    const { replay } = course;
-    const [create, begin] = [replay.create.bind(replay), replay.begin.bind(replay)];
-    replay.create = (spec) => this.#compare(create(this.#mocked(spec)));
-    replay.begin = (spec) => begin(this.#mocked(spec));
-    let hasResult = false;
-    const execution: Execution = new Execution(
-      {
-        ...{ runId: id, worker: this, registered: undefined, resultBytesMax: RESULT_BYTES_MAX },
-        ...{ log, logger: log, late, lingerMs: 0, signal: new AbortController().signal },
-        openChunks: (step) => this.#streams.open(`${generation} ${step}`),
-        hasStreams: () => this.#streams.isUsed,
-        isDraining: () => this.#fault !== undefined || (hasResult && execution.isIdle),
-        checkpoint: async (revision, records) => {
-          const ack = await this.#server.checkpoint(revision, records);
-          hasResult ||= records.length > 0 && ack.records.some(isFinal);
-          for (const { name, isAdded } of this.#isOriginal ? ack.records : [])
-            if (isAdded === true || name.startsWith("(removed)"))
-              this.#fault ??= nondeterministic(`Replays differ in the step ${name}.`);
-          return ack;
-        },
+    const [{ id }, generation, isOriginal] = [this, this.#generation, this.#isOriginal];
+    const revision = this.#server.revision === 0 ? 0 : undefined;
+    let [hasResult, execution]: [boolean, Execution?] = [false];
+    const host: ExecutionHost = {
+      ...{ runId: id, worker: this, registered: undefined, resultBytesMax: RESULT_BYTES_MAX },
+      ...{ log, logger: log, lingerMs: 0, signal: new AbortController().signal },
+      openChunks: (step) => this.#streams.open(`${generation} ${step}`),
+      hasStreams: () => this.#streams.isUsed,
+      isDraining: () =>
+        this.#fault !== undefined || (hasResult && execution?.scheduler.isIdle === true),
+      checkpoint: async (known, records, _isIdle, _awaitsCall, planRequest) => {
+        const ack = await this.#server.checkpoint(known, records, planRequest);
+        hasResult ||= records.length > 0 && ack.records.some(isFinal);
+        for (const { name, isAdded } of isOriginal ? ack.records : [])
+          if (isAdded === true || name.startsWith("(removed)"))
+            this.#fault ??= nondeterministic(`Replays differ in the step ${name}.`);
+        return ack;
       },
-      course,
-    );
-    const end = await execution.activate(this.#server.revision === 0 ? 0 : undefined);
+    };
+    const run = { id, generation, revision, input: parseTrusted(this.#value, "input") };
+    const intercept = (spec: StepSpec, name: string): StepSpec => {
+      if (!("run" in spec.work) && !isMarker(name))
+        this.#requireSame(`the step ${name}`, String(spec.work.request));
+      return this.#mocked(spec);
+    };
+    try {
+      execution = await newExecution(this.#code, host, run, {
+        isOriginal,
+        intercept,
+        mismatchDelayMs: 0,
+      });
+    } catch (error) {
+      if (!(error instanceof Fatal)) throw error;
+      return { kind: "failed", error: { code: error.code, message: error.message, stack: "" } };
+    }
+    const end = await execution.activate();
     if (end.kind === "returned" || end.kind === "continued")
       this.#requireSame("its result", inspect(end.value, WHOLE));
     if (this.#fault !== undefined) throw this.#fault;
@@ -320,12 +326,6 @@ class MemoryRun implements TestRun<never> {
     return run !== undefined && "run" in spec.work
       ? { ...spec, work: { ...spec.work, run } }
       : spec;
-  }
-
-  #compare(step: Step): Step {
-    const { work } = step.spec;
-    if (!("run" in work)) this.#requireSame(`the step ${step.name}`, String(work.request));
-    return step;
   }
 
   #requireSame(what: string, text: string): void {
@@ -377,7 +377,7 @@ function mockOf<Mock>(
 function functionOf(workflow: Workflow): DurableFunction {
   const code = codeOf(workflow?.[WORKFLOW]?.function?.task);
   if (code !== undefined) return code;
-  throw invalid(`testFunction needs a workflow with run(input, ctx), got ${shown(workflow)}`);
+  throw invalid(`testFunction needs a durable function, got ${shown(workflow)}`);
 }
 
 function nondeterministic(difference: string): BatonError {

@@ -38,17 +38,21 @@ export function serveAttempt(): void {
 
 async function run(attempt: Attempt, told: RunMessage): Promise<void> {
   const { job, resultBytesMax } = told;
+  let fatal: Task["fatal"];
   const settlement = await new Promise<Settlement>((resolve, reject) => {
     // Not left to Node, which would print it with its secrets.
     process.on("uncaughtException", reject);
     const context = new AttemptContext(attempt, sinkOf(told));
     load(told)
-      .then((tasks) => execute(tasks, job, context))
+      .then((tasks) => {
+        fatal = tasks.get(job.task)?.fatal;
+        return execute(tasks, job, context);
+      })
       .then(resolve, reject);
   }).catch((error: unknown): Settlement => ({ kind: "threw", error }));
   const last = attempt.chunks ? await afterChunks(attempt.chunks, settlement) : settlement;
   const { stopReason } = attempt;
-  const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax };
+  const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax, fatal: [fatal] };
   send({ kind: "ended", ending: classifyOutcome(last, facts) });
 }
 

@@ -26,6 +26,8 @@ export type Happening =
       readonly attempt?: number | undefined;
       /** The job has started and not succeeded, and may have had its effect: unless all its attempts ended with `Fatal`. */
       readonly isInDoubt?: boolean | undefined;
+      /** The last attempt of a job has stated that it had no effect. */
+      readonly isRefused?: boolean | undefined;
       /** The child run has unresolved steps, but no unfinished compensations: it can be retried. */
       readonly hasOnlyDoubts?: boolean | undefined;
       /** Absent: it was a job. */

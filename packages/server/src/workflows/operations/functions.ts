@@ -13,8 +13,8 @@ import {
   type HistoryPage,
   type SentRecord,
 } from "../domain/functions/checkpoint.ts";
-import { compensationOf } from "../domain/functions/history.ts";
-import { recordPages } from "../store/function-record.ts";
+import { compensationOf, planOf } from "../domain/functions/history.ts";
+import { recordList, recordPages } from "../store/function-record.ts";
 import { runFull } from "../store/run-read.ts";
 import { runStartRead } from "../store/run-tree.ts";
 import { claimUse } from "../store/step-claim.ts";
@@ -45,7 +45,14 @@ export const FUNCTIONS = {
         const records = checkpoint.records.map((one) =>
           checkRecord(one, caller, runs.payloadBytesMax),
         );
-        return checkpoints.write({ namespaceId, ...checkpoint, records });
+        const { runId, planRequest } = checkpoint;
+        const written = checkpoints.write({ namespaceId, ...checkpoint, records });
+        if (planRequest === undefined) return written;
+        return written.then(async (ack) => {
+          if (ack.isStale) return ack;
+          const history = await withRetry(db, () => recordList(db, runId));
+          return { ...ack, plan: planOf(history, planRequest) };
+        });
       });
     },
   }),

@@ -313,6 +313,19 @@ export function runJobs(
      order by job.id`);
 }
 
+/** The ids of the jobs of these steps that no worker has got yet. */
+export async function runJobsUnbegun(
+  tx: Db,
+  runId: string,
+  steps: readonly number[],
+): Promise<readonly string[]> {
+  const rows = await tx.query<{ readonly id: string }>(sql`
+    select id from baton.job
+     where run_id = ${runId} and step = any(${integerArray(steps)}::integer[]) and attempt = 0
+     order by id`);
+  return rows.map(({ id }) => id);
+}
+
 export interface RunEndRow {
   readonly id: string;
   readonly outcome: EndedRun["outcome"];

@@ -52,16 +52,16 @@ export function runOwner(parts: RunParts): JobOwner {
   };
 }
 
-function toHappening(
-  { owner, jobId, attempt, state, result, error }: EndedJob,
-  doubted: ReadonlySet<string>,
-) {
+function toHappening(job: EndedJob, doubted: ReadonlySet<string>) {
+  const { owner, jobId, attempt, state, result, error } = job;
   if (owner.kind !== "run") return [];
   const { step, branch } = owner;
-  const isInDoubt = doubted.has(jobId);
-  return [
-    { kind: "ended", step, branch, jobId, attempt, state, result, error, isInDoubt } as const,
-  ];
+  const doubt = { isInDoubt: doubted.has(jobId), isRefused: isRefused(job) };
+  return [{ kind: "ended", step, branch, jobId, attempt, state, result, error, ...doubt } as const];
+}
+
+function isRefused({ outcome, error }: EndedJob): boolean {
+  return outcome === "failed" && isRefusal(error);
 }
 
 /** The ids of jobs that did not succeed and may have had their effect: not each of their attempts has refused the work. */
@@ -69,8 +69,7 @@ async function jobsInDoubt(
   tx: Transaction,
   ended: readonly EndedJob[],
 ): Promise<ReadonlySet<string>> {
-  const refusedLast = ({ outcome, error }: EndedJob): number =>
-    Number(outcome === "failed" && isRefusal(error));
+  const refusedLast = (job: EndedJob): number => Number(isRefused(job));
   const open = ended.filter((job) => job.state !== "succeeded" && job.attempt > refusedLast(job));
   if (open.length === 0) return new Set();
   const earlier = await attemptsFailed(

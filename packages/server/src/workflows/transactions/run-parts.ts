@@ -108,7 +108,7 @@ export interface Children {
 export type Writes = Pick<
   Decided,
   "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited"
->;
+> & { readonly withdrawn?: readonly number[] };
 
 /** A run with what was decided about it. */
 export interface DecidedRun {

@@ -185,6 +185,10 @@ async function stopWork(
     decided.flatMap((one) => one.stopped.map((step) => ({ runId: row.id, step }))),
   );
   const named = runs.flatMap(({ interpreted }) => interpreted?.cancelledJobIds ?? []);
+  for (const { row, decided } of runs) {
+    const withdrawn = decided.flatMap((one) => one.withdrawn ?? []);
+    if (withdrawn.length > 0) named.push(...(await store.runJobsUnbegun(tx, row.id, withdrawn)));
+  }
   if (stopped.length === 0 && named.length === 0) return NO_EFFECTS;
   const ids = stopped.map(({ runId }) => runId);
   const steps = stopped.map(({ step }) => step);

@@ -21,7 +21,7 @@ export interface StepRecord {
    * Only from the server: stop.
    */
   kind: string;
-  /** running, waiting, succeeded, failed, cancelled. Only from the server: due, skipped, reset. */
+  /** due, running, waiting, succeeded, failed, cancelled. Only from the server: skipped, reset. */
   state: string;
   /** Of the record whose delivery made the function create this step. 0: it was created at the start. */
   after: number;
@@ -41,7 +41,10 @@ export interface StepRecord {
   compensates: string;
   /** Of a reset: it grows when the step must repeat its effect, and is part of the step's idempotency key. */
   round: number;
-  /** The step has no result, and may have had its effect. It holds for later records too, until the step succeeds. */
+  /**
+   * The step has no result, and may have had its effect. It holds for later records too: true until the step succeeds, and false
+   * until it runs again. Of a succeeded compensation: a late request of its step can still take effect.
+   */
   isInDoubt?:
     | boolean
     | undefined;
@@ -73,7 +76,23 @@ export interface StepRecord {
     | string
     | undefined;
   /** Of the request of a task: its worker has sent no idempotency key, as those of schema 0121 do. Set by the server. */
-  isKeyless?: boolean | undefined;
+  isKeyless?:
+    | boolean
+    | undefined;
+  /** That the run follows, until the history has them: durable, or strict or lenient for the older form. */
+  rules?:
+    | string
+    | undefined;
+  /** It may run again under its key while it is in doubt. False: it must not. */
+  isIdempotent?:
+    | boolean
+    | undefined;
+  /** Its compensation needs no result. Of a compensation: it is such a one. */
+  isUndoneByKey?:
+    | boolean
+    | undefined;
+  /** Of a race: the losing steps that it has cancelled, or that have a compensation. */
+  losers: string[];
 }
 
 export interface NewStepRecord {
@@ -101,7 +120,11 @@ export interface NewStepRecord {
     | string
     | undefined;
   /** Gives the permits of the attempt back. The record is not appended. */
-  release?: PermitRelease | undefined;
+  release?:
+    | PermitRelease
+    | undefined;
+  /** With the state cancelled: the job of a call goes on if an attempt has begun. */
+  sparesBegun?: boolean | undefined;
 }
 
 export interface PermitRelease {
@@ -142,7 +165,24 @@ export interface Checkpoint {
    * The function only waits for the calls or messages in these records, and its worker can spare the slot. The server may delay the
    * acknowledgement by up to 25 ms, to include the end of a call.
    */
-  awaitsCall?: boolean | undefined;
+  awaitsCall?:
+    | boolean
+    | undefined;
+  /** The function has ended, and asks which steps to undo. */
+  planRequest?: PlanRequest | undefined;
+}
+
+export interface PlanRequest {
+  /** The function has succeeded, so only the losers of its races are undone. */
+  isKept: boolean;
+  /** Only this step, because an operator has asked for it. */
+  undo?: string | undefined;
+}
+
+export interface PlannedUndo {
+  step: string;
+  /** The step runs again under its key, to get its result. Otherwise its compensation runs. */
+  isRecovery: boolean;
 }
 
 export interface CheckpointAcks {
@@ -161,6 +201,8 @@ export interface CheckpointAck {
   hasMore: boolean;
   /** The run is paused, or the job is being stopped: no step may start, and requests were not carried out. */
   isHeld: boolean;
+  /** The answer to plan_request, in the order of execution. */
+  plan: PlannedUndo[];
 }
 
 function createBaseStepRecord(): StepRecord {
@@ -187,6 +229,10 @@ function createBaseStepRecord(): StepRecord {
     waitsFor: undefined,
     codeVersion: undefined,
     isKeyless: undefined,
+    rules: undefined,
+    isIdempotent: undefined,
+    isUndoneByKey: undefined,
+    losers: [],
   };
 }
 
@@ -257,6 +303,18 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     if (message.isKeyless !== undefined) {
       writer.uint32(216).bool(message.isKeyless);
+    }
+    if (message.rules !== undefined) {
+      writer.uint32(226).string(message.rules);
+    }
+    if (message.isIdempotent !== undefined) {
+      writer.uint32(232).bool(message.isIdempotent);
+    }
+    if (message.isUndoneByKey !== undefined) {
+      writer.uint32(240).bool(message.isUndoneByKey);
+    }
+    for (const v of message.losers) {
+      writer.uint32(250).string(v!);
     }
     return writer;
   },
@@ -450,6 +508,38 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.isKeyless = reader.bool();
             continue;
           }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.rules = reader.string();
+            continue;
+          }
+          case 29: {
+            if (tag !== 232) {
+              break;
+            }
+
+            message.isIdempotent = reader.bool();
+            continue;
+          }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.isUndoneByKey = reader.bool();
+            continue;
+          }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.losers.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -491,6 +581,10 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.waitsFor = object.waitsFor ?? undefined;
     message.codeVersion = object.codeVersion ?? undefined;
     message.isKeyless = object.isKeyless ?? undefined;
+    message.rules = object.rules ?? undefined;
+    message.isIdempotent = object.isIdempotent ?? undefined;
+    message.isUndoneByKey = object.isUndoneByKey ?? undefined;
+    message.losers = object.losers?.map((e) => e) || [];
     return message;
   },
 };
@@ -505,6 +599,7 @@ function createBaseNewStepRecord(): NewStepRecord {
     warning: undefined,
     limits: undefined,
     release: undefined,
+    sparesBegun: undefined,
   };
 }
 
@@ -533,6 +628,9 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
     }
     if (message.release !== undefined) {
       PermitRelease.encode(message.release, writer.uint32(98).fork()).join();
+    }
+    if (message.sparesBegun !== undefined) {
+      writer.uint32(104).bool(message.sparesBegun);
     }
     return writer;
   },
@@ -614,6 +712,14 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
             message.release = PermitRelease.decode(reader, reader.uint32());
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.sparesBegun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -643,6 +749,7 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
     message.release = (object.release !== undefined && object.release !== null)
       ? PermitRelease.fromPartial(object.release)
       : undefined;
+    message.sparesBegun = object.sparesBegun ?? undefined;
     return message;
   },
 };
@@ -930,7 +1037,7 @@ export const WakeUp: MessageFns<WakeUp> = {
 };
 
 function createBaseCheckpoint(): Checkpoint {
-  return { jobId: "", attempt: 0, revision: 0, records: [], awaitsCall: undefined };
+  return { jobId: "", attempt: 0, revision: 0, records: [], awaitsCall: undefined, planRequest: undefined };
 }
 
 export const Checkpoint: MessageFns<Checkpoint> = {
@@ -949,6 +1056,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     }
     if (message.awaitsCall !== undefined) {
       writer.uint32(40).bool(message.awaitsCall);
+    }
+    if (message.planRequest !== undefined) {
+      PlanRequest.encode(message.planRequest, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1006,6 +1116,14 @@ export const Checkpoint: MessageFns<Checkpoint> = {
             message.awaitsCall = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.planRequest = PlanRequest.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1028,6 +1146,143 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     message.revision = object.revision ?? 0;
     message.records = object.records?.map((e) => NewStepRecord.fromPartial(e)) || [];
     message.awaitsCall = object.awaitsCall ?? undefined;
+    message.planRequest = (object.planRequest !== undefined && object.planRequest !== null)
+      ? PlanRequest.fromPartial(object.planRequest)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePlanRequest(): PlanRequest {
+  return { isKept: false, undo: undefined };
+}
+
+export const PlanRequest: MessageFns<PlanRequest> = {
+  encode(message: PlanRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.isKept !== false) {
+      writer.uint32(8).bool(message.isKept);
+    }
+    if (message.undo !== undefined) {
+      writer.uint32(18).string(message.undo);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isKept = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.undo = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlanRequest>, I>>(base?: I): PlanRequest {
+    return PlanRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanRequest>, I>>(object: I): PlanRequest {
+    const message = createBasePlanRequest();
+    message.isKept = object.isKept ?? false;
+    message.undo = object.undo ?? undefined;
+    return message;
+  },
+};
+
+function createBasePlannedUndo(): PlannedUndo {
+  return { step: "", isRecovery: false };
+}
+
+export const PlannedUndo: MessageFns<PlannedUndo> = {
+  encode(message: PlannedUndo, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.step !== "") {
+      writer.uint32(10).string(message.step);
+    }
+    if (message.isRecovery !== false) {
+      writer.uint32(16).bool(message.isRecovery);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlannedUndo {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlannedUndo();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isRecovery = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlannedUndo>, I>>(base?: I): PlannedUndo {
+    return PlannedUndo.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlannedUndo>, I>>(object: I): PlannedUndo {
+    const message = createBasePlannedUndo();
+    message.step = object.step ?? "";
+    message.isRecovery = object.isRecovery ?? false;
     return message;
   },
 };
@@ -1088,7 +1343,7 @@ export const CheckpointAcks: MessageFns<CheckpointAcks> = {
 };
 
 function createBaseCheckpointAck(): CheckpointAck {
-  return { jobId: "", attempt: 0, isStale: false, revision: 0, records: [], hasMore: false, isHeld: false };
+  return { jobId: "", attempt: 0, isStale: false, revision: 0, records: [], hasMore: false, isHeld: false, plan: [] };
 }
 
 export const CheckpointAck: MessageFns<CheckpointAck> = {
@@ -1113,6 +1368,9 @@ export const CheckpointAck: MessageFns<CheckpointAck> = {
     }
     if (message.isHeld !== false) {
       writer.uint32(56).bool(message.isHeld);
+    }
+    for (const v of message.plan) {
+      PlannedUndo.encode(v!, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1186,6 +1444,14 @@ export const CheckpointAck: MessageFns<CheckpointAck> = {
             message.isHeld = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.plan.push(PlannedUndo.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1210,6 +1476,7 @@ export const CheckpointAck: MessageFns<CheckpointAck> = {
     message.records = object.records?.map((e) => StepRecord.fromPartial(e)) || [];
     message.hasMore = object.hasMore ?? false;
     message.isHeld = object.isHeld ?? false;
+    message.plan = object.plan?.map((e) => PlannedUndo.fromPartial(e)) || [];
     return message;
   },
 };

@@ -102,7 +102,11 @@ export interface Hello {
    */
   connection: number;
   /** The server may lease jobs in advance. It keeps them, and sends each when a slot is free. */
-  automaticPrefetch?: AutomaticPrefetch | undefined;
+  automaticPrefetch?:
+    | AutomaticPrefetch
+    | undefined;
+  /** The worker follows the `rules` of a function's history. */
+  knowsRules?: boolean | undefined;
 }
 
 export interface Hello_LabelsEntry {
@@ -921,6 +925,7 @@ function createBaseHello(): Hello {
     held: [],
     connection: 0,
     automaticPrefetch: undefined,
+    knowsRules: undefined,
   };
 }
 
@@ -967,6 +972,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.automaticPrefetch !== undefined) {
       AutomaticPrefetch.encode(message.automaticPrefetch, writer.uint32(114).fork()).join();
+    }
+    if (message.knowsRules !== undefined) {
+      writer.uint32(160).bool(message.knowsRules);
     }
     return writer;
   },
@@ -1099,6 +1107,14 @@ export const Hello: MessageFns<Hello> = {
             message.automaticPrefetch = AutomaticPrefetch.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.knowsRules = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1140,6 +1156,7 @@ export const Hello: MessageFns<Hello> = {
     message.automaticPrefetch = (object.automaticPrefetch !== undefined && object.automaticPrefetch !== null)
       ? AutomaticPrefetch.fromPartial(object.automaticPrefetch)
       : undefined;
+    message.knowsRules = object.knowsRules ?? undefined;
     return message;
   },
 };

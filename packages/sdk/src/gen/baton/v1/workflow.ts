@@ -313,6 +313,8 @@ export interface UnresolvedStep {
     | undefined;
   /** False: it can only be dismissed. */
   canUndo: boolean;
+  /** Of a step of a durable function: which declaration would have settled it. */
+  advice?: string | undefined;
 }
 
 export interface RunPause {
@@ -3280,7 +3282,7 @@ export const Run: MessageFns<Run> = {
 };
 
 function createBaseUnresolvedStep(): UnresolvedStep {
-  return { step: "", reason: "", idempotencyKey: undefined, message: undefined, canUndo: false };
+  return { step: "", reason: "", idempotencyKey: undefined, message: undefined, canUndo: false, advice: undefined };
 }
 
 export const UnresolvedStep: MessageFns<UnresolvedStep> = {
@@ -3299,6 +3301,9 @@ export const UnresolvedStep: MessageFns<UnresolvedStep> = {
     }
     if (message.canUndo !== false) {
       writer.uint32(40).bool(message.canUndo);
+    }
+    if (message.advice !== undefined) {
+      writer.uint32(50).string(message.advice);
     }
     return writer;
   },
@@ -3356,6 +3361,14 @@ export const UnresolvedStep: MessageFns<UnresolvedStep> = {
             message.canUndo = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.advice = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3378,6 +3391,7 @@ export const UnresolvedStep: MessageFns<UnresolvedStep> = {
     message.idempotencyKey = object.idempotencyKey ?? undefined;
     message.message = object.message ?? undefined;
     message.canUndo = object.canUndo ?? false;
+    message.advice = object.advice ?? undefined;
     return message;
   },
 };

@@ -8,6 +8,7 @@ import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import { checkText, show } from "../../../base/names.ts";
 import type { SentRecord } from "../../../workflows/domain/functions/checkpoint.ts";
 import {
+  RULES,
   WORKER_KINDS,
   WORKER_STATES,
   type NewRecord,
@@ -58,8 +59,9 @@ export function recordFromMessage(
       throw new AppError("invalid_argument", `returned.payload: ${read.message}`);
     return { name, payload: exactJson(read.value, read.text), arrival };
   });
-  const { fillsSecrets, idempotencyKey, warning } = message;
-  if (!isRequest) return { record: { ...head, output: json?.text }, returned, warning };
+  const { fillsSecrets, idempotencyKey, warning, sparesBegun } = message;
+  if (!isRequest)
+    return { record: { ...head, output: json?.text }, returned, warning, sparesBegun };
   const problem = checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX);
   if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
   const request = json && exactJson(json.value, json.text);
@@ -85,7 +87,11 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
   if (record === undefined || record.name === "")
     throw new AppError("invalid_argument", "record.name is required");
   const { name, target, compensates, error, codeVersion = "" } = record;
-  for (const [field, text] of Object.entries({ name, target, compensates, codeVersion })) {
+  const losers = record.losers.map((loser) => ["losers", loser] as const);
+  for (const [field, text] of [
+    ...Object.entries({ name, target, compensates, codeVersion }),
+    ...losers,
+  ]) {
     const problem = checkText(`record.${field}`, text, NAME_CHARACTERS_MAX);
     if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
   }
@@ -101,7 +107,11 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     isUndoable: record.isUndoable || undefined,
     compensates: compensates || undefined,
     codeVersion: codeVersion || undefined,
-    isInDoubt: record.isInDoubt || undefined,
+    rules: record.rules === undefined ? undefined : oneOf("rules", RULES, record.rules),
+    isInDoubt: record.isInDoubt,
+    isIdempotent: record.isIdempotent,
+    isUndoneByKey: record.isUndoneByKey || undefined,
+    losers: losers.length === 0 ? undefined : record.losers,
     isAdded: record.isAdded || undefined,
     isCleanUp: record.isCleanUp || undefined,
     arrival: record.kind === "reply" || record.kind === "race" ? record.arrival : undefined,
@@ -126,5 +136,11 @@ export function recordMessage(record: StepRecord): wire.StepRecord {
   const output = record.output === undefined ? undefined : Buffer.from(record.output);
   const { kind, state, key } = record;
   const isKeyless = (kind === "task" && state === "waiting" && key === undefined) || undefined;
-  return toMessage(wire.StepRecord, { ...record, output, isKeyless, isCleanUp: undefined });
+  return toMessage(wire.StepRecord, {
+    ...record,
+    output,
+    isKeyless,
+    isCleanUp: undefined,
+    losers: undefined,
+  });
 }

@@ -12,6 +12,7 @@ import type {
   CheckpointAck,
   SentRecord,
 } from "../../../workflows/domain/functions/checkpoint.ts";
+import type { StepRecord } from "../../../workflows/domain/functions/history.ts";
 import { recordFromMessage, recordMessage } from "./checkpoint-message.ts";
 import { PendingWrites } from "./pending-writes.ts";
 import type { WorkerStreamSink } from "./worker-sink.ts";
@@ -19,6 +20,7 @@ import type { WorkerStreamSink } from "./worker-sink.ts";
 const RECORDS_PER_CHECKPOINT_MAX = 1_000;
 /** About what a record weighs beside its payload and its error. */
 const RECORD_BYTES = 256;
+const BARRIER = "[none: the run has begun with durable, which this worker's SDK lacks]";
 
 export interface CheckpointStreamParts {
   readonly operations: Pick<Operations, "checkpointWrite">;
@@ -42,7 +44,7 @@ export class CheckpointStream {
     const { operations, connection, fail, payloadBytesMax } = this.#parts;
     const own: Checkpoint<SentRecord>[] = [];
     let bytes = 0;
-    for (const { jobId, attempt, revision, records, awaitsCall } of messages) {
+    for (const { jobId, attempt, revision, records, awaitsCall, planRequest } of messages) {
       if (records.length > RECORDS_PER_CHECKPOINT_MAX)
         throw new AppError(
           "invalid_argument",
@@ -73,6 +75,7 @@ export class CheckpointStream {
         attempt,
         revision,
         awaitsCall,
+        planRequest,
         records: sent,
       });
       bytes += records.reduce(
@@ -102,7 +105,9 @@ export class CheckpointStream {
 
   /** Those of one batch share a message. */
   #answer(ack: CheckpointAck): void {
-    if (this.#acks.push({ ...ack, records: ack.records.map(recordMessage) }) > 1) return;
+    const known = this.#parts.sink.knowsRules ? ack.records : ack.records.flatMap(withBarrier);
+    const message = { ...ack, records: known.map(recordMessage), plan: [...(ack.plan ?? [])] };
+    if (this.#acks.push(message) > 1) return;
     queueMicrotask(() => {
       const ackBytes = ({ records }: wire.CheckpointAck): number =>
         records.reduce((sum, one) => sum + bytesOf(one), 0);
@@ -113,6 +118,13 @@ export class CheckpointStream {
       this.#acks = [];
     });
   }
+}
+
+/** A worker that knows no `rules` would apply its own. An open step that its code lacks makes it pause the run instead. */
+function withBarrier(record: StepRecord): readonly StepRecord[] {
+  if (record.rules !== "durable") return [record];
+  const { number, atMs } = record;
+  return [{ name: BARRIER, kind: "step", state: "running", number, atMs }, record];
 }
 
 function payloadsOf({ record, request = null, returned = [] }: SentRecord): readonly string[] {

@@ -31,6 +31,8 @@ const ATTEMPT_BYTES = 192;
 export class WorkerStreamSink implements WorkerSink {
   /** The worker knows no opaque values. */
   readonly isPlain: boolean;
+  /** See `Hello`. */
+  readonly knowsRules: boolean;
   readonly #call: Down;
   readonly #onRelief: () => void;
   readonly #mergesAcks: boolean;
@@ -43,6 +45,7 @@ export class WorkerStreamSink implements WorkerSink {
   /** @param onRelief called when it was full and is not any more */
   constructor(call: Down, onRelief: () => void, hello: Hello, isPlain: boolean = false) {
     this.isPlain = isPlain;
+    this.knowsRules = hello.knowsRules === true;
     this.#mergesAcks = hello.automaticPrefetch !== undefined;
     this.#graceMsMax = hello.sdk === "baton-sdk-js/0.1.0" ? 2 ** 31 - 1 : Infinity;
     this.#call = call;

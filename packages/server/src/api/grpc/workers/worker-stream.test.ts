@@ -147,7 +147,7 @@ describe("WorkerService.Connect", () => {
       heartbeatIntervalMs: 1_000,
       idleHeartbeatIntervalMs: 8_000,
       defaultLeaseMs: undefined,
-      features: "streams messages step-limits code-versions",
+      features: "streams messages step-limits code-versions durable",
       valueBytesMax: 0,
       stale: [presented],
       messageBytesMax: MESSAGE_BYTES_MAX,

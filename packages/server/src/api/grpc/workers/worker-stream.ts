@@ -86,7 +86,7 @@ async function serve(
             stale: [...stale],
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
-            features: "streams messages step-limits code-versions",
+            features: "streams messages step-limits code-versions durable",
             valueBytesMax: options.valueBytesMax ?? 0,
           },
         },

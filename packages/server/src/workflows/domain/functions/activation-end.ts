@@ -13,6 +13,8 @@ import { FAILURE, TOO_LARGE } from "./history.ts";
 const PROBE_MS = { min: 1_000, max: 600_000 };
 /** As long as a worker lets a function await something that is no step. */
 const LINGER_MS_MAX = 60_000;
+const STOP_PAUSED =
+  "The run was stopped, and waits for code that can clean up. A cancel with force ends it without that.";
 const BLOCKED = {
   code: "event_loop_blocked",
   message:
@@ -93,6 +95,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   };
   const hasReadAll = closing.unread.length === 0 && !closing.isUnsure;
   if (typeof warning === "string") warn(state, warning);
+  own.isDurable ||= result["rules"] === "durable" || undefined;
   if (kind === "held") return;
   if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
     [own.seenRevision, own.probe] = [revision, undefined];
@@ -106,9 +109,10 @@ function returned(run: FunctionDraft, given: unknown): void {
   } else if (own.undoing !== undefined) {
     return endAgain(run);
   } else if (kind === "mismatch" && typeof value === "string") {
-    // A run that is stopped ends although it is paused.
-    if (state.ending !== undefined) return fail(run, { code: "history_mismatch", message: value });
-    run.pause = value;
+    if (state.ending !== undefined && own.isDurable !== true)
+      return fail(run, { code: "history_mismatch", message: value });
+    own.isStopPaused = state.ending !== undefined || undefined;
+    run.pause = own.isStopPaused ? `${STOP_PAUSED} ${value}` : value;
     return planProbe(run);
   } else if (state.ending !== undefined) {
     const { error } = state.ending;

@@ -16,6 +16,8 @@ export interface CheckedRecord {
   /** For the handler of a task. */
   readonly idempotencyKey?: string | undefined;
   readonly warning?: string | undefined;
+  /** Of a cancelled call: a job goes on if an attempt has begun. */
+  readonly sparesBegun?: boolean | undefined;
 }
 
 export interface StepLimit {

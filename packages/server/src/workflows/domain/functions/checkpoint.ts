@@ -1,4 +1,6 @@
 /** What workers send about a durable function, and how it is checked. */
+import type { PlannedUndo, PlanRequest } from "@baton/sdk/internal";
+
 import { AppError } from "../../../base/errors.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { isPermitted, type Caller } from "../../../base/scope.ts";
@@ -30,6 +32,7 @@ export interface Checkpoint<Sent = CheckedRecord> extends AttemptRef {
   readonly records: readonly Sent[];
   /** The function only waits for calls, so the answer may wait for the end of one. */
   readonly awaitsCall?: boolean | undefined;
+  readonly planRequest?: PlanRequest | undefined;
 }
 
 export interface HistoryPage {
@@ -41,6 +44,7 @@ export interface HistoryPage {
 export interface CheckpointAck extends AttemptRef, HistoryPage {
   readonly isStale: boolean;
   readonly isHeld: boolean;
+  readonly plan?: readonly PlannedUndo[] | undefined;
 }
 
 /** Whether a record only has to be appended: it needs no decision. */
@@ -82,12 +86,12 @@ export function checkRecord(
   payloadBytesMax: number,
 ): CheckedRecord {
   if (sent.release !== undefined) return { record: sent.record, release: sent.release };
-  const { returned = [], idempotencyKey, warning } = sent;
+  const { returned = [], idempotencyKey, warning, sparesBegun } = sent;
   const record =
     returned.length === 0
       ? sent.record
       : { ...sent.record, returned: returned.map(({ arrival = 0 }) => arrival) };
-  if (record.state !== "waiting") return { record, returned, warning };
+  if (record.state !== "waiting") return { record, returned, warning, sparesBegun };
   try {
     if (sent.limits !== undefined && record.kind === "step")
       return { record, limits: readStepLimits(sent.limits), returned, warning };

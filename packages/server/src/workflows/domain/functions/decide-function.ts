@@ -96,7 +96,9 @@ export function isDue(run: FunctionDraft): boolean {
     else if (own.undoing !== undefined) endAgain(run);
     else close(run, { state: state.ending.state, output: undefined, error: state.ending.error });
   }
-  const isPaused = facts.isPaused && state.ending === undefined && !run.isResumed;
+  // A run that is stopped ends although it is paused.
+  const canPause = state.ending === undefined || (own.isStopPaused === true && facts.isMismatched);
+  const isPaused = facts.isPaused && canPause && !run.isResumed;
   run.isProbing &&= isPaused && facts.isMismatched;
   const isHeld = facts.isWaiting || (isPaused && !run.isProbing) || run.pause !== undefined;
   return (

@@ -120,6 +120,7 @@ export function beginAgain(run: FunctionDraft, input: string | undefined, closin
     "continuedJobs",
     "decisions",
     "isRepaired",
+    "isDurable",
     "restarted",
   ] as const)
     own[name] = undefined;
@@ -141,6 +142,7 @@ export function revive(run: FunctionDraft): void {
   Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
   setUnresolved(state, own.carried ?? []);
   delete own.publishError;
+  delete own.isStopPaused;
   own.epoch += 1;
   own.seenRevision = 0;
   // A delayed run that was cancelled before its start waits for it again.

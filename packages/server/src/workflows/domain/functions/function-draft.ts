@@ -53,6 +53,8 @@ export class FunctionDraft {
   readonly timers: StartedTimer[] = [];
   /** Places whose jobs and child runs must stop. */
   readonly stopped: number[] = [];
+  /** Places whose jobs must stop unless an attempt has begun. */
+  readonly withdrawn: number[] = [];
   /** Places whose timers are of no use any more. */
   readonly expired: number[] = [];
   /** Steps that send to, ask or join other runs. */

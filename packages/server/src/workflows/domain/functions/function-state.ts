@@ -55,6 +55,10 @@ export interface FunctionState {
   isOutdated?: boolean | undefined;
   /** While it is paused for a mismatch: when a worker next checks its code, and the interval before that. */
   probe?: { readonly dueMs: number; readonly intervalMs: number } | undefined;
+  /** It follows the rules of `durable`, under which a stop waits for code that can clean up. */
+  isDurable?: boolean | undefined;
+  /** It was stopped, and is paused all the same, until such code comes. */
+  isStopPaused?: boolean | undefined;
   /** How long the function may await something that is no step before it is suspended. */
   lingerMs?: number | undefined;
 }
@@ -89,6 +93,7 @@ export interface Wait extends Pick<
   | "name"
   | "kind"
   | "isUndoable"
+  | "isIdempotent"
   | "key"
   | "target"
   | "attempts"

@@ -1,5 +1,17 @@
 /** The history of a durable function: records of changes of its steps. docs/protocol.md is the specification. */
-import { FAILURE, foldRecord, HALT, isFinal, SECOND_STOP, STOP, UNWIND } from "@baton/sdk/internal";
+import {
+  FAILURE,
+  foldDoubt,
+  foldRecord,
+  HALT,
+  isFinal,
+  planCompensations,
+  SECOND_STOP,
+  STOP,
+  UNWIND,
+  type PlannedUndo,
+  type PlanRequest,
+} from "@baton/sdk/internal";
 
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { Approvers } from "../program.ts";
@@ -33,11 +45,20 @@ export const WORKER_KINDS = [
 ] as const;
 export type RecordKind = (typeof WORKER_KINDS)[number] | "stop";
 
-export const WORKER_STATES = ["running", "waiting", "succeeded", "failed", "cancelled"] as const;
-/** `due`: the next attempt may start. `reset`: a repair has discarded the earlier records of the step. */
-export type RecordState = (typeof WORKER_STATES)[number] | "due" | "skipped" | "reset";
+export const WORKER_STATES = [
+  "due",
+  "running",
+  "waiting",
+  "succeeded",
+  "failed",
+  "cancelled",
+] as const;
+/** `due`: the step or its next attempt may start. `reset`: a repair has discarded the earlier records of the step. */
+export type RecordState = (typeof WORKER_STATES)[number] | "skipped" | "reset";
 
-export { FAILURE, isFinal, isMarker, SECOND_STOP, STOP, UNWIND } from "@baton/sdk/internal";
+export const RULES = ["durable", "strict", "lenient"] as const;
+
+export { FAILURE, INPUT, isFinal, isMarker, SECOND_STOP, STOP, UNWIND } from "@baton/sdk/internal";
 /** A marker, as those above. */
 export const OUTPUT = "(output)";
 /** A repair discards these. The others tell which code a run follows. */
@@ -67,6 +88,10 @@ export interface RecordHead {
   readonly isUndoable?: boolean | undefined;
   readonly compensates?: string | undefined;
   readonly codeVersion?: string | undefined;
+  readonly rules?: (typeof RULES)[number] | undefined;
+  readonly isIdempotent?: boolean | undefined;
+  readonly isUndoneByKey?: boolean | undefined;
+  readonly losers?: readonly string[] | undefined;
   readonly round?: number | undefined;
   readonly isInDoubt?: boolean | undefined;
   readonly isAdded?: boolean | undefined;
@@ -122,6 +147,11 @@ export function isInDoubt(step: RecordHead): boolean {
   return state !== "succeeded" && (step.isInDoubt ?? isCutOff);
 }
 
+/** Of a compensation by key: it has run, but a late request of its step can still take effect. */
+export function isUnsettled(undo: RecordHead | undefined): boolean {
+  return undo?.state === "succeeded" && undo.isUndoneByKey === true && undo.isInDoubt === true;
+}
+
 /** The idempotency key that the handler of a called task has got. */
 export function jobKeyOf({ kind, key, workId }: RecordHead): string | undefined {
   return kind === "task" ? (key ?? workId) : undefined;
@@ -130,6 +160,15 @@ export function jobKeyOf({ kind, key, workId }: RecordHead): string | undefined 
 /** The latest reset of each step. */
 export function resetsOf(records: readonly StepRecord[]): ReadonlyMap<string, StepRecord> {
   return new Map(records.flatMap((one) => (one.state === "reset" ? [[one.name, one]] : [])));
+}
+
+/** What the worker of a function that has ended must run. */
+export function planOf(
+  records: readonly StepRecord[],
+  request: PlanRequest,
+): readonly PlannedUndo[] {
+  const steps = new Map<string, StepRecord>([...resetsOf(records), ...stepsOf(records)]);
+  return planCompensations(steps, isInDoubt, request);
 }
 
 /** The steps by name, in the order of their first records. */
@@ -144,7 +183,8 @@ export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, Rec
       return { ...record, ...doubt, startedMs: atMs - durationMs, round };
     }
     const given = Object.fromEntries(Object.entries(record).filter(([, one]) => one !== undefined));
-    return { ...before, ...given, ...(isFinal(record) && { error }) };
+    const isInDoubt = foldDoubt(record, before);
+    return { ...before, ...given, isInDoubt, ...(isFinal(record) && { error }) };
   };
   for (const record of records) foldRecord({ steps, resets }, record, merge);
   return steps;

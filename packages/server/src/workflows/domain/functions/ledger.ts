@@ -6,12 +6,14 @@ import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { COMPENSATION_FAILED } from "../decider/compensate.ts";
 import type { RunEnd } from "../decision.ts";
 import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../repairs/unresolved.ts";
+import { adviceFor } from "./advice.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
   compensationOf,
   FAILURE,
   isDone,
   isInDoubt,
+  isUnsettled,
   jobKeyOf,
   OUTPUT,
   resetsOf,
@@ -49,6 +51,7 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
     own.carried = state.unresolved;
     return;
   }
+  own.isDurable ||= records.some(({ rules }) => rules === "durable") || undefined;
   setUnresolved(state, [...unresolved, ...(own.carried ?? [])]);
   const { state: outcome, error } = causeOf(run, end, steps.get(FAILURE));
   own.ended = { state: outcome, error: error && { code: error.code, message: error.message } };
@@ -91,10 +94,12 @@ function unresolvedIn(
   return [...steps.values(), ...unreached].flatMap((step): UnresolvedStep[] => {
     const { name, state, isUndoable, round } = step;
     const undo = steps.get(compensationOf(name));
-    if (isUndoable !== true || (undo === undefined ? isKept && isDone(step) : isDone(undo)))
-      return [];
+    const isSettled =
+      undo === undefined ? isKept && isDone(step) : isDone(undo) && !isUnsettled(undo);
+    if (isUndoable !== true || isSettled) return [];
     const recovery = steps.get(`${name}.recover`);
-    if (state !== "succeeded" && !isInDoubt(step)) return [];
+    const isRefused = recovery?.state === "failed" && recovery.isInDoubt === false;
+    if (state !== "succeeded" && (!isInDoubt(step) || isRefused)) return [];
     const hasResult = state === "succeeded" || recovery?.state === "succeeded";
     const reason = hasResult ? "not_compensated" : "in_doubt";
     return [
@@ -103,6 +108,8 @@ function unresolvedIn(
         reason: undo?.state === "failed" ? "compensation_failed" : reason,
         idempotencyKey: jobKeyOf(step) ?? run.keyOf(name, round),
         message: (undo?.error ?? recovery?.error ?? step.error)?.message,
+        advice:
+          step.isIdempotent === undefined ? undefined : adviceFor(step, { undo, recovery, isKept }),
         canUndo: state !== "reset" || (undo ?? recovery) !== undefined,
       },
     ];

@@ -12,6 +12,7 @@ import {
   isDone,
   isFinal,
   isMarker,
+  isUnsettled,
   STOP,
   TOO_LARGE,
   type RecordedStep,
@@ -104,7 +105,9 @@ export function resolve(
       `The records of ${name} were discarded. Undo it by hand, and dismiss it.`,
     );
   for (const step of facts.steps.values())
-    if (step.compensates === name && !isDone(step)) reset(run, step, false);
+    // The provider would answer the old key of a compensation as before.
+    if (step.compensates === name && (!isDone(step) || isUnsettled(step)))
+      reset(run, step, isDone(step));
   if (action === "undo") {
     // A worker that does not know `undo` must not go on with the function.
     if (state.ending !== undefined && !facts.steps.has(STOP) && !facts.steps.has(FAILURE))
@@ -129,7 +132,8 @@ export function resolve(
 
 /** The unresolved step whose compensation has this name, unless the run must go on with further compensations. */
 function undoneByHand({ state, facts }: FunctionDraft, name = ""): string | undefined {
-  if (facts.steps.has(name) && facts.steps.has(FAILURE)) return undefined;
+  const undo = facts.steps.get(name);
+  if (undo !== undefined && !isUnsettled(undo) && facts.steps.has(FAILURE)) return undefined;
   return state.unresolved?.find(({ step }) => compensationOf(step) === name)?.step;
 }
 
@@ -141,6 +145,11 @@ function requireRepairable({ facts, state, own }: FunctionDraft): void {
   if (facts.leftoverChildId !== undefined)
     throw new RefusedChange(
       `The child run ${facts.leftoverChildId} has unfinished compensations. Retry that run or skip them first.`,
+    );
+  const { name, compensates } = facts.steps.values().find(isUnsettled) ?? {};
+  if (name !== undefined)
+    throw new RefusedChange(
+      `It is unknown whether the effect of ${compensates} stays, and so which key it needs. Undo or dismiss that step first, or skip ${name} if it has no effect.`,
     );
   if ((own.stop ?? state.ending)?.error?.code === TOO_LARGE.code)
     throw new RefusedChange("The history of the run is full. Restart it instead.");

@@ -7,6 +7,7 @@ import type { FunctionDraft } from "./function-draft.ts";
 import {
   compensationOf,
   FAILURE,
+  INPUT,
   isDone,
   isFinal,
   isInDoubt,
@@ -45,7 +46,9 @@ export function resetSteps(
       (step.after ?? 0) >= repeatedFrom ||
       holdsForwarded(run, step),
   );
-  const places = placesOf(steps);
+  const places = placesOf(steps, run.own.isDurable === true ? new Set(discarded) : undefined);
+  if (run.own.isOutdated && (run.own.isDurable || run.facts.steps.has(INPUT)))
+    run.tell({ name: INPUT, kind: "step", state: "reset" });
   const beforeUndone = new Set([...undone].map(({ after }) => after));
   run.own.isOutdated = undefined;
   if (rerun !== undefined) run.own.decisions = undefined;
@@ -102,6 +105,9 @@ function discardedSteps(
   const reactedTo = new Set(
     steps.flatMap(({ name, after, compensates }) => (isMarker(name) || compensates ? [] : after)),
   );
+  const lostAt = new Map(
+    steps.flatMap(({ losers = [], after = 0 }) => losers.map((loser) => [loser, after])),
+  );
   const numbers = new Set<number>();
   let latestStart = -1;
   for (const step of steps) {
@@ -111,7 +117,9 @@ function discardedSteps(
     const isHiddenFailure =
       state === "failed" && (number > stoppedAt || (number > failedAt && !reactedTo.has(number)));
     // The loser of a race runs again with its winner.
-    const isCutOff = state === "cancelled" && (number > stoppedAt || after <= latestStart);
+    const isCutOff =
+      (state === "cancelled" && (number > stoppedAt || after <= latestStart)) ||
+      (state !== "succeeded" && numbers.has(lostAt.get(name) ?? -1));
     const isUnfinished =
       causes.has(name) || isHiddenFailure || isCutOff || step.isAborted === true || !isFinal(step);
     const isReaction = after >= stoppedAt || numbers.has(after);
@@ -124,12 +132,23 @@ function discardedSteps(
   return steps.filter(({ number }) => numbers.has(number));
 }
 
-/** By number, the names of the successes after which a retry is expected to go on as before. Timers and races can end otherwise. */
-function placesOf(steps: readonly RecordedStep[]): ReadonlyMap<number, string> {
+/**
+ * By number, the names of the successes after which a retry is expected to go on as before. Timers and races can end otherwise.
+ *
+ * @param discarded under the rules of `durable`, where races follow no record of their own, and a kept failure counts too
+ */
+function placesOf(
+  steps: readonly RecordedStep[],
+  discarded: ReadonlySet<RecordedStep> | undefined,
+): ReadonlyMap<number, string> {
   const places = new Map([[0, "(start)"]]);
-  for (const { name, number, kind, state } of steps) {
+  for (const step of steps) {
+    const { name, number, kind, state } = step;
     if (MARKERS_OF_ENDS.has(name)) break;
-    if (state === "succeeded" && kind !== "race" && kind !== "sleep") places.set(number, name);
+    const isPlace = discarded
+      ? state === "succeeded" || !discarded.has(step)
+      : state === "succeeded" && kind !== "race" && kind !== "sleep";
+    if (isPlace) places.set(number, name);
   }
   return places;
 }
@@ -192,13 +211,23 @@ export function reset(
   isNewKey: boolean,
   place?: string,
 ): void {
-  const { name, kind, state, isUndoable, compensates, round = 0 } = step;
+  const {
+    name,
+    kind,
+    state,
+    isUndoable,
+    isIdempotent,
+    isUndoneByKey,
+    compensates,
+    round = 0,
+  } = step;
   const isAction =
     ["step", "task", "workflow", "send", "ask"].includes(kind) && !compensates && !isMarker(name);
   const hasEffect = isAction && !isNewKey && (state === "succeeded" || isInDoubt(step));
   run.tell({
     ...{ name, kind, state: "reset", round: isNewKey ? round + 1 : round },
-    ...(hasEffect && { isInDoubt: true, isUndoable, key: jobKeyOf(step), target: place }),
+    ...(hasEffect && { isInDoubt: true, key: jobKeyOf(step), target: place }),
+    ...(hasEffect && { isUndoable, isIdempotent, isUndoneByKey }),
     ...(isValue(step) && !isNewKey && { output: step.output }),
   });
   if (isNewKey) run.forgetWork(name);

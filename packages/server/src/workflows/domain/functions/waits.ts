@@ -31,7 +31,8 @@ export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord
     // It is in a line, also if its wait is refused below.
     if (record.kind === "step" && request?.waitsFor !== undefined) run.own.hasLimits = true;
     if (place !== undefined) {
-      if (record.state === "cancelled") run.cancelWait(place);
+      if (checked.sparesBegun === true && record.kind === "task") run.withdrawn.push(place);
+      else if (record.state === "cancelled") run.cancelWait(place);
     } else if (request === undefined) {
       run.append(posted(run, record));
     } else if (places.size >= WAITS_MAX) {
@@ -53,7 +54,7 @@ function openWait(
   request: Request,
 ): number {
   const { own, state, facts } = run;
-  const { name, kind, attempts, isUndoable, compensates } = record;
+  const { name, kind, attempts, isUndoable, isIdempotent, compensates } = record;
   const { job, delayMs, run: child, outgoing, forMs, untilMs, ...shown } = request;
   const isCleanUp = state.ending !== undefined || compensates !== undefined || record.isCleanUp;
   const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
@@ -72,6 +73,7 @@ function openWait(
     kind,
     attempts,
     isUndoable,
+    isIdempotent,
     key: isUndoable ? key : undefined,
     dueMs,
     workId,
@@ -149,15 +151,17 @@ function waitOver(run: FunctionDraft, step: number): void {
 
 export function callEnded(
   run: FunctionDraft,
-  { step, state, jobId, childId, result, error, isInDoubt }: Ended,
+  { step, state, jobId, childId, result, error, isInDoubt, isRefused }: Ended,
 ): void {
   const wait = run.own.waits[step];
   const { workId } = wait ?? {};
   // A child that cannot start has no id, and a job gets a new one if its earlier attempt has not stopped yet.
   if (workId !== undefined && wait?.isAgain !== true && workId !== (jobId ?? childId)) return;
   if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
+  // A refusal under a key answers for the earlier attempts under that key.
+  const isAnswered = isRefused === true && wait?.isIdempotent === true;
   run.settle(step, {
-    isInDoubt: (jobId !== undefined && isInDoubt) || undefined,
+    isInDoubt: isAnswered ? false : (jobId !== undefined && isInDoubt) || undefined,
     state: state === "dead" ? "failed" : state,
     output: result,
     error,

@@ -17,6 +17,8 @@ export interface UnresolvedStep {
   readonly idempotencyKey?: string | undefined;
   /** The error of the step or of its compensation. */
   readonly message?: string | undefined;
+  /** Which declaration would have settled it. */
+  readonly advice?: string | undefined;
   /** False if its history was discarded, as by a restart: it can only be dismissed. */
   readonly canUndo: boolean;
 }

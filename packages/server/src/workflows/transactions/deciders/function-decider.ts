@@ -100,11 +100,11 @@ export const FUNCTION_DECIDER: Decider = {
       effects = { ...effects, dueInMs: 0 };
     }
     if (run.own.hasLimits === true) await leaveLines(tx, run);
-    const { state, end, jobs, timers, stopped, records, plan } = run;
+    const { state, end, jobs, timers, stopped, withdrawn, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
     if (end !== undefined && !run.isEndedAgain)
       await startFollower(tx, parts, row, program, end, children);
-    const decided = [{ jobs, timers, stopped, values: [], changes: [], awaited: [] }];
+    const decided = [{ jobs, timers, stopped, withdrawn, values: [], changes: [], awaited: [] }];
     return { row, program, decided, children, records, state, end, plan, effects };
   },
 

@@ -1,25 +1,33 @@
 /** Finds signals that a wait has received and the function has not read, so that they go back to the run's buffer. */
-import type { ReturnedSignal } from "../gen/baton/v1/function.ts";
+import type { ReturnedSignal } from "../../gen/baton/v1/function.ts";
 import { endsWithout, lookAhead } from "./look-ahead.ts";
-import type { Replay } from "./replay.ts";
-import { isAction, type Step } from "./step.ts";
+import type { LegacyReplay } from "./replay.ts";
+import { isAction } from "../core/step.ts";
+import { type LegacyStep } from "./step.ts";
 
 const ADVICE = 'Race for it with ctx.race("name", { key: () => ctx.waitFor(…) }).';
 
-export function signalOf({ history }: Replay, { name, isReturned }: Step): ReturnedSignal[] {
+export function signalOf(
+  { history }: LegacyReplay,
+  { name, isReturned }: LegacyStep,
+): ReturnedSignal[] {
   const { target = "", output: payload, arrival } = history.steps.get(name) ?? {};
   return payload === undefined || isReturned ? [] : [{ name: target, payload, arrival }];
 }
 
 /** Gives a new wait the signal of the one before it, which has ended, if the function has come here without that signal. */
-export async function passOnSignal(replay: Replay, step: Step, previous: Step): Promise<void> {
+export async function passOnSignal(
+  replay: LegacyReplay,
+  step: LegacyStep,
+  previous: LegacyStep,
+): Promise<void> {
   const returned = signalOf(replay, previous);
   if (returned.length === 0) return;
   if (previous.cancellation !== undefined) return void (step.attached = { returned });
   if (!previous.isBypassed || previous.promise.observerCount === 0) return;
   const { fork } = await lookAhead(replay, { hidden: previous.name });
   const warning = `The function had left a wait for ${step.spec.name} behind, so the next wait got its signal too. ${ADVICE}`;
-  if (fork.trail.hasReached(step.name) && !fork.trail.isBehind())
+  if (fork.cursor.hasReached(step.name) && fork.cursor.firstMissed === undefined)
     step.attached = { returned, warning };
 }
 
@@ -32,7 +40,10 @@ export interface UnreadWaits {
 }
 
 /** For a function that has ended. */
-export async function unreadWaits(replay: Replay, open: ReadonlySet<Step>): Promise<UnreadWaits> {
+export async function unreadWaits(
+  replay: LegacyReplay,
+  open: ReadonlySet<LegacyStep>,
+): Promise<UnreadWaits> {
   const { steps } = replay.history;
   const unread: string[] = [];
   let warning: string | undefined;
@@ -56,11 +67,11 @@ export async function unreadWaits(replay: Replay, open: ReadonlySet<Step>): Prom
   return { unread, warning, isUnsure: warning !== undefined || mayMiss(replay) || undefined };
 }
 
-function mayMiss({ history, listeners, superseded, trail, after: last }: Replay): boolean {
+function mayMiss({ history, listeners, superseded, cursor, after: last }: LegacyReplay): boolean {
   if (superseded.some(({ promise }) => promise.observerCount === 0)) return true;
   if ([...listeners.values()].some(({ attached }) => attached?.returned)) return true;
   // A deployment has removed the wait.
-  if (trail.unused.some(({ kind }) => kind === "signal")) return true;
+  if (cursor.unused.some(({ kind }) => kind === "signal")) return true;
   // The wait was part of a `Promise.all` that has not succeeded.
   const steps = [...history.steps.values()];
   const reactedTo = new Set([last, ...steps.map(({ after }) => after)]);

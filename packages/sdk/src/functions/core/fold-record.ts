@@ -1,6 +1,7 @@
 /** How the records of a function's history become steps. Workers and servers must agree on it. */
 
 /** Markers are the records that are no steps. See docs/protocol.md. */
+export const INPUT = "(input)";
 export const STOP = "(stop)";
 export const SECOND_STOP = "(stop)~2";
 export const UNWIND = "(unwind)";
@@ -21,6 +22,15 @@ export function isFinal(step: { readonly state: string } | undefined): boolean {
 interface Head {
   readonly name: string;
   readonly state: string;
+}
+
+/** What a step's records say of its doubt. A statement that it had no effect holds until it runs again. */
+export function foldDoubt(
+  record: Head & { readonly isInDoubt?: boolean | undefined },
+  before: { readonly isInDoubt?: boolean | undefined } | undefined,
+): boolean | undefined {
+  const isOutdated = record.state === "running" && before?.isInDoubt === false;
+  return record.isInDoubt ?? (isOutdated ? undefined : before?.isInDoubt);
 }
 
 /**

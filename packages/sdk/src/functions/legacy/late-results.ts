@@ -1,5 +1,5 @@
 /** The attempts of undoable steps in one worker whose results have no record: they timed out, were cut off, or returned no JSON. */
-import { within } from "./look-ahead.ts";
+import { within } from "../waiter.ts";
 
 /** Without its entry, a step stays in doubt. */
 const KEYS_MAX = 1_000;

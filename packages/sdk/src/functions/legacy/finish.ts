@@ -1,27 +1,18 @@
 /** What follows the code of a function: its compensations, and the result of its job. */
-import { controlOf, Fatal } from "../jobs/control-errors.ts";
-import { messageOf, toWireError } from "../worker/job-error.ts";
+import { Fatal } from "../../jobs/control-errors.ts";
+import { messageOf } from "../../worker/job-error.ts";
 import { compensate, type Undoing } from "./compensation.ts";
 import { cutOffSteps } from "./cut-off-steps.ts";
-import { LEFTOVER_CODES, stepsBehind } from "./failures.ts";
-import { FAILURE, HALT, STOP } from "./fold-record.ts";
+import { failureOf } from "../core/failure.ts";
+import type { FunctionEnd } from "../core/undoing.ts";
+import { FAILURE, HALT, STOP } from "../core/fold-record.ts";
 import { endsWithout } from "./look-ahead.ts";
-import type { Replay } from "./replay.ts";
-import { StepFailed } from "./step-failed.ts";
-import { instantly, type Step } from "./step.ts";
-import { unreadWaits, type UnreadWaits } from "./unread-signals.ts";
+import type { LegacyReplay } from "./replay.ts";
+import { stepsBehind } from "../step-failed.ts";
+import { instantly } from "../core/step.ts";
+import { type LegacyStep } from "./step.ts";
+import { unreadWaits } from "./unread-signals.ts";
 import { isStopError, STRICT_ADVICE } from "./unwinding.ts";
-
-/** The result of the job that has run a function, see docs/protocol.md; or the error of that job. */
-export type FunctionEnd =
-  | (Partial<UnreadWaits> & {
-      readonly kind: "returned" | "continued";
-      readonly value: unknown;
-      readonly isUnsettled?: true | undefined;
-    })
-  | { readonly kind: "mismatch"; readonly value: string }
-  | { readonly kind: "stopped"; readonly warning?: string | undefined }
-  | { readonly kind: "failed"; readonly error: Fatal };
 
 /** Undoes the losers of races. */
 export async function succeed(
@@ -34,7 +25,7 @@ export async function succeed(
   const open = new Set(replay.open.values());
   replay.close();
   const signals = replay.listeners.size > 0 ? await unreadWaits(replay, open) : undefined;
-  const losers: Step[] = [];
+  const losers: LegacyStep[] = [];
   for (const step of undoable)
     if (step.loss && (await isAbandoned(replay, step))) losers.push(step);
   if (losers.length > 0) await compensate(undoing, losers);
@@ -49,7 +40,7 @@ export async function succeed(
   return { kind, isUnsettled: isUnsettled || undefined, ...signals, warning, value };
 }
 
-async function isAbandoned(replay: Replay, step: Step): Promise<boolean> {
+async function isAbandoned(replay: LegacyReplay, step: LegacyStep): Promise<boolean> {
   const isOnlyRaced = step.cancellation !== undefined && step.promise.observerCount <= 1;
   return step.loss === "lost" || isOnlyRaced || endsWithout(replay, step);
 }
@@ -58,7 +49,7 @@ export interface Failure {
   /** Absent: the function was stopped, and has returned. */
   readonly thrown?: { readonly error: unknown } | undefined;
   /** The step after which the function ended. */
-  readonly last: Step | undefined;
+  readonly last: LegacyStep | undefined;
   /** It knew of a stop by then. */
   readonly wasStopped: boolean;
   readonly isStrict: boolean;
@@ -72,7 +63,7 @@ export async function fail(undoing: Undoing, failure: Failure): Promise<Function
   const { leftover } = replay.failures;
   const stop = steps.get(STOP);
   const isStopped = stop !== undefined && (thrown === undefined || isStopError(thrown.error));
-  const error = isStopped && !leftover ? undefined : fatalOf(leftover ?? thrown?.error);
+  const error = isStopped && !leftover ? undefined : failureOf(leftover ?? thrown?.error);
   const causes = stepsBehind(thrown?.error);
   const target = causes[0] ?? (last && steps.get(last.name)?.state === "failed" ? last.name : "");
   const open = new Set(replay.open.values());
@@ -92,7 +83,10 @@ export async function fail(undoing: Undoing, failure: Failure): Promise<Function
   if (problem !== undefined) {
     const message = `${messageOf(problem)} The run ended because: ${(error ?? stop?.error)?.message}`;
     const options = { code: "compensation_failed", cause: problem };
-    return { kind: "failed", error: new Fatal(message, options) };
+    return {
+      kind: "failed",
+      error: { ...failureOf(new Fatal(message, options)), code: options.code },
+    };
   }
   if (error !== undefined) return { kind: "failed", error };
   const hasSwallowed = steps.has(HALT) || (wasStopped && thrown === undefined);
@@ -101,18 +95,4 @@ export async function fail(undoing: Undoing, failure: Failure): Promise<Function
     kind: "stopped",
     warning: hasSwallowed ? `The function swallowed the stop.${advice}` : undefined,
   };
-}
-
-/** A replay would throw the same again, so the job gets no further attempt. */
-function fatalOf(thrown: unknown): Fatal {
-  const control = controlOf(thrown);
-  const { code, message, stack } = toWireError(
-    thrown,
-    control?.kind === "fatal" ? control.code : undefined,
-  );
-  const own = thrown instanceof StepFailed ? thrown.code : code;
-  return Object.assign(
-    new Fatal(message, { code: LEFTOVER_CODES.has(own) ? "child_compensation_failed" : own }),
-    { stack },
-  );
 }

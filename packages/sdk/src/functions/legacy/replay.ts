@@ -1,24 +1,21 @@
-/**
- * A durable function in memory, driven by its history. It starts no step, so it can be repeated freely.
- *
- * A step settles only through a committed record, live and in replay alike. Records are delivered one at a time, always the earliest
- * one that an open step has, and the function runs until it waits again before the next one. So concurrent branches interleave in
- * every replay as they did the first time.
- */
-import { BatonError } from "../base/errors.ts";
-import type { StepRecord } from "../gen/baton/v1/function.ts";
-import { Cancelled } from "../jobs/control-errors.ts";
-import { parseTrusted } from "../jobs/from-wire.ts";
+/** A function of the older form in memory: its steps with their promises, and the forks by which its runtime looks ahead. */
+import { BatonError } from "../../base/errors.ts";
+import { trusted } from "../../base/trusted.ts";
+import { Cancelled } from "../../jobs/control-errors.ts";
+import { resultOf } from "../compensation.ts";
+import { HALT, UNWIND } from "../core/fold-record.ts";
+import type { History, RecordedStep } from "../core/history.ts";
+import { Replay, STOPS } from "../core/replay.ts";
+import { isPost, isValue, isWait, type StepSpec } from "../core/step.ts";
+import { currentScope, type ProgramOptions } from "../program.ts";
 import { Failures } from "./failures.ts";
-import { HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
-import { History, type RecordedStep } from "./history.ts";
-import { currentScope, isPost, isWait, Step, trusted, type StepSpec } from "./step.ts";
-import { Trail, type Changes } from "./trail.ts";
+import { LegacyStep, type LegacySpec } from "./step.ts";
+import type { Changes } from "../core/cursor.ts";
 
 /** A function with its input. */
-export interface FunctionBody extends Changes {
+export interface LegacyBody extends Changes, Pick<ProgramOptions, "intercept"> {
   readonly isStrict: boolean;
-  readonly run: (replay: Replay) => Promise<unknown>;
+  readonly run: (replay: LegacyReplay) => Promise<unknown>;
 }
 
 export interface Ending {
@@ -26,74 +23,53 @@ export interface Ending {
   readonly value: unknown;
 }
 
-/** Their order does not matter, so concurrent ones can share a name. */
-const VALUE_KINDS: ReadonlySet<string> = new Set(["now", "random", "uuid"]);
-const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
 /** Ends a loop that catches every refusal. */
 const REFUSALS_MAX = 10_000;
 
-export class Replay {
-  readonly history: History;
-  readonly trail: Trail;
+export class LegacyReplay extends Replay<LegacyStep> {
   readonly failures = new Failures();
-  /** Steps that the function has created, and whose results are not delivered. */
-  readonly open = new Map<string, Step>();
-  /** Open steps that may have to be started or cancelled. */
-  readonly changed = new Set<Step>();
-  /** Open steps that have no record, or that a deployment has added. */
-  readonly unplaced = new Set<Step>();
   /** All steps that have a compensation. */
-  readonly undoable: Step[] = [];
+  readonly undoable: LegacyStep[] = [];
   /** The latest wait for each signal. */
-  readonly listeners = new Map<string, Step>();
+  readonly listeners = new Map<string, LegacyStep>();
   /** Earlier ones, which nothing had awaited when the next began. */
-  readonly superseded: Step[] = [];
+  readonly superseded: LegacyStep[] = [];
   /** The losers of races, with the number of the record that has decided. */
   readonly cutOff = new Map<string, number>();
   /** The function has created a step, or has ended. */
   onChange: () => void = () => undefined;
 
-  readonly #body: FunctionBody;
+  readonly #body: LegacyBody;
   readonly #fork: { readonly hidden: string | undefined } | undefined;
-  /** Final records of open steps, and stops; the earliest is last. */
-  readonly #ready: RecordedStep[] = [];
   /** Steps that reject without a record. */
-  readonly #refused: Step[] = [];
+  readonly #refused: LegacyStep[] = [];
   /** Waits whose branches have lost. Only a stop wakes those. */
-  readonly #replaced: Step[] = [];
-  readonly #steps = new WeakMap<Promise<unknown>, Step>();
-  #after = 0;
-  #delivered: Step | undefined;
-  #newest: Step | undefined;
+  readonly #replaced: LegacyStep[] = [];
+  readonly #steps = new WeakMap<Promise<unknown>, LegacyStep>();
+  #delivered: LegacyStep | undefined;
+  #newest: LegacyStep | undefined;
   #openedCount = 0;
   #version = 0;
   #workCount = 0;
   #refusalCount = 0;
   #ending: Ending | undefined;
   #stopReason: string | undefined;
-  #mismatch: string | undefined;
   #isStrict: boolean;
   #isClosed = false;
 
   constructor(
-    body: FunctionBody,
-    fork?: { readonly of: Replay; readonly hidden: string | undefined },
+    history: History,
+    body: LegacyBody,
+    fork?: { readonly of: LegacyReplay; readonly hidden: string | undefined },
   ) {
+    super(history, body, fork?.of.cursor);
     this.#body = body;
     this.#fork = fork;
     this.#isStrict = body.isStrict;
-    this.history = fork?.of.history ?? new History();
-    this.trail = new Trail(this.history, body, fork?.of.trail);
-    this.#notice(this.history.steps.keys());
   }
 
-  /** The number of the latest delivered record. */
-  get after(): number {
-    return this.#after;
-  }
-
-  /** The step of that record. */
-  get delivered(): Step | undefined {
+  /** The step of the latest delivered record. */
+  get delivered(): LegacyStep | undefined {
     return this.#delivered;
   }
 
@@ -115,14 +91,8 @@ export class Replay {
     return this.#stopReason !== undefined;
   }
 
-  /** Why the code does not fit the history. */
-  get mismatch(): string | undefined {
-    return this.#mismatch;
-  }
-
-  /** Whether the function has been here before. */
-  get isReplaying(): boolean {
-    return this.#fork !== undefined || this.#after <= this.history.reactedTo;
+  override get isReplaying(): boolean {
+    return this.#fork !== undefined || super.isReplaying;
   }
 
   start(): void {
@@ -133,8 +103,8 @@ export class Replay {
   }
 
   /** Another replay of the same history. @param hidden a step that never ends in it */
-  fork(hidden?: string): Replay {
-    return new Replay(this.#body, { of: this, hidden });
+  fork(hidden?: string): LegacyReplay {
+    return new LegacyReplay(this.history, this.#body, { of: this, hidden });
   }
 
   end(ending: Ending): void {
@@ -143,41 +113,27 @@ export class Replay {
     this.#moved();
   }
 
-  reject(mismatch: string): undefined {
-    this.#mismatch ??= mismatch;
-  }
-
   /** Abandons the open steps. Only those of `begin` can follow. */
-  close(): void {
+  override close(): void {
     this.#isClosed = true;
-    for (const steps of [this.open, this.changed, this.unplaced]) steps.clear();
-  }
-
-  add(records: readonly StepRecord[]): void {
-    const names = new Set<string>();
-    for (const record of records) {
-      if (record.state === "reset") names.delete(record.name);
-      else if (!isFinal(this.history.steps.get(record.name))) names.add(record.name);
-      this.history.add(record);
-    }
-    this.#notice(names);
+    super.close();
   }
 
   /** A step of the function's code. @throws BatonError invalid_argument */
-  create(spec: StepSpec): Step {
+  create(spec: LegacySpec): LegacyStep {
     const { step: outer, isCleanUp = false, branches = [] } = currentScope.getStore() ?? {};
-    if (outer !== undefined && this.#steps.has(outer.promise))
+    if (outer instanceof LegacyStep && this.#steps.has(outer.promise))
       this.#refuse(
         `the code of step ${outer.name} creates the step ${spec.name}; use ctx only outside of steps`,
       );
-    if (spec.kind === "publish") this.trail.skipBefore(spec.name, this.#after);
-    const step = new Step(spec, this.trail.nameOf(spec.name), this.#after, this.#delivered);
+    if (spec.kind === "publish") this.cursor.skipBefore(spec.name, this.after);
+    const step = this.#newStep(spec, this.cursor.nameOf(spec.name), this.#delivered);
     if (this.#isClosed || (this.#ending?.kind === "continued" && !isCleanUp)) return step;
     if (this.isStopped || isCleanUp) step.cleanUp = isCleanUp ? "declared" : "undeclared";
     if (step.cleanUp === "undeclared" && this.#isStrict) step.cancellation = "stop";
     else if (branches.some(({ isLost }) => isLost)) step.cancellation = "race";
-    else if (this.open.size > 0) this.#replace(this.open.get(this.trail.nameOf(spec.name, -1)));
-    this.trail.reach(spec.name, step.name);
+    else if (this.open.size > 0) this.#replace(this.open.get(this.cursor.nameOf(spec.name, -1)));
+    this.cursor.reach(spec.name, step.name);
     if (spec.undo !== undefined) this.undoable.push(step);
     if (step.cancellation !== undefined && !this.history.steps.has(step.name)) {
       this.#refused.push(step);
@@ -200,18 +156,18 @@ export class Replay {
 
   /** A step of the runtime, after `close`. */
   begin(spec: StepSpec): Promise<never> {
-    const name = this.trail.hasReached(spec.name) ? `${spec.name}~0` : spec.name;
-    return this.#open(new Step(spec, name, this.#after)).promise;
+    const name = this.cursor.hasReached(spec.name) ? `${spec.name}~0` : spec.name;
+    return this.#open(this.#newStep(spec, name)).promise;
   }
 
-  stepOf(promise: Promise<unknown>): Step | undefined {
+  stepOf(promise: Promise<unknown>): LegacyStep | undefined {
     return this.#steps.get(promise);
   }
 
   /** It settles when its final record comes. */
-  cancel(step: Step, why: NonNullable<Step["cancellation"]>): void {
+  cancel(step: LegacyStep, why: NonNullable<LegacyStep["cancellation"]>): void {
     if (this.open.get(step.name) !== step) return;
-    if (why === "race" && !step.cancellation) this.cutOff.set(step.name, this.#after);
+    if (why === "race" && !step.cancellation) this.cutOff.set(step.name, this.after);
     if (why === "race") step.mayFinish = false;
     if (step.cancellation !== "stop") step.cancellation = why;
     this.changed.add(step);
@@ -228,61 +184,64 @@ export class Replay {
   /** Lets the function go on by one record. @param isForced also past steps that it has missed @returns false if there is none */
   deliverNext(isForced = false): boolean {
     if (this.#refused.length > 0 && !this.#isClosed) return this.#rejectRefused();
-    // A stop that finds no step would reach no branch of the function.
-    const recorded = this.open.size === 0 ? undefined : this.#ready.at(-1);
+    const recorded = this.upcoming;
     if (recorded === undefined || (!isForced && this.#isEarly(recorded))) return false;
-    this.#ready.pop();
-    // A page can end between a stop and the repair that has discarded it.
-    if (this.history.steps.get(recorded.name) !== recorded) return true;
-    const step = this.open.get(recorded.name);
+    const step = this.take();
     if (step !== undefined) this.#deliver(step, recorded);
     else if (STOPS.has(recorded.name) && !this.#isClosed) this.#stop(recorded);
     return true;
   }
 
   /** Ends an open step of a fork with a made-up result. */
-  assume(step: Step, result: unknown): void {
-    this.#forget(step);
+  assume(step: LegacyStep, result: unknown): void {
+    this.forget(step);
     if (step.cancellation === undefined) step.resolve(trusted(step.spec.winner ?? result));
     else this.#rejectCancelled(step);
   }
 
-  resultOf({ spec }: Step, recorded: RecordedStep): never {
-    const { output } = recorded;
-    return trusted(spec.resultOf?.(recorded) ?? (output && parseTrusted(String(output), "result")));
+  override forget(step: LegacyStep): void {
+    super.forget(step);
+    this.#version += 1;
+    if (step.isWork) this.#workCount -= 1;
+  }
+
+  protected override match(step: LegacyStep, recorded: RecordedStep | undefined): void {
+    super.match(step, recorded);
+    if (recorded?.isAdded === true) this.unrecorded.add(step);
+  }
+
+  protected override makeReady(recorded: RecordedStep): void {
+    // The constructor of the base class notices stops before this class has its fields.
+    if (STOPS.has(recorded.name) || recorded.name !== this.#fork?.hidden) super.makeReady(recorded);
+  }
+
+  /** The end of an added step is delivered before all other records. */
+  protected override rankOf({ number, isAdded }: RecordedStep): number {
+    return isAdded === true ? number - 2 ** 30 : number;
+  }
+
+  #newStep(spec: LegacySpec, name: string, cause?: LegacyStep): LegacyStep {
+    const own = this.#fork === undefined ? this.#body.intercept?.(spec, name) : undefined;
+    return new LegacyStep(own ?? spec, name, this, cause);
   }
 
   /** Whether added steps must end first: otherwise this record would overtake those that follow them. */
   #isEarly({ name, number, isAdded }: RecordedStep): boolean {
     if (isAdded === true || this.#isClosed) return false;
     // A step that a stop has cancelled can have its first record after that.
-    if (STOPS.has(name)) return [...this.trail.missed()].some(({ after }) => after < number);
-    const [first] = this.unplaced.size > 0 ? this.trail.missed() : [];
-    return first !== undefined && (first.firstNumber < number || first.after === this.#after);
-  }
-
-  #notice(names: Iterable<string>): void {
-    for (const name of names) {
-      const recorded = this.history.steps.get(name);
-      const step = this.open.get(name);
-      if (step !== undefined) this.#match(step, recorded);
-      else if (STOPS.has(name) && recorded !== undefined) this.#makeReady(recorded);
-      else this.trail.expect(name);
-    }
+    if (STOPS.has(name)) return [...this.cursor.missed()].some(({ after }) => after < number);
+    const [first] = this.unrecorded.size > 0 ? this.cursor.missed() : [];
+    return first !== undefined && (first.firstNumber < number || first.after === this.after);
   }
 
   /** @param earlier an open step with the name of a new one */
-  #replace(earlier: Step | undefined): void {
+  #replace(earlier: LegacyStep | undefined): void {
     if (earlier === undefined || earlier.name === this.#fork?.hidden) return;
     const { kind, name } = earlier.spec;
-    if (
-      VALUE_KINDS.has(kind) ||
-      isPost(kind) ||
-      (isWait(kind) && earlier.cancellation !== undefined)
-    )
+    if (isValue(kind) || isPost(kind) || (isWait(kind) && earlier.cancellation !== undefined))
       return;
     const hasLost =
-      earlier.loss !== undefined || (earlier.isInPlainRace && earlier.after !== this.#after);
+      earlier.loss !== undefined || (earlier.isInPlainRace && earlier.after !== this.after);
     if (isWait(kind) && hasLost) return this.cancel(earlier, "replaced");
     const advice = isWait(kind)
       ? 'await one promise in both places, or use ctx.race("name", { first: () => …, second: () => … }), which cancels its losers'
@@ -290,13 +249,12 @@ export class Replay {
     this.#refuse(`two steps named ${name} run at the same time; ${advice}`);
   }
 
-  #open(step: Step): Step {
+  #open(step: LegacyStep): LegacyStep {
     this.#newest = step;
     this.#openedCount += 1;
     this.#steps.set(step.promise, step);
-    this.open.set(step.name, step);
     if (step.isWork) this.#workCount += 1;
-    this.#match(step, this.history.steps.get(step.name));
+    this.enter(step);
     this.#moved();
     return step;
   }
@@ -307,19 +265,10 @@ export class Replay {
     this.onChange();
   }
 
-  #forget(step: Step): void {
-    this.#version += 1;
-    this.open.delete(step.name);
-    this.changed.delete(step);
-    this.unplaced.delete(step);
-    if (step.isWork) this.#workCount -= 1;
-  }
-
-  #deliver(step: Step, recorded: RecordedStep): void {
+  #deliver(step: LegacyStep, recorded: RecordedStep): void {
     const { state, number, isAdded = false } = recorded;
     const { cancellation } = step;
-    this.#forget(step);
-    if (!isAdded) [this.#after, this.#delivered] = [number, step];
+    if (!isAdded) [this.after, this.#delivered] = [number, step];
     step.isBypassed =
       this.#newest?.after !== step.after ||
       this.#openedCount > step.openedCount ||
@@ -328,7 +277,7 @@ export class Replay {
     const isDone =
       state === "succeeded" || state === "skipped" || (isAdded && state === "cancelled");
     if (isDone && (cancellation === undefined || (cancellation === "race" && step.loss !== "lost")))
-      return step.resolve(this.resultOf(step, recorded));
+      return step.resolve(resultOf(step.spec, recorded));
     const { fallback } = step.spec;
     if (cancellation === undefined && fallback && recorded.error?.code === "signal_timed_out")
       return step.resolve(trusted(fallback.value));
@@ -340,7 +289,7 @@ export class Replay {
     this.#rejectCancelled(step);
   }
 
-  #rejectCancelled(step: Step): void {
+  #rejectCancelled(step: LegacyStep): void {
     if (step.cancellation === "replaced") return void this.#replaced.push(step);
     const lost = `Step ${step.name} has lost its race. To use a branch afterwards, pass { keep: ["its key"] } to ctx.race.`;
     const reason = step.cancellation === "stop" ? this.#stopReason : lost;
@@ -357,7 +306,7 @@ export class Replay {
 
   #stop({ name, number, error }: RecordedStep): void {
     if (this.isStopped && name !== HALT) return;
-    [this.#after, this.#delivered, this.#refusalCount] = [number, undefined, 0];
+    [this.after, this.#delivered, this.#refusalCount] = [number, undefined, 0];
     this.#version += 1;
     this.#stopReason ??= error?.message ?? "Another branch of the function has failed.";
     this.#isStrict ||= name === HALT;
@@ -375,38 +324,7 @@ export class Replay {
       step.reject(this.failures.watch(new Cancelled(this.#stopReason)));
   }
 
-  #match(step: Step, recorded: RecordedStep | undefined): void {
-    const { kind, target = "" } = step.spec;
-    if (recorded === undefined || recorded.isAdded === true) this.unplaced.add(step);
-    else this.unplaced.delete(step);
-    if (recorded !== undefined) step.attached = undefined;
-    if (
-      recorded !== undefined &&
-      (recorded.kind !== kind || (recorded.target !== target && kind !== "failure"))
-    ) {
-      const was = `${recorded.kind} ${recorded.target}`.trim();
-      this.reject(
-        `Step ${step.name} is recorded as "${was}", but the code makes it "${`${kind} ${target}`.trim()}".`,
-      );
-    } else if (recorded === undefined || !isFinal(recorded)) this.changed.add(step);
-    else if (step.name !== this.#fork?.hidden) this.#makeReady(recorded);
-  }
-
-  #makeReady(recorded: RecordedStep): void {
-    let [low, high] = [0, this.#ready.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (rankOf(this.#ready[middle] ?? recorded) > rankOf(recorded)) low = middle + 1;
-      else high = middle;
-    }
-    this.#ready.splice(low, 0, recorded);
-  }
-
   #refuse(message: string): never {
     throw this.failures.misuse(new BatonError("invalid_argument", message));
   }
-}
-
-function rankOf({ number, isAdded }: RecordedStep): number {
-  return isAdded === true ? number - 2 ** 30 : number;
 }

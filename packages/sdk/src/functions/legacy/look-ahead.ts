@@ -1,15 +1,16 @@
 /** Asks what a function would do, by replaying a fork of it with results that are made up or left out. No step runs. */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import v8 from "node:v8";
 
-import type { Replay } from "./replay.ts";
-import type { Step } from "./step.ts";
-import { ignoringRejections } from "./unhandled-failures.ts";
+import type { LegacyReplay } from "./replay.ts";
+import type { LegacyStep } from "./step.ts";
+import { STRAY_MS } from "../check-function.ts";
+import { within } from "../waiter.ts";
 
 /** Steps in sequence whose results are made up. */
 const ROUNDS_MAX = 100;
-/** How long the code may await something that is no step, such as an import. */
-export const STRAY_MS = 5_000;
 /** Ends a loop over a made-up value, which would block the worker. */
 const READS_MAX = 10_000;
 
@@ -17,18 +18,18 @@ export interface Question {
   /** A step that never ends. */
   readonly hidden?: string;
   /** The open steps that end with `result` when no record is left to deliver. */
-  readonly assumed?: (fork: Replay) => readonly Step[];
+  readonly assumed?: (fork: LegacyReplay) => readonly LegacyStep[];
   readonly result?: unknown;
 }
 
 export interface Outlook {
-  readonly fork: Replay;
-  readonly assumed: readonly Step[];
+  readonly fork: LegacyReplay;
+  readonly assumed: readonly LegacyStep[];
 }
 
-export async function lookAhead(replay: Replay, question: Question): Promise<Outlook> {
+export async function lookAhead(replay: LegacyReplay, question: Question): Promise<Outlook> {
   const fork = replay.fork(question.hidden);
-  const assumed: Step[] = [];
+  const assumed: LegacyStep[] = [];
   let wake = (): void => undefined;
   fork.onChange = () => wake();
   await ignoringRejections(
@@ -44,7 +45,7 @@ export async function lookAhead(replay: Replay, question: Question): Promise<Out
         }
         if (steps.length > 0) round += 1;
         else if (fork.deliverNext(true)) continue;
-        else if (!isAdrift(fork) || !(await within(STRAY_MS, (done) => (wake = done)))) return;
+        else if (!awaitsOther(fork) || !(await within(STRAY_MS, (done) => (wake = done)))) return;
       }
     },
   );
@@ -52,31 +53,42 @@ export async function lookAhead(replay: Replay, question: Question): Promise<Out
 }
 
 /** What the function does if all its further steps succeed. */
-export function lookToEnd(replay: Replay): Promise<Outlook> {
+export function lookToEnd(replay: LegacyReplay): Promise<Outlook> {
   return lookAhead(replay, { assumed: ({ open }) => [...open.values()], result: anything() });
 }
 
 /** Whether the function would have ended in the same way if this step had never ended. */
-export async function endsWithout(replay: Replay, { name, isBypassed }: Step): Promise<boolean> {
+export async function endsWithout(
+  replay: LegacyReplay,
+  { name, isBypassed }: LegacyStep,
+): Promise<boolean> {
   const { fork } = await lookAhead(replay, { hidden: name });
-  return isDeepStrictEqual(fork.ending, replay.ending) && !(isBypassed && fork.trail.isBehind());
+  return (
+    isDeepStrictEqual(fork.ending, replay.ending) &&
+    !(isBypassed && fork.cursor.firstMissed !== undefined)
+  );
 }
 
 /** Whether a function awaits something that is no step, and nothing else. */
-export function isAdrift({ ending, open }: Replay): boolean {
+export function awaitsOther({ ending, open }: LegacyReplay): boolean {
   for (const { promise } of open.values()) if (promise.observerCount > 0) return false;
   return ending === undefined;
 }
 
-/** @returns whether `done` was called in time */
-export function within(ms: number, start: (done: () => void) => void): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(false), ms);
-    start(() => {
-      clearTimeout(timer);
-      resolve(true);
-    });
+const inFork = new AsyncLocalStorage<true>();
+const ignore = (): void => undefined;
+
+/** Code that gets made-up results can throw anywhere, so each of its promises gets a handler. Otherwise the application would hear of that. */
+async function ignoringRejections(start: () => void, drive: () => Promise<void>): Promise<void> {
+  let isHandling = false;
+  const stop = v8.promiseHooks.onInit((promise) => {
+    if (isHandling || inFork.getStore() !== true) return;
+    isHandling = true;
+    void Promise.prototype.then.call(promise, undefined, ignore);
+    isHandling = false;
   });
+  inFork.run(true, start);
+  await drive().finally(() => void stop());
 }
 
 /** A result that most code accepts: it is truthy, has every property and method, and no items. */

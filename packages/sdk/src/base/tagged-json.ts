@@ -1,9 +1,10 @@
 /** JSON for values with dates, bytes and URLs, such as `{ "$ai": "url", "value": "https://…" }`. Histories store this format. */
 import { types } from "node:util";
 
-import { trusted } from "../functions/step.ts";
+import { trusted } from "./trusted.ts";
 
 const TAG = "$ai";
+const TAGGED_TYPES = [Date, URL, Buffer, Uint8Array, ArrayBuffer];
 const READERS = new Map<unknown, (value: never) => unknown>([
   ["date", (text: string | null) => new Date(text ?? Number.NaN)],
   ["url", (text: string) => new URL(text)],
@@ -31,6 +32,21 @@ export function toTagged(value: unknown): unknown {
   if (Object.prototype.toString.call(value) !== "[object Object]") return value;
   const members = mapMembers(value, toTagged);
   return TAG in members ? tagged("object", members) : members;
+}
+
+/** @param path of the value @returns the first part that would not come back as it is, in words @throws RangeError it contains itself */
+export function untaggable(path: string, value: unknown): string | undefined {
+  if (typeof value === "function" || typeof value === "symbol")
+    return `${path} is a ${typeof value}`;
+  if (typeof value !== "object" || value === null) return undefined;
+  const type: unknown = Object.getPrototypeOf(value);
+  if (TAGGED_TYPES.some(({ prototype }) => prototype === type)) return undefined;
+  if (type !== null && type !== Object.prototype && type !== Array.prototype)
+    return `${path} is a ${value.constructor.name}`;
+  return Object.entries(value)
+    .values()
+    .map(([key, member]) => untaggable(`${path}.${key}`, member))
+    .find(Boolean);
 }
 
 export function fromTagged(json: unknown): unknown {

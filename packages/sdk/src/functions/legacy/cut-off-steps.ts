@@ -1,9 +1,12 @@
 /** A retry that discards the winner of a race must also discard what the race has cancelled, or that would win with an error. */
-import { isMarker } from "./fold-record.ts";
-import type { Replay } from "./replay.ts";
+import { isMarker } from "../core/fold-record.ts";
+import type { LegacyReplay } from "./replay.ts";
 
 /** @param causes the failed steps, which a retry discards like the undone ones and all their followers */
-export function cutOffSteps({ history, cutOff }: Replay, causes: readonly string[]): string[] {
+export function cutOffSteps(
+  { history, cutOff }: LegacyReplay,
+  causes: readonly string[],
+): string[] {
   if (cutOff.size === 0) return [];
   const names: string[] = [];
   const discarded = new Set<number>();

@@ -1,6 +1,6 @@
 /** A function's history as its worker knows it: always a prefix of what the server has. */
-import type { StepRecord } from "../gen/baton/v1/function.ts";
-import { FAILURE, foldRecord, isMarker } from "./fold-record.ts";
+import type { StepRecord } from "../../gen/baton/v1/function.ts";
+import { FAILURE, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
 
 /** A step as its records leave it: what it is comes from the first, and the rest from the last. */
 export interface RecordedStep extends StepRecord {
@@ -20,6 +20,8 @@ export class History {
   readonly resets = new Map<string, StepRecord>();
   /** Of the code that has made the records. Workers of earlier releases report none. */
   readonly codeVersions = new Set<string>();
+  /** The latest that a worker has recorded. */
+  rules: string | undefined;
   revision = 0;
   /** About what it takes in memory. */
   bytes = 0;
@@ -35,6 +37,7 @@ export class History {
     const before = this.steps.get(name);
     this.bytes += RECORD_BYTES + (record.output?.length ?? 0) + (record.error?.stack.length ?? 0);
     if (record.codeVersion !== undefined) this.codeVersions.add(record.codeVersion);
+    this.rules = record.rules ?? this.rules;
     if (!foldRecord(this, record, merged)) return;
     if (before?.state === "waiting") this.waitingCount -= 1;
     if (state === "waiting") this.waitingCount += 1;
@@ -45,6 +48,18 @@ export class History {
     }
     const { after } = before ?? record;
     if (name === FAILURE || !isMarker(name)) this.reactedTo = Math.max(this.reactedTo, after);
+  }
+
+  /** Whether a worker has recorded a step. */
+  get hasBegun(): boolean {
+    return this.rules !== undefined || this.reactedTo >= 0 || this.resets.size > 0;
+  }
+
+  /** Whether other code has made some of the records; undefined if they have no version. @param isOriginal this process has begun the run */
+  hasOtherCode(version: string | undefined, isOriginal: boolean): boolean | undefined {
+    if (version === undefined) return !isOriginal;
+    if (this.codeVersions.size === 0) return isOriginal ? false : undefined;
+    return this.codeVersions.size > 1 || !this.codeVersions.has(version);
   }
 
   /** How often a repair has told the step to repeat its effect. */
@@ -67,32 +82,19 @@ export class History {
 }
 
 function merged(record: StepRecord, before: RecordedStep | undefined): RecordedStep {
-  const { name, state, number, atMs, kind, durationMs, output, error, round, arrival } = record;
-  const { target, after, isUndoable, compensates, isAdded, dueMs, isKeyless } = before ?? record;
-  const isAnswer = state === "running" || record.waitsFor !== undefined;
+  const { target, after, isUndoable, compensates, isAdded, isKeyless } = before ?? record;
+  const isAnswer = record.state === "running" || record.waitsFor !== undefined;
   return {
-    name,
-    state,
-    number,
-    atMs,
-    kind,
-    durationMs,
-    output,
-    error,
-    round,
-    arrival,
-    target,
-    after,
-    isUndoable,
-    compensates,
-    isAdded,
-    dueMs,
-    isKeyless,
+    ...record,
+    ...{ target, after, isUndoable, compensates, isAdded, isKeyless },
+    isUndoneByKey: record.isUndoneByKey ?? before?.isUndoneByKey,
+    isIdempotent: record.isIdempotent ?? before?.isIdempotent,
+    dueMs: before?.dueMs ?? record.dueMs,
     waitsFor: record.waitsFor ?? before?.waitsFor,
     losses: (before?.losses ?? 0) + Number(isAnswer && before?.state === "running"),
     firstNumber: before?.firstNumber ?? record.number,
     attempts: Math.max(record.attempts, before?.attempts ?? 0),
-    isInDoubt: record.isInDoubt ?? before?.isInDoubt,
+    isInDoubt: foldDoubt(record, before),
     failures: (before?.failures ?? 0) + (record.error === undefined ? 0 : 1),
   };
 }

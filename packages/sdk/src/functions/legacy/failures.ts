@@ -1,18 +1,12 @@
 /** The errors that a replay has given to its function, and those that fail it although it has not thrown. */
-import { wireError } from "../worker/job-error.ts";
-import type { RecordedStep } from "./history.ts";
-import { StepFailed } from "./step-failed.ts";
-import type { Step } from "./step.ts";
-import { causesOf, watchRejections } from "./unhandled-failures.ts";
-
-/** Of runs that have ended with unfinished compensations. */
-export const LEFTOVER_CODES: ReadonlySet<string> = new Set([
-  "compensation_failed",
-  "child_compensation_failed",
-]);
+import { LEFTOVER_CODES } from "../core/failure.ts";
+import type { RecordedStep } from "../core/history.ts";
+import { errorOf, StepFailed, stepsBehind } from "../step-failed.ts";
+import { watchRejections } from "../unhandled-rejections.ts";
+import type { LegacyStep } from "./step.ts";
 
 export class Failures {
-  readonly #delivered: { readonly step: Step; readonly error: StepFailed }[] = [];
+  readonly #delivered: { readonly step: LegacyStep; readonly error: StepFailed }[] = [];
   /** Promises of the function that have rejected with the error of a step, and that nothing awaits. */
   readonly #unhandled = new Map<Promise<unknown>, unknown>();
   #leftover: StepFailed | undefined;
@@ -21,6 +15,10 @@ export class Failures {
   /** The failure of a child run that was cancelled and could not undo its steps. The function has only seen `Cancelled`. */
   get leftover(): StepFailed | undefined {
     return this.#leftover;
+  }
+
+  get isMisused(): boolean {
+    return this.#misuse !== undefined;
   }
 
   get hidden(): unknown {
@@ -33,11 +31,8 @@ export class Failures {
   }
 
   /** The error with which a step rejects. */
-  of(step: Step, { error: given, kind, isKeyless = false }: RecordedStep): StepFailed {
-    // A replay must see the code that the function has seen, also with a worker of schema 0121.
-    const isCodeFinal = kind === "step" || isKeyless;
-    const recorded = given ?? wireError("cancelled", "It was cancelled.");
-    const error = new StepFailed(step.name, recorded, isCodeFinal);
+  of(step: LegacyStep, recorded: RecordedStep): StepFailed {
+    const error = errorOf(recorded);
     this.#delivered.push({ step, error });
     return this.watch(error);
   }
@@ -55,12 +50,6 @@ export class Failures {
 
   /** Keeps an error that the function does not handle from ending the process. */
   watch<Thrown extends Error>(error: Thrown): Thrown {
-    watchRejections(error, this.#unhandled);
-    return error;
+    return watchRejections(error, this.#unhandled);
   }
-}
-
-/** The steps whose failures have caused an error. */
-export function stepsBehind(thrown: unknown): readonly string[] {
-  return causesOf(thrown).flatMap((error) => (error instanceof StepFailed ? error.step : []));
 }

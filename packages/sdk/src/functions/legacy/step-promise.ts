@@ -20,13 +20,18 @@ export class StepPromise extends Promise<never> {
 
   /**
    * Calls back when `Promise.race` or `Promise.any` takes it. They read its `constructor`, and only the stack tells them from an
-   * `await`. With stacks of another format, a wait that is left behind is reported in place of being replaced.
+   * `await`. The application may format stacks in its own way, so this reads the frames.
    */
   onRace(notice: () => void): void {
     const get = (): unknown => {
       const { stackTraceLimit } = Error;
+      const format: unknown = Reflect.get(Error, "prepareStackTrace");
       Reflect.set(Error, "stackTraceLimit", 3);
+      Reflect.set(Error, "prepareStackTrace", (_error: Error, frames: unknown[]) =>
+        frames.join("\n"),
+      );
       const { stack } = new Error();
+      Reflect.set(Error, "prepareStackTrace", format);
       Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
       if (/\.(race|any) \(<anonymous>\)/.test(String(stack))) notice();
       return StepPromise;

@@ -1,4 +1,4 @@
-/** How far a replay has come in its history: the names that it has given, the markers that it has set, and what it has not reached. */
+/** The replay cursor, which tells how far a replay has come in its history: the names that it has given, the markers that it has set, and what it has not reached. */
 import { isMarker } from "./fold-record.ts";
 import type { History, RecordedStep } from "./history.ts";
 
@@ -9,7 +9,9 @@ export interface Changes {
   readonly removed: readonly string[];
 }
 
-export class Trail {
+export type Marker = readonly [name: string, value: unknown];
+
+export class Cursor {
   readonly #history: History;
   readonly #renamed: readonly (readonly [string, string])[];
   readonly #removed: readonly string[];
@@ -18,10 +20,10 @@ export class Trail {
   /** Candidates for `missed`, in the order of their first records. */
   readonly #ahead = new Set<string>();
   readonly #markers: Map<string, boolean>;
-  #unsent: (readonly [name: string, value: boolean])[] = [];
+  readonly #unsent: Marker[] = [];
 
   /** @param original of a replay that is repeated */
-  constructor(history: History, { renamed, removed }: Changes, original?: Trail) {
+  constructor(history: History, { renamed, removed }: Changes, original?: Cursor) {
     this.#history = history;
     this.#renamed = Object.entries(renamed);
     this.#removed = removed;
@@ -45,8 +47,8 @@ export class Trail {
     }
   }
 
-  isBehind(): boolean {
-    return this.#ahead.size > 0 && this.missed().next().done !== true;
+  get firstMissed(): RecordedStep | undefined {
+    return this.#ahead.size > 0 ? this.missed().next().value : undefined;
   }
 
   isRemoved(name: string): boolean {
@@ -90,14 +92,10 @@ export class Trail {
     for (const [, name] of this.#renamed) this.mark(`(renamed) ${name}`);
   }
 
-  /** Accepts that the code no longer has a step. */
-  retire(name: string): void {
-    this.mark(`(removed) ${name}`);
-  }
-
-  /** @param after the latest delivered record */
-  isPatched(name: string, after: number): boolean {
+  /** @param after the latest delivered record @param isPast the run is known to have gone on from here */
+  isPatched(name: string, after: number, isPast = false): boolean {
     const wasHere = (): boolean =>
+      isPast ||
       this.unused.some((step) => step.after >= after) ||
       [...this.#history.resets.values()].some((one) => one.isInDoubt && !this.hasReached(one.name));
     return this.marker(`(patch) ${name}`) ?? this.mark(`(patch) ${name}`, !wasHere());
@@ -108,14 +106,15 @@ export class Trail {
     return recorded === undefined ? this.#markers.get(name) : String(recorded.output) !== "false";
   }
 
-  mark(name: string, value = true): boolean {
-    if (this.marker(name) === undefined) this.#unsent.push([name, value]);
+  /** @param output of its record */
+  mark(name: string, value = true, output: unknown = value): boolean {
+    if (this.marker(name) === undefined) this.#unsent.push([name, output]);
     this.#markers.set(name, value);
     return value;
   }
 
   /** Markers that must be committed before any further step starts. */
-  takeMarkers(): readonly (readonly [name: string, value: boolean])[] {
+  takeMarkers(): readonly Marker[] {
     return this.#unsent.splice(0);
   }
 

@@ -1,10 +1,11 @@
-/** Decides whether changed code may go on with a run. The section "Deployments" of docs/function-reference.md has the rules. */
-import { messageOf } from "../worker/job-error.ts";
-import { isFinal } from "./fold-record.ts";
-import type { RecordedStep } from "./history.ts";
+/** Decides whether changed code may go on with a run. docs/older-functions.md has the rules. */
+import { messageOf } from "../../worker/job-error.ts";
+import { isFinal } from "../core/fold-record.ts";
+import type { RecordedStep } from "../core/history.ts";
 import { anything, lookAhead, lookToEnd, type Outlook } from "./look-ahead.ts";
-import type { Replay } from "./replay.ts";
-import { isAction, isWait, type Step } from "./step.ts";
+import type { LegacyReplay } from "./replay.ts";
+import { isAction, isWait } from "../core/step.ts";
+import { type LegacyStep } from "./step.ts";
 
 export type Verdict =
   | { readonly kind: "mismatch"; readonly reason: string }
@@ -17,39 +18,65 @@ export type Verdict =
       readonly removed: readonly string[];
     };
 
+/** A marker, before the name of a step. */
+export const THREW_AFTER = "(threw after) ";
 const PATCH = 'Keep the old path for such runs with if (ctx.patched("name")).';
 
 /** For a replay that has missed recorded steps. @param isStopped added steps need not run */
-export async function reviewCode(replay: Replay, isStopped: boolean): Promise<Verdict> {
+export async function reviewCode(replay: LegacyReplay, isStopped: boolean): Promise<Verdict> {
   const withResult = async (result: unknown): Promise<Verdict> => {
     const canSkip = result === undefined;
-    const isHarmless = (step: Step): boolean =>
+    const isHarmless = (step: LegacyStep): boolean =>
       isWait(step.spec.kind) ? isStopped && canSkip : !mayBeRenumbered(replay, step);
-    const assumed = (fork: Replay): readonly Step[] => blockers(fork).filter(isHarmless);
+    const assumed = (fork: LegacyReplay): readonly LegacyStep[] =>
+      blockers(fork).filter(isHarmless);
     return verdictOf(await lookAhead(replay, { assumed, result }), canSkip);
   };
   const plain = await withResult(undefined);
-  return plain.kind === "fits" || replay.unplaced.size === 0 ? plain : withResult(anything());
+  const verdict =
+    plain.kind === "fits" || replay.unrecorded.size === 0 ? plain : await withResult(anything());
+  const [added] = verdict.kind === "fits" && !(isStopped && verdict.canSkip) ? verdict.added : [];
+  const reaction =
+    added === undefined || replay.history.steps.has(added) ? undefined : reactionToError(replay);
+  if (reaction === undefined) return verdict;
+  const reason = `The code starts ${added} before the recorded step ${reaction}, which has reacted to an error. ${PATCH}`;
+  return { kind: "mismatch", reason };
+}
+
+/** A missed step that has followed a failed step, or after which the code has thrown. It closes the past. */
+function reactionToError({ history, cursor }: LegacyReplay): string | undefined {
+  const failed = new Set(
+    history.steps
+      .values()
+      .filter(({ state }) => state === "failed")
+      .map(({ number }) => number),
+  );
+  return cursor
+    .missed()
+    .find(
+      ({ name, kind, after }) =>
+        (isAction(kind) && failed.has(after)) || cursor.marker(`${THREW_AFTER}${name}`),
+    )?.name;
 }
 
 /** Whether a step may be a recorded one, with a new step of the same name before it. */
-function mayBeRenumbered({ history }: Replay, { spec }: Step): boolean {
+function mayBeRenumbered({ history }: LegacyReplay, { spec }: LegacyStep): boolean {
   const first = history.steps.get(spec.name);
   return first !== undefined && first.isAdded !== true;
 }
 
 /** The new steps that stand where missed ones began; after a reordering, all in the run's past. */
-function blockers({ trail, unplaced, history }: Replay): readonly Step[] {
+function blockers({ cursor, unrecorded, history }: LegacyReplay): readonly LegacyStep[] {
   const places = new Set(
-    [...trail.missed()].flatMap(({ after, isAdded }) => (isAdded ? [] : after)),
+    [...cursor.missed()].flatMap(({ after, isAdded }) => (isAdded ? [] : after)),
   );
-  const past = [...unplaced].filter(({ after }) => places.size > 0 && after <= history.reactedTo);
+  const past = [...unrecorded].filter(({ after }) => places.size > 0 && after <= history.reactedTo);
   const inPlace = past.filter(({ after }) => places.has(after));
   return inPlace.length > 0 ? inPlace : past;
 }
 
 function verdictOf({ fork, assumed }: Outlook, canSkip: boolean): Verdict {
-  const missed = [...fork.trail.missed()];
+  const missed = [...fork.cursor.missed()];
   const reason = fork.mismatch ?? objectionTo(fork, missed, assumed);
   if (reason !== undefined) return { kind: "mismatch", reason };
   const added = new Set(assumed.map(({ name }) => name));
@@ -57,14 +84,20 @@ function verdictOf({ fork, assumed }: Outlook, canSkip: boolean): Verdict {
 }
 
 function objectionTo(
-  fork: Replay,
+  fork: LegacyReplay,
   missed: readonly RecordedStep[],
-  assumed: readonly Step[],
+  assumed: readonly LegacyStep[],
 ): string | undefined {
   const [blocker] = blockers(fork);
   const added = [...assumed, blocker].find((step) => step && isAction(step.spec.kind));
   const worked = missed.find(({ kind, isAdded }) => isAction(kind) && isAdded !== true);
-  if (added !== undefined && worked !== undefined) return mayRepeat(added.name, worked.name);
+  if (added !== undefined && worked !== undefined) {
+    // Its made-up result may have led the code away from the recorded steps.
+    const isUnknown = fork.ending?.kind === "threw" && assumed.includes(added);
+    return isUnknown
+      ? `The code starts ${added.name} before the recorded step ${worked.name}, and its path depends on the result. ${PATCH} If it only has a new name, declare that in renamed.`
+      : mayRepeat(added.name, worked.name);
+  }
   const passed = passedSteps(fork, missed);
   const { name } = missed.find((step) => !passed.has(step)) ?? {};
   const { kind, value } = fork.ending ?? {};
@@ -85,11 +118,11 @@ function objectionTo(
 
 /** The missed steps that have ended, and beyond which the code has come: it has reached one that began with or after them. */
 function passedSteps(
-  { history, trail }: Replay,
+  { history, cursor }: LegacyReplay,
   missed: readonly RecordedStep[],
 ): Set<RecordedStep> {
   const reached = [...history.steps.values()].filter(
-    ({ name, isAdded }) => trail.hasReached(name) && isAdded !== true,
+    ({ name, isAdded }) => cursor.hasReached(name) && isAdded !== true,
   );
   const places = new Set(reached.map(({ after }) => after));
   const passed = new Set<RecordedStep>();
@@ -107,24 +140,19 @@ function mayRepeat(added: string, worked: string): string {
 }
 
 /** After a retry: objects to a new step in the place of one whose effect may stay, unless the code comes back to that one. */
-export async function reviewRetry(replay: Replay): Promise<string | undefined> {
-  const { history, trail } = replay;
+export async function reviewRetry(replay: LegacyReplay): Promise<string | undefined> {
+  const { history, cursor } = replay;
   const added = new Map<string, string>();
-  for (const { name, spec, lineage } of replay.unplaced) {
+  for (const { name, spec, lineage } of replay.unrecorded) {
     const { name: place = "(start)" } = lineage.cause ?? {};
     const isAsBefore = (history.steps.get(place)?.state ?? "succeeded") === "succeeded";
     if (isAsBefore && isAction(spec.kind) && !history.resets.has(name)) added.set(place, name);
   }
   const missing = [...(added.size > 0 ? history.resets.values() : [])].filter(
-    ({ name, target }) => added.has(target) && !trail.hasReached(name) && !trail.isRemoved(name),
+    ({ name, target }) => added.has(target) && !cursor.hasReached(name) && !cursor.isRemoved(name),
   );
   if (missing.length === 0) return undefined;
   const { fork } = await lookToEnd(replay);
-  const lost = missing.find(({ name }) => !fork.trail.hasReached(name));
+  const lost = missing.find(({ name }) => !fork.cursor.hasReached(name));
   return lost && mayRepeat(added.get(lost.target) ?? "", lost.name);
-}
-
-/** Whether an error is one that code throws by mistake, as on a result of an older shape. */
-export function isBug(error: unknown): boolean {
-  return [TypeError, ReferenceError, RangeError, SyntaxError].some((one) => error instanceof one);
 }

@@ -1,9 +1,10 @@
 /** Tells clean-up from a swallowed stop, in a function that is not strict and so declares neither. */
-import { Cancelled } from "../jobs/control-errors.ts";
+import { Cancelled } from "../../jobs/control-errors.ts";
 import { lookToEnd } from "./look-ahead.ts";
-import type { Replay } from "./replay.ts";
-import { isWait, type Step } from "./step.ts";
-import { causesOf } from "./unhandled-failures.ts";
+import type { LegacyReplay } from "./replay.ts";
+import { isWait } from "../core/step.ts";
+import { type LegacyStep } from "./step.ts";
+import { causesOf } from "../step-failed.ts";
 
 export const STRICT_ADVICE =
   "Set strict: true in workflow(), so that only steps inside ctx.cleanup start after a stop.";
@@ -16,7 +17,7 @@ export function isStopError(thrown: unknown): boolean {
 }
 
 /** @returns the steps that a stopped function runs on its way out; undefined if it is not on its way out */
-export async function cleanUpOf(replay: Replay): Promise<readonly Step[] | undefined> {
+export async function cleanUpOf(replay: LegacyReplay): Promise<readonly LegacyStep[] | undefined> {
   const { fork, assumed } = await lookToEnd(replay);
   const { kind, value } = fork.ending ?? {};
   const waits = assumed.filter(
@@ -24,6 +25,6 @@ export async function cleanUpOf(replay: Replay): Promise<readonly Step[] | undef
   );
   const isLeaving =
     replay.ending !== undefined || (kind === "threw" && (isStopError(value) || waits.length === 0));
-  const isLong = ({ spec }: Step): boolean => (spec.forMs ?? Infinity) > SLEEP_MS_MAX;
+  const isLong = ({ spec }: LegacyStep): boolean => (spec.forMs ?? Infinity) > SLEEP_MS_MAX;
   return isLeaving && fork.open.size === 0 && !waits.some(isLong) ? assumed : undefined;
 }

@@ -1,0 +1,109 @@
+/** The past of a run is closed: finds code that departs from its history, and says how to mend that. */
+import type { Failure } from "./failure.ts";
+import type { RecordedStep } from "./history.ts";
+import type { Replay } from "./replay.ts";
+import { isAction, type Step } from "./step.ts";
+
+/** The reason of a pause has at most 1,000 characters. */
+const ROWS_MAX = 3;
+const NAME_CHARACTERS_MAX = 40;
+
+export class ClosedPast {
+  readonly #replay: Replay;
+  /** The latest turn in which the code has created a recorded step. */
+  #closedTurn = 0;
+  #closing: string | undefined;
+  /** By turn, the step whose record it has delivered. Only those of unrecorded steps are kept. */
+  readonly #places = new WeakMap<Step, string>();
+
+  constructor(replay: Replay) {
+    this.#replay = replay;
+  }
+
+  /** @param place the step whose end has made the code create it */
+  created(step: Step, place: string): void {
+    const { history } = this.#replay;
+    const recorded = history.steps.get(step.name);
+    if (recorded === undefined) this.#places.set(step, place);
+    else if (history.isCertain(recorded) && step.turn > this.#closedTurn)
+      [this.#closedTurn, this.#closing] = [step.turn, step.name];
+  }
+
+  /**
+   * Call it when no record is left to deliver.
+   *
+   * @param ending what the code has done in place of waiting @returns why the run must pause
+   */
+  departure(ending: Failure | "returned" | undefined, isCodeChanged: boolean): string | undefined {
+    const { cursor, history, unrecorded } = this.#replay;
+    const isBehind = cursor.firstMissed !== undefined;
+    const [oldest] = unrecorded;
+    const mayIntrude = history.resets.size > 0 || (oldest?.turn ?? Infinity) < this.#closedTurn;
+    if (!isBehind && !mayIntrude) return undefined;
+    const added = [...unrecorded].filter(
+      ({ name, cancellation }) => cancellation === undefined && !history.resets.has(name),
+    );
+    if (isBehind) return explain([...cursor.missed().take(ROWS_MAX)], added, ending);
+    const early = added.find((step) => step.turn < this.#closedTurn && !this.#replaces(step));
+    const closing = history.steps.get(this.#closing ?? "");
+    if (early !== undefined && closing !== undefined) return explain([closing], [early], "passed");
+    for (const step of added) {
+      const replaced = isAction(step.spec.kind) && this.#displacedBy(step, isCodeChanged);
+      if (replaced) return explain([replaced], [step], undefined);
+    }
+    return undefined;
+  }
+
+  /** Whether it stands where a step began that is declared as removed, and so may follow that one. */
+  #replaces({ after }: Step): boolean {
+    const { cursor } = this.#replay;
+    return cursor.unused.some((one) => one.after === after && cursor.isRemoved(one.name));
+  }
+
+  /** After a repair: a step whose effect may stay, and in whose place the code starts this one. Other results can lead the same code there. */
+  #displacedBy(
+    step: Step,
+    isCodeChanged: boolean,
+  ): Pick<RecordedStep, "name" | "kind"> | undefined {
+    const { cursor, history } = this.#replay;
+    const place = this.#places.get(step) ?? "";
+    if (history.resets.size === 0 || (history.resets.has(place) && !isCodeChanged))
+      return undefined;
+    return [
+      ...history.resets.values().filter(({ target }) => target === place),
+      ...history.steps.values().filter(({ after, kind }) => after === step.after && isAction(kind)),
+    ].find(({ name }) => !cursor.hasReached(name) && !cursor.isRemoved(name) && name[0] !== "(");
+  }
+}
+
+function explain(
+  recorded: readonly Pick<RecordedStep, "name" | "kind">[],
+  added: readonly Step[],
+  ending: Failure | "returned" | "passed" | undefined,
+): string {
+  const { name: old = "", kind } = recorded[0] ?? {};
+  const [step] = added;
+  const instead =
+    typeof ending === "object" ? `(throws: ${ending.message.slice(0, 150)})` : "(returns)";
+  const code = added.slice(0, ROWS_MAX).map(({ name }) => name.slice(0, NAME_CHARACTERS_MAX));
+  if (ending !== "passed" && code.length === 0) code.push(ending ? instead : "(leaves it out)");
+  const left = ["recorded", ...recorded.map(({ name }) => name.slice(0, NAME_CHARACTERS_MAX))];
+  const right = ["new code", ...code];
+  const width = Math.max(...left.map(({ length }) => length));
+  const rows = Array.from({ length: Math.max(left.length, right.length) }, (_, row) =>
+    `  ${(left[row] ?? "").padEnd(width)} | ${right[row] ?? ""}`.trimEnd(),
+  );
+  const [was, is] = [old, step?.name ?? "change"].map((name) =>
+    JSON.stringify(name.replace(/~\d+$/, "")),
+  );
+  const isRenamable = step?.spec.kind === kind && kind !== "signal" && was !== is;
+  const mends = [
+    `Roll back, or let older runs keep their path: if (ctx.patched(${is})) { new code } else { old code }`,
+    ...(isRenamable && ending !== "passed"
+      ? [`Only if the code no longer has ${was}, and ${is} is that step: renamed: {${was}: ${is}}`]
+      : []),
+    ...(step === undefined ? [`If ${was} was dropped on purpose: removed: [${was}]`] : []),
+  ];
+  const what = step === undefined ? "does not reach" : `starts ${step.name} before`;
+  return [`The code ${what} the recorded step ${old}.`, ...rows, ...mends].join("\n");
+}

@@ -1,0 +1,44 @@
+/** Why a function fails, as data. */
+import { controlOf, Fatal } from "../../jobs/control-errors.ts";
+import { toWireError } from "../../worker/job-error.ts";
+import { causesOf, StepFailed, stepsBehind } from "../step-failed.ts";
+
+export interface Failure {
+  readonly code: string;
+  readonly message: string;
+  readonly stack: string;
+  /** The steps whose failures have caused it. */
+  readonly causes: readonly string[];
+  /** `bug`: a mistake in the code. `stop`: the code has only passed a cancellation on. `doubt`: correct code can cause it, too. */
+  readonly kind: "error" | "bug" | "stop" | "doubt";
+}
+
+/** Of runs that have ended with unfinished compensations. */
+export const LEFTOVER_CODES: ReadonlySet<string> = new Set([
+  "compensation_failed",
+  "child_compensation_failed",
+]);
+
+const BUGS = [TypeError, ReferenceError, RangeError, SyntaxError];
+
+export function failureOf(thrown: unknown): Failure {
+  const control = controlOf(thrown);
+  const error = toWireError(thrown, control?.kind === "fatal" ? control.code : undefined);
+  const code = thrown instanceof StepFailed ? thrown.code : error.code;
+  const isStop = causesOf(thrown).some((one) => controlOf(one)?.kind === "cancelled");
+  return {
+    ...error,
+    code: LEFTOVER_CODES.has(code) ? "child_compensation_failed" : code,
+    causes: stepsBehind(thrown),
+    kind: isStop ? "stop" : BUGS.some((one) => thrown instanceof one) ? "bug" : "error",
+  };
+}
+
+/** A replay would throw the same again, so the job gets no further attempt. */
+export function fatalOf({ code, message, stack }: Omit<Failure, "causes" | "kind">): Fatal {
+  return Object.assign(new Fatal(message, { code }), { stack });
+}
+
+export function misuse(message: string, kind: Failure["kind"] = "bug"): Failure {
+  return { code: "invalid_argument", message, stack: "", causes: [], kind };
+}

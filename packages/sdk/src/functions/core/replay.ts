@@ -1,0 +1,133 @@
+/**
+ * The open steps of a function, and the order in which their records are delivered.
+ *
+ * A step settles only through a committed record, live and in replay alike. Records are delivered one at a time, always the earliest
+ * one that an open step has, and the function runs until it waits again before the next one. So concurrent branches interleave in
+ * every replay as they did the first time.
+ */
+import type { StepRecord } from "../../gen/baton/v1/function.ts";
+import { Cursor, type Changes } from "./cursor.ts";
+import { HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
+import type { History, RecordedStep } from "./history.ts";
+import type { Step } from "./step.ts";
+
+export const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
+
+export class Replay<Own extends Step = Step> {
+  readonly history: History;
+  readonly cursor: Cursor;
+  /** Steps that the function has created, and whose results are not delivered. */
+  readonly open = new Map<string, Own>();
+  /** Open steps that may have to be started or cancelled. */
+  readonly changed = new Set<Own>();
+  /** Open steps that have no record, the oldest first. */
+  readonly unrecorded = new Set<Own>();
+  after = 0;
+  turn = 0;
+  /** Why the code does not fit the history. */
+  mismatch: string | undefined;
+  /** Final records of open steps, and stops; the earliest is last. */
+  readonly #ready: RecordedStep[] = [];
+
+  /** @param original the cursor of a replay that is repeated */
+  constructor(history: History, changes: Changes, original?: Cursor) {
+    this.history = history;
+    this.cursor = new Cursor(history, changes, original);
+    this.#notice(history.steps.keys());
+  }
+
+  /** Whether the function has been here before. */
+  get isReplaying(): boolean {
+    return this.after <= this.history.reactedTo;
+  }
+
+  /** The next record to deliver. A stop that finds no step would reach no branch of the function. */
+  get upcoming(): RecordedStep | undefined {
+    const ready = this.#ready;
+    // A page can end between a stop and the repair that has discarded it.
+    while (ready.length > 0 && this.history.steps.get(ready.at(-1)?.name ?? "") !== ready.at(-1))
+      ready.pop();
+    return this.open.size === 0 ? undefined : ready.at(-1);
+  }
+
+  add(records: readonly StepRecord[]): void {
+    const names = new Set<string>();
+    for (const record of records) {
+      if (record.state === "reset") names.delete(record.name);
+      else if (!isFinal(this.history.steps.get(record.name))) names.add(record.name);
+      this.history.add(record);
+    }
+    this.#notice(names);
+  }
+
+  enter(step: Own): void {
+    this.open.set(step.name, step);
+    this.match(step, this.history.steps.get(step.name));
+  }
+
+  /** Takes the upcoming record. @returns its step; undefined for a stop */
+  take(): Own | undefined {
+    const step = this.open.get(this.#ready.pop()?.name ?? "");
+    if (step !== undefined) this.forget(step);
+    return step;
+  }
+
+  forget(step: Own): void {
+    step.move("deliver");
+    this.open.delete(step.name);
+    this.changed.delete(step);
+    this.unrecorded.delete(step);
+  }
+
+  /** Abandons the open steps. */
+  close(): void {
+    for (const steps of [this.open, this.changed, this.unrecorded]) steps.clear();
+    this.#ready.length = 0;
+  }
+
+  reject(mismatch: string): undefined {
+    this.mismatch ??= mismatch;
+  }
+
+  /** Lets an open step follow its records. */
+  protected match(step: Own, recorded: RecordedStep | undefined): void {
+    if (recorded === undefined) return void [this.unrecorded.add(step), this.changed.add(step)];
+    this.unrecorded.delete(step);
+    const [was, is] = [recorded, step.spec].map(({ kind, target = "" }) =>
+      kind === "failure" ? kind : `${kind} ${target}`.trim(),
+    );
+    if (was !== is)
+      return this.reject(
+        `Step ${step.name} is recorded as "${was}", but the code makes it "${is}".`,
+      );
+    if (recorded.state !== "due") step.attached = undefined;
+    step.move(isFinal(recorded) ? "end" : recorded.state === "waiting" ? "wait" : "resume");
+    if (isFinal(recorded)) this.makeReady(recorded);
+    else this.changed.add(step);
+  }
+
+  protected makeReady(recorded: RecordedStep): void {
+    const rank = this.rankOf(recorded);
+    let [low, high] = [0, this.#ready.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.rankOf(this.#ready[middle] ?? recorded) > rank) low = middle + 1;
+      else high = middle;
+    }
+    this.#ready.splice(low, 0, recorded);
+  }
+
+  protected rankOf({ number }: RecordedStep): number {
+    return number;
+  }
+
+  #notice(names: Iterable<string>): void {
+    for (const name of names) {
+      const recorded = this.history.steps.get(name);
+      const step = this.open.get(name);
+      if (step !== undefined) this.match(step, recorded);
+      else if (STOPS.has(name) && recorded !== undefined) this.makeReady(recorded);
+      else this.cursor.expect(name);
+    }
+  }
+}

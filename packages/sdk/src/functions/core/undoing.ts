@@ -1,0 +1,106 @@
+/** What follows the code of a function: the record of its failure, and the compensations that the server plans. */
+import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
+import type { Failure } from "./failure.ts";
+import { FAILURE, STOP } from "./fold-record.ts";
+import type { RecordedStep } from "./history.ts";
+import type { Replay } from "./replay.ts";
+import { posting, type Step, type StepSpec } from "./step.ts";
+
+/** The result of the job that has run a function, see docs/protocol.md; or the error of that job. */
+export type FunctionEnd =
+  | {
+      readonly kind: "returned" | "continued";
+      readonly value: unknown;
+      /** The waits whose signals go back to the buffer. */
+      readonly unread?: readonly string[] | undefined;
+      /** The signals of other waits may be unread too, and the server reports the messages among them. */
+      readonly isUnsure?: true | undefined;
+      readonly isUnsettled?: true | undefined;
+      readonly warning?: string | undefined;
+    }
+  | { readonly kind: "mismatch"; readonly value: string }
+  | { readonly kind: "stopped"; readonly warning?: string | undefined }
+  | { readonly kind: "failed"; readonly error: Pick<Failure, "code" | "message" | "stack"> };
+
+/** All but `plan` ask for a step of the runtime, which `replay.enter` gets. */
+export type UndoCommand<Own> =
+  | { readonly kind: "plan"; readonly request: PlanRequest }
+  | { readonly kind: "record"; readonly spec: StepSpec }
+  | { readonly kind: "recover"; readonly step: Own }
+  /** @param result absent: the step is undone by its key */
+  | { readonly kind: "compensate"; readonly step: Own; readonly result: RecordedStep | undefined };
+
+interface Closing {
+  readonly end: FunctionEnd;
+  /** Absent: nothing is to be undone. */
+  readonly request: PlanRequest | undefined;
+  readonly failure: { readonly target: string; readonly summary: object } | undefined;
+}
+
+export class Undoing<Own extends Step> {
+  end: FunctionEnd | undefined;
+  readonly #replay: Replay<Own>;
+  readonly #undoable: ReadonlyMap<string, Own>;
+  readonly #closing: Closing;
+  #failure: Closing["failure"];
+  #plan: PlannedUndo[] | undefined;
+  /** The first compensation that has failed. It does not stop the others. */
+  #problem: RecordedStep | undefined;
+
+  constructor(replay: Replay<Own>, undoable: ReadonlyMap<string, Own>, closing: Closing) {
+    [this.#replay, this.#undoable, this.#closing] = [replay, undoable, closing];
+    this.#failure = closing.failure;
+    if (closing.request === undefined || undoable.size === 0) this.#plan = [];
+  }
+
+  planned(plan: readonly PlannedUndo[]): void {
+    this.#plan = plan.toReversed();
+  }
+
+  next(): UndoCommand<Own> | undefined {
+    const replay = this.#replay;
+    for (let ended = replay.upcoming; ended !== undefined; ended = replay.upcoming) {
+      replay.take();
+      if (ended.name.endsWith(".compensate") && ended.state === "failed") this.#problem ??= ended;
+    }
+    if (replay.open.size > 0) return undefined;
+    if (this.#failure !== undefined) {
+      const { target, summary } = this.#failure;
+      this.#failure = undefined;
+      const work = posting(JSON.stringify(summary));
+      return { kind: "record", spec: { name: FAILURE, kind: "failure", target, work } };
+    }
+    if (this.#plan === undefined)
+      return { kind: "plan", request: this.#closing.request ?? { isKept: true } };
+    for (let next = this.#plan.pop(); next !== undefined; next = this.#plan.pop()) {
+      const step = this.#undoable.get(next.step);
+      if (step === undefined) continue;
+      if (next.isRecovery) return { kind: "recover", step };
+      if (step.spec.undo?.by === "key") return { kind: "compensate", step, result: undefined };
+      const result = [step.name, `${step.name}.recover`]
+        .map((name) => replay.history.steps.get(name))
+        .find((one) => one?.state === "succeeded");
+      if (result !== undefined) return { kind: "compensate", step, result };
+    }
+    this.end = this.#finalEnd();
+    return undefined;
+  }
+
+  #finalEnd(): FunctionEnd {
+    const { end, request } = this.#closing;
+    const { undo, isKept = true } = request ?? {};
+    if (undo !== undefined && !this.#undoable.has(undo))
+      return {
+        kind: "stopped",
+        warning: `Cannot undo ${undo}: the code does not reach that step.`,
+      };
+    if (this.#problem === undefined || isKept || undo !== undefined) return end;
+    const { name, error } = this.#problem;
+    const cause = end.kind === "failed" ? end.error : this.#replay.history.steps.get(STOP)?.error;
+    const message = `Step ${name} failed: ${error?.message} The run ended because: ${cause?.message}`;
+    return {
+      kind: "failed",
+      error: { code: "compensation_failed", message, stack: error?.stack ?? "" },
+    };
+  }
+}

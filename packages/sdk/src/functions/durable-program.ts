@@ -1,0 +1,227 @@
+/** Connects the code of a function to the state machine of `durable`: calls of `ctx` become events, and commands settle promises. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { BatonError } from "../base/errors.ts";
+import type { PlannedUndo, PlanRequest } from "../gen/baton/v1/function.ts";
+import { Cancelled } from "../jobs/control-errors.ts";
+import { messageOf } from "../worker/job-error.ts";
+import { compensationOf, recoveryOf, resultOf } from "./compensation.ts";
+import { failureOf, misuse } from "./core/failure.ts";
+import type { History } from "./core/history.ts";
+import { Lifecycle, type Command, type Ending } from "./core/lifecycle.ts";
+import { Replay } from "./core/replay.ts";
+import type { Intent } from "./core/scheduler.ts";
+import type { Step, StepSpec } from "./core/step.ts";
+import type { FunctionEnd } from "./core/undoing.ts";
+import { currentScope, keyOf } from "./program.ts";
+import type { Branches, FunctionBody, Program, ProgramOptions, Steps } from "./program.ts";
+import { PromisedStep } from "./promised-step.ts";
+import { race, RACE_FORM } from "./race.ts";
+import { errorOf, stepsBehind } from "./step-failed.ts";
+import { watchRejections, type Rejections } from "./unhandled-rejections.ts";
+
+export class DurableProgram implements Program, Steps {
+  readonly rules = "durable";
+  readonly isDurable = true;
+  readonly replay: Replay<PromisedStep>;
+  readonly lifecycle: Lifecycle<PromisedStep>;
+  planRequest: PlanRequest | undefined;
+  readonly #body: FunctionBody;
+  readonly #options: ProgramOptions;
+  readonly #rejections: Rejections = new Map();
+  /** The steps by the functions that get their results. `Promise.race` and `Promise.any` give all their promises the same one. */
+  readonly #receivers = new WeakMap<object, PromisedStep>();
+  /** The async contexts of other runs reach code that steps call, such as `testFunction`. */
+  readonly #own = new WeakSet<Step>();
+
+  constructor(history: History, body: FunctionBody, options: ProgramOptions) {
+    [this.#body, this.#options] = [body, options];
+    this.replay = new Replay(history, body);
+    const isCodeChanged = (): boolean => options.isCodeChanged() === true;
+    this.lifecycle = new Lifecycle(this.replay, { isCodeChanged, undo: options.undo });
+  }
+
+  get end(): FunctionEnd | undefined {
+    const { end } = this.lifecycle;
+    if (this.#rejections.size === 0 || (end?.kind !== "returned" && end?.kind !== "continued"))
+      return end;
+    const [step] = [...this.#rejections.values()].flatMap(stepsBehind);
+    const warning =
+      step &&
+      `Step ${step} has failed in a branch that nothing awaits. Await that branch, as with Promise.all(items.map(…)).`;
+    return { ...end, warning };
+  }
+
+  get departure(): string | undefined {
+    return this.lifecycle.departure;
+  }
+
+  get isEnding(): boolean {
+    return this.lifecycle.isEnding;
+  }
+
+  get awaitsOther(): boolean {
+    return this.lifecycle.awaitsOther;
+  }
+
+  advance(): Promise<unknown> | undefined {
+    for (let next = this.lifecycle.next(); next !== undefined; next = this.lifecycle.next()) {
+      if (next.kind === "plan") return void (this.planRequest = next.request);
+      if (this.#perform(next)) return nextTurn();
+    }
+    return undefined;
+  }
+
+  intentOf(step: Step): Intent {
+    return this.lifecycle.intentOf(step);
+  }
+
+  planned(plan: readonly PlannedUndo[]): void {
+    this.planRequest = undefined;
+    this.lifecycle.planned(plan);
+  }
+
+  /** Pauses the run, so that the time which has passed decides no result. */
+  stall(message: string): void {
+    if (this.isEnding && this.replay.cursor.firstMissed === undefined)
+      this.#end({ kind: "returned", value: undefined });
+    else this.replay.reject(message);
+  }
+
+  create(spec: StepSpec): Promise<never> {
+    return this.open(spec).promise;
+  }
+
+  /** @throws BatonError invalid_argument */
+  open(spec: StepSpec): PromisedStep {
+    const { step: outer, isCleanUp = false, branches = [] } = currentScope.getStore() ?? {};
+    if (outer !== undefined && this.#own.has(outer))
+      this.refuse(
+        `the code of step ${outer.name} creates the step ${spec.name}; use ctx only outside of steps`,
+      );
+    const step = this.#stepOf(spec, this.replay.cursor.nameOf(spec.name));
+    step.isCleanUp = isCleanUp;
+    this.lifecycle.created(
+      step,
+      branches.some(({ isLost }) => isLost),
+    );
+    for (const { steps } of branches) steps.push(step);
+    this.#options.waiter.moved();
+    return step;
+  }
+
+  race(name: string, branches: Branches, keep: readonly unknown[]): Promise<unknown> {
+    return race(this, name, branches, keep);
+  }
+
+  watchForStop(): () => void {
+    const { lifecycle } = this;
+    const isExempt =
+      lifecycle.stopReason !== undefined || currentScope.getStore()?.isCleanUp === true;
+    return () => {
+      if (lifecycle.stopReason !== undefined && !isExempt)
+        throw this.#watched(new Cancelled(lifecycle.stopReason));
+    };
+  }
+
+  continueAsNew(input: unknown): void {
+    this.#end({ kind: "continued", value: input });
+  }
+
+  /** A misuse of `ctx` fails the function even if it is caught. */
+  refuse(message: string): never {
+    this.lifecycle.misused(misuse(message));
+    throw this.#watched(new BatonError("invalid_argument", message));
+  }
+
+  /** @returns whether the code may react */
+  #perform(command: Exclude<Command<PromisedStep>, { readonly kind: "plan" }>): boolean {
+    switch (command.kind) {
+      case "start":
+        this.#body.run(this).then(
+          (value) => this.#end({ kind: "returned", value }),
+          (error: unknown) => this.#end({ kind: "threw", failure: failureOf(error) }),
+        );
+        return true;
+      case "resolve":
+        command.step.hasResult = true;
+        command.step.resolve(resultOf(command.step.spec, command.recorded));
+        return true;
+      case "reject":
+        if (command.step.isCaught) this.lifecycle.awaited(command.step);
+        command.step.reject(this.#watched(errorOf(command.recorded)));
+        return true;
+      case "cancel":
+        for (const step of command.steps) step.reject(this.#cancelled(step));
+        return command.steps.length > 0;
+      case "record":
+        return this.#begin(command.spec);
+      case "recover":
+        return command.step.context.runInAsyncScope(() => this.#begin(recoveryOf(command.step)));
+      case "compensate": {
+        const { step, result } = command;
+        const given = result
+          ? resultOf(step.spec, result)
+          : keyOf(this.#options.keyPrefix, this.replay, step.name);
+        const mustSettle =
+          !result && this.replay.history.steps.get(step.name)?.state !== "succeeded";
+        return step.context.runInAsyncScope(() =>
+          this.#begin({
+            ...compensationOf(this.replay.history, step, given),
+            mustSettle: mustSettle || undefined,
+          }),
+        );
+      }
+    }
+  }
+
+  /** A step of the runtime. */
+  #begin(spec: StepSpec): false {
+    const step = this.#stepOf(
+      spec,
+      this.replay.cursor.hasReached(spec.name) ? `${spec.name}~0` : spec.name,
+    );
+    this.replay.enter(step);
+    return false;
+  }
+
+  #stepOf(spec: StepSpec, name: string): PromisedStep {
+    const own = this.#options.intercept?.(spec, name) ?? spec;
+    const step = new PromisedStep(own, name, this.replay, this.#observe);
+    this.#own.add(step);
+    return step;
+  }
+
+  readonly #observe = (step: PromisedStep, onResult?: unknown): void => {
+    this.lifecycle.awaited(step);
+    if (step.cancellation === "race" && step.hasResult)
+      this.lifecycle.misused(misuse(messageOf(this.#cancelled(step))));
+    // The resolving functions of a promise have no name.
+    if (typeof onResult !== "function" || onResult.name !== "") return;
+    const other = this.#receivers.get(onResult) ?? step;
+    const message = [other, step].find(
+      ({ spec: { kind } }) => kind === "signal" || kind === "approval",
+    );
+    this.#receivers.set(onResult, message ?? step);
+    if (other !== step && message !== undefined)
+      this.lifecycle.misused(
+        misuse(
+          `${message.name} would stay open if it lost Promise.race or Promise.any, and take a message that nothing reads. Use ${RACE_FORM}`,
+        ),
+      );
+  };
+
+  #end(ending: Ending): void {
+    this.lifecycle.ended(ending);
+    this.#options.waiter.moved();
+  }
+
+  #cancelled({ name, cancellation }: Step): Cancelled {
+    const lost = `Step ${name} has lost its race. To use a branch afterwards, pass { keep: ["its key"] } to ctx.race.`;
+    return this.#watched(new Cancelled(cancellation === "race" ? lost : this.lifecycle.stopReason));
+  }
+
+  #watched<Thrown extends Error>(error: Thrown): Thrown {
+    return watchRejections(error, this.#rejections);
+  }
+}

@@ -1,0 +1,64 @@
+/** A step with the promise that the function's code gets. That promise tells when the code awaits it. */
+import { Step, type Position, type StepSpec } from "./core/step.ts";
+
+/** @param onResult of `then`; absent for an `await` */
+type Observer = (step: PromisedStep, onResult?: unknown) => void;
+
+const ignore = (): void => undefined;
+
+export class PromisedStep extends Step {
+  readonly promise: StepPromise;
+  resolve: (result: never) => void = ignore;
+  reject: (error: unknown) => void = ignore;
+  hasResult = false;
+  /** The code has called its `catch`. */
+  isCaught = false;
+  /** Of a wait that has lost a race: the one that continues it in a later race. */
+  successor: PromisedStep | undefined;
+
+  constructor(spec: StepSpec, name: string, position: Position, observer?: Observer) {
+    super(spec, name, position);
+    this.promise = new StepPromise((resolve, reject) => {
+      [this.resolve, this.reject] = [resolve, reject];
+    });
+    this.promise.observe(this, observer);
+  }
+}
+
+export class StepPromise extends Promise<never> {
+  /** Private, so that JSON sees no member, and refuses a promise that was not awaited. */
+  #step: PromisedStep | undefined;
+  #observer: Observer | undefined;
+
+  static {
+    // `await` reads it. As `Promise`, it also makes `Promise.race` call `then` with its own resolving function.
+    Object.defineProperty(this.prototype, "constructor", {
+      get(this: StepPromise): PromiseConstructor {
+        if (#step in this && this.#step !== undefined) this.#observer?.(this.#step);
+        return Promise;
+      },
+    });
+  }
+
+  get step(): PromisedStep | undefined {
+    return this.#step;
+  }
+
+  observe(step: PromisedStep, observer: Observer | undefined): void {
+    // A step can fail before the function awaits it.
+    void super.then(undefined, ignore);
+    [this.#step, this.#observer] = [step, observer];
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.
+  override then<Result = never, Other = never>(
+    onResult?: ((result: never) => Result | PromiseLike<Result>) | null,
+    onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
+  ): Promise<Result | Other> {
+    if (this.#step !== undefined) {
+      this.#step.isCaught ||= !onResult && Boolean(onError);
+      this.#observer?.(this.#step, onResult);
+    }
+    return super.then(onResult, onError);
+  }
+}

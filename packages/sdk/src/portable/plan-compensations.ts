@@ -1,0 +1,47 @@
+/** Which steps of a durable function are undone, and in which order. Servers plan it for all SDKs, and `testFunction` for itself. */
+
+export interface PlanRequest {
+  /** The function has succeeded. */
+  readonly isKept: boolean;
+  /** An operator asks for this step alone, and so permits it to run again. */
+  readonly undo?: string | undefined;
+}
+
+export interface PlannedUndo {
+  readonly step: string;
+  readonly isRecovery: boolean;
+}
+
+interface Recorded {
+  readonly name: string;
+  readonly number: number;
+  readonly state: string;
+  readonly isUndoable?: boolean | undefined;
+  readonly isUndoneByKey?: boolean | undefined;
+  readonly isIdempotent?: boolean | undefined;
+  readonly losers?: readonly string[] | undefined;
+}
+
+/** In the reverse order of their effects. @param steps by name, with those that a repair has discarded */
+export function planCompensations<Step extends Recorded>(
+  steps: ReadonlyMap<string, Step>,
+  isInDoubt: (step: Step) => boolean,
+  { isKept, undo }: PlanRequest,
+): PlannedUndo[] {
+  const all = [...steps.values()].sort((a, b) => b.number - a.number);
+  const losers = new Set(all.flatMap((step) => step.losers ?? []));
+  return all.flatMap((one) => {
+    const { name: step, state } = one;
+    const isUnwanted = undo === undefined ? !isKept || losers.has(step) : step === undo;
+    const { state: undone } = steps.get(`${step}.compensate`) ?? {};
+    if (one.isUndoable !== true || !isUnwanted || undone === "succeeded" || undone === "skipped")
+      return [];
+    const compensation = { step, isRecovery: false };
+    if (state === "succeeded") return compensation;
+    if (!isInDoubt(one)) return [];
+    const isRecovered = steps.get(`${step}.recover`)?.state === "succeeded";
+    if (one.isUndoneByKey === true || isRecovered) return compensation;
+    const mayRun = one.isIdempotent === true || undo !== undefined;
+    return mayRun ? [{ step, isRecovery: true }, compensation] : [];
+  });
+}

@@ -1,0 +1,40 @@
+/** Says which declaration would have settled an unresolved step of a `durable` function. */
+import { isFinal, isUnsettled, type RecordHead } from "./history.ts";
+
+interface Aftermath {
+  /** The step's compensation. */
+  readonly undo: RecordHead | undefined;
+  /** The attempt that was to get its result. */
+  readonly recovery: RecordHead | undefined;
+  /** The run has succeeded. */
+  readonly isKept: boolean;
+}
+
+/** Baton's own codes, which no error of the step's code has caused. */
+const WITHOUT_ERROR: ReadonlySet<string> = new Set(["timed_out", "worker_lost", "lost_too_often"]);
+const UNSTORABLE: ReadonlySet<string> = new Set(["invalid_result", "payload_too_large"]);
+
+export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermath): string {
+  if (isUnsettled(undo))
+    return "byKey has run, but a late request can still take effect. Return { settled: true } from it once it has undone the effect or blocked the key.";
+  if (undo?.state === "failed")
+    return "A higher maxAttempts or a longer retry of the step lets its compensation outlast an outage.";
+  const wasDue = step.isUndoneByKey === true || (step.isIdempotent === true && !isFinal(recovery));
+  if (step.state === "succeeded" || !isFinal(step) || undo !== undefined || (wasDue && !isKept))
+    return "The run has ended without its compensation, as after a forced cancel. No declaration prevents that.";
+  const { code = "worker_lost" } = recovery?.error ?? step.error ?? {};
+  const hasThrown = step.state === "failed" && !WITHOUT_ERROR.has(code);
+  const again =
+    step.isIdempotent === true
+      ? "A higher maxAttempts gives it more chances to get an answer."
+      : "With idempotent: true, it would have run again under its key.";
+  const sentences = UNSTORABLE.has(code)
+    ? ["Return a result that can be stored."]
+    : [
+        ...(hasThrown ? [`If ${code} means that nothing happened, declare it in fatal.`] : []),
+        again,
+      ];
+  if (!isKept || step.state === "cancelled")
+    sentences.push("With compensate: { byKey }, it would have been undone without its result.");
+  return sentences.join(" ");
+}
