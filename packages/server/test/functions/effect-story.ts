@@ -3,6 +3,7 @@ import { audit, auditAnswers } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
 import { approvalSignal } from "../../src/workflows/domain/approvals/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
+import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";
 
@@ -17,6 +18,7 @@ export class Story {
   readonly #draw: plans.Draw;
   readonly #plan: plans.OrderPlan;
   readonly #sent = new Map<string, number>();
+  readonly #deployments: Deployments | undefined;
   #isEdited: boolean;
   #isHarmful = false;
   #isEnding = false;
@@ -32,6 +34,7 @@ export class Story {
     this.#isEdited = sdks !== undefined;
     this.#plan = plan;
     this.site = new MemorySite(plan, draw, sdks, foreign);
+    this.#deployments = plan.isDurable ? new Deployments(this, draw) : undefined;
   }
 
   async play(): Promise<this> {
@@ -58,8 +61,10 @@ export class Story {
     const hadSucceeded = root.end?.state === "succeeded";
     if (name === undefined || !this.#command(root, { kind: "resolved", action: "undo", name }))
       return;
+    this.site.entries.push({ kind: "undo" });
     await this.#runToEnd(0);
-    if (!hasOutage && root.state.unresolved?.some(({ step }) => step === name))
+    const left = root.state.unresolved?.find(({ step }) => step === name);
+    if (!hasOutage && left !== undefined && !left.advice?.startsWith("byKey has run"))
       this.faults.push(`undo had no effect: ${name}`);
     if (hadSucceeded !== (root.end?.state === "succeeded"))
       this.faults.push("undo changed the end");
@@ -71,11 +76,14 @@ export class Story {
       this.#draw(40 * (1 + this.#draw(6))),
     );
     for (let turn = 0; site.delayedCount > 0 || site.runs.some(({ end }) => !end); turn += 1) {
+      if (faults.length > 0) return;
       if (turn === TURNS_MAX) return void faults.push(`stuck: ${site.root.pause}`);
       if (moments.includes(turn) && site.root.end === undefined) this.#incident();
       if (turn % 16 === 15) site.runs.forEach((run) => this.#answer(run));
       const { pause } = site.runs.find((run) => run.pause !== undefined) ?? {};
-      if (pause !== undefined && this.#isHarmful) this.#rollBack("paused");
+      if (this.#deployments !== undefined) this.#deployments.watch(pause);
+      else if (pause !== undefined && (this.#isHarmful || this.#hasClosedPast(pause)))
+        this.#rollBack("paused");
       else if (pause !== undefined && !this.events.includes("paused"))
         return void faults.push(`paused without a cause: ${pause}`);
       await site.turn();
@@ -92,9 +100,20 @@ export class Story {
     if (this.#isHarmful) this.#rollBack("rolled back");
     this.events.push(`${site.root.end?.state}`);
     faults.push(...site.streams.faults);
+    this.#deployments?.ended();
+    if (this.#plan.isDurable && site.root.state.unresolved?.some(({ advice }) => !advice))
+      faults.push("unresolved without advice");
+    for (const { end } of site.runs)
+      if (end?.error?.code === "invalid_argument") faults.push(`misuse: ${end.error.message}`);
     faults.push(...audit(site.entries, site.runs.map(endedOrder)));
     if (this.#plan.hasMessages)
       faults.push(...(await auditAnswers(endedOrder(site.root).beliefs, site.root)));
+  }
+
+  /** A step that has reacted to an error lets no added step run before it. */
+  #hasClosedPast(pause: string): boolean {
+    const hasFailed = this.site.root.records.some(({ state }) => state === "failed");
+    return hasFailed && this.site.plan !== this.#plan && pause.includes("reacted to an error");
   }
 
   #rollBack(event: string): void {
@@ -116,7 +135,7 @@ export class Story {
     ]);
     this.events.push(kind);
     if (kind === "kill") return site.deploy();
-    if (kind === "edit") return this.#edit();
+    if (kind === "edit") return this.#deployments ? this.#deployments.change() : this.#edit();
     this.#isEnding = true;
     for (let count = this.#draw(2); count >= 0; count -= 1)
       site.root.tell({ kind: "cancelled", reason: "no", isForced: kind === "force" || undefined });

@@ -4,6 +4,7 @@ import { after, describe, it } from "node:test";
 
 import fc from "fast-check";
 
+import { asDurable, generatePlan } from "../../src/torture/effects/order-plan.ts";
 import { randomOf } from "../../src/torture/random.ts";
 import { SEED, sized } from "../seed.ts";
 import { Story } from "./effect-story.ts";
@@ -15,22 +16,31 @@ const events = new Set<string>();
 after(() => events.clear());
 
 describe("generated functions under commands, kills and deployments", () => {
-  it("keep the bank's books right", { timeout: 120_000 + 100 * CASES }, async () => {
-    // The first draws make the function, and shrink. The seed gives all later ones.
-    const draws = fc.array(fc.noBias(fc.nat(839)), { minLength: 60, maxLength: 60 });
-    const property = fc.asyncProperty(draws, fc.noShrink(fc.nat()), async (first, seed) => {
-      const [rest, random] = [first.toReversed(), randomOf(seed)];
-      const draw = (count: number) => (rest.pop() ?? Math.floor(random() * count)) % count;
+  for (const form of ["durable", "workflow"])
+    it(`keep the bank's books right with ${form}`, { timeout: 120_000 + 100 * CASES }, async () => {
+      // The first draws make the function, and shrink. The seed gives all later ones.
+      const draws = fc.array(fc.noBias(fc.nat(839)), { minLength: 60, maxLength: 60 });
+      const property = fc.asyncProperty(draws, fc.noShrink(fc.nat()), async (first, seed) => {
+        const [rest, random] = [first.toReversed(), randomOf(seed)];
+        const draw = (count: number) => (rest.pop() ?? Math.floor(random() * count)) % count;
+        const plan = generatePlan(draw, draw(2) === 1);
 
-      const { faults, events: own, site } = await new Story(draw).play();
+        const story = await new Story(
+          draw,
+          form === "durable" ? asDurable(draw, plan) : plan,
+        ).play();
 
-      for (const event of own) events.add(event);
-      if (faults.length > 0) throw new Error(JSON.stringify({ faults, own, plan: site.plan }));
+        const { faults, events: own, site } = story;
+        for (const event of own) events.add(`${form} ${event}`);
+        if (faults.length > 0) throw new Error(JSON.stringify({ faults, own, plan: site.plan }));
+      });
+
+      await fc.assert(property, { seed: SEED, numRuns: CASES, includeErrorInReport: true });
+
+      const wanted = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
+      assert.deepEqual(
+        wanted.filter((event) => !events.has(`${form} ${event}`)),
+        [],
+      );
     });
-
-    await fc.assert(property, { seed: SEED, numRuns: CASES, includeErrorInReport: true });
-
-    const wanted = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
-    assert.deepEqual(new Set(wanted).difference(events), new Set());
-  });
 });

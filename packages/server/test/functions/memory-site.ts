@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import {
   Cancelled,
+  durable,
   Fatal,
   LeaseLost,
   workflow,
@@ -12,6 +13,7 @@ import {
   type Workflow,
 } from "@baton/sdk";
 
+import { loadLegacy } from "../../../sdk/src/functions/open-program.ts";
 import { ACTIVATION, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
@@ -20,6 +22,9 @@ import type { Draw, OrderPlan } from "../../src/torture/effects/order-plan.ts";
 import type { Ended, StartedJob } from "../../src/workflows/domain/decision.ts";
 import { StreamJudge } from "../streams/stream-judge.ts";
 import { BYTES_MAX, MemoryRun, type World } from "./memory-server.ts";
+
+// Otherwise its import would take simulated time.
+await loadLegacy();
 
 const TURN_MS = 10;
 const quiet = () => undefined;
@@ -174,9 +179,10 @@ export class MemorySite implements World {
           this.later(arrive, this.nowMs + (isLong ? 3 * order.LATE_MS : 0));
         }),
     };
-    const made = define({
+    const made = (plan.isDurable ? durable : define)({
       name: "f",
-      ...{ strict: plan.isStrict, renamed: plan.renamed },
+      ...(plan.isDurable ? { removed: plan.removed } : { strict: plan.isStrict }),
+      renamed: plan.renamed,
       run: (input: order.OrderInput, ctx) =>
         order.runOrder(
           ctx.run.id === this.root.id ? { ...input, plan } : input,

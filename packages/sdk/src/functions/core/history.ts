@@ -52,7 +52,7 @@ export class History {
 
   /** Whether a worker has recorded a step. */
   get hasBegun(): boolean {
-    return this.rules !== undefined || this.reactedTo >= 0 || this.resets.size > 0;
+    return this.rules !== undefined || this.reactedTo >= 0;
   }
 
   /** Whether other code has made some of the records; undefined if they have no version. @param isOriginal this process has begun the run */

@@ -52,7 +52,7 @@ export function transferTask(directory: string): Task {
 
 export function orderFunction(directory: string, isStrict: boolean): Workflow<orders.OrderInput> {
   return workflow({
-    name: orders.orderName(isStrict),
+    name: orders.orderName({ isStrict }),
     strict: isStrict,
     run: (input: orders.OrderInput, ctx) =>
       orders.runOrder(input, ctx, new BankFile(directory, input.order)),

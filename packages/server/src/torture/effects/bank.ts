@@ -6,12 +6,15 @@
 /** `scope` is the id of a run and its generation. */
 export type Entry =
   | Charge
-  | { readonly kind: "refund"; readonly key: string }
+  /** `isOfKnown`: it does nothing unless the bank has booked the charge. */
+  | { readonly kind: "refund"; readonly key: string; readonly isOfKnown?: boolean }
+  /** The code of a step begins that only an operator may repeat. */
+  | { readonly kind: "once"; readonly key: string }
   /** `start`: the code of a payment without a compensation begins. */
   | { readonly kind: "start" | "lock" | "unlock"; readonly id: string; readonly scope: string }
   /** From here until a retry, the strict function of the run knows that it is stopped. */
   | { readonly kind: "stopped"; readonly scope: string }
-  | { readonly kind: "retried" };
+  | { readonly kind: "retried" | "undo" };
 
 interface Charge {
   readonly kind: "charge";
@@ -47,6 +50,7 @@ export function audit(entries: readonly Entry[], runs: readonly EndedOrder[]): s
   const refunded = new Set<string>();
   const locked = new Map<string, string>();
   const stopped = new Set<string>();
+  const begun = new Set<string>();
   for (const entry of entries) {
     switch (entry.kind) {
       case "charge":
@@ -56,8 +60,14 @@ export function audit(entries: readonly Entry[], runs: readonly EndedOrder[]): s
         charged.set(entry.key, entry);
         break;
       case "refund":
-        refunded.add(entry.key);
-        charged.delete(entry.key);
+        if (charged.delete(entry.key) || entry.isOfKnown !== true) refunded.add(entry.key);
+        break;
+      case "once":
+        if (begun.has(entry.key)) faults.push(`ran again in doubt: ${entry.key}`);
+        begun.add(entry.key);
+        break;
+      case "undo":
+        begun.clear();
         break;
       case "lock":
         locked.set(entry.id, entry.scope);
@@ -72,6 +82,7 @@ export function audit(entries: readonly Entry[], runs: readonly EndedOrder[]): s
         stopped.add(entry.scope);
         break;
       case "retried":
+        begun.clear();
         stopped.clear();
         locked.clear();
         break;

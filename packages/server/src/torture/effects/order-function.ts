@@ -37,7 +37,11 @@ export const TRANSFER_TASK = "bank-transfer";
 export const LATE_MS = 200;
 const SLEEP_MS = 300;
 
-export function orderName(isStrict: boolean): string {
+export function orderName({
+  isStrict,
+  isDurable,
+}: Pick<OrderPlan, "isStrict" | "isDurable">): string {
+  if (isDurable === true) return "bank-durable-order";
   return isStrict ? "bank-strict-order" : "bank-order";
 }
 
@@ -51,7 +55,7 @@ export async function transfer(
   if (undo === "none") teller.book({ kind: "start", id, scope });
   await teller.delay(of === undefined && has("late"));
   if (has(of === undefined ? "declined" : "refund_fails")) throw new Fatal("refused by the bank");
-  if (of !== undefined) teller.book({ kind: "refund", key: of });
+  if (of !== undefined) teller.book({ kind: "refund", key: of, isOfKnown: undo === "known key" });
   else teller.book({ kind: "charge", id, key, scope, isUndoable: undo !== "none" });
   await teller.delay();
   if (fault === "none") signal.throwIfAborted();
@@ -142,8 +146,8 @@ async function runStatement(place: Place, one: Statement): Promise<unknown> {
         });
       }
     case "child": {
-      const own = { isStrict: plan.isStrict, generations: [one.body] };
-      return ctx.call(id, { workflow: orderName(plan.isStrict) }, { order, plan: own });
+      const own = { isStrict: plan.isStrict, isDurable: plan.isDurable, generations: [one.body] };
+      return ctx.call(id, { workflow: orderName(plan) }, { order, plan: own });
     }
     case "note":
       return (await ctx.step(id, () => ({ text: "note" }))).text.length;
@@ -161,9 +165,11 @@ function nextSignal({ ctx, channel, plan }: Place): Promise<unknown> {
 }
 
 /** Notes what `nextSignal` gives. The payload of a message is published, and is its reply. */
-function readerOf({ ctx, beliefs, channel }: Place): (signal: unknown) => void {
+function readerOf({ ctx, beliefs, channel, plan }: Place): (signal: unknown) => void {
   const read = (beliefs.read[channel] ??= []);
   return (signal) => {
+    // `durable` must see a reaction to a signal that comes beside other branches.
+    if (!isMessage(signal) && plan.isDurable === true) void ctx.publish(channel, signal);
     if (!isMessage(signal)) return void read.push(signal);
     read.push(signal.payload);
     void ctx.publish(channel, signal.payload);
@@ -182,7 +188,7 @@ async function payByClerk(
   id: string,
 ): Promise<void> {
   const input = { order, plan: { ...plan, generations: [] }, isClerk: true };
-  const to = { workflow: orderName(plan.isStrict), key: `${order} ${id}`, start: { input } };
+  const to = { workflow: orderName(plan), key: `${order} ${id}`, start: { input } };
   const message = { name: "pay", payload: id };
   if (kind === "ask") await ctx.ask(id, to, message);
   else await ctx.join(`join ${id}`, (await ctx.send(id, to, message)).runId);
@@ -195,23 +201,40 @@ async function serveAsClerk(place: Place): Promise<void> {
   await reply();
 }
 
-function pay({ ctx, teller, order, scope }: Place, payment: Payment): Promise<unknown> {
+function pay({ ctx, teller, order, scope, plan }: Place, payment: Payment): Promise<unknown> {
   type Receipt = { readonly key: string };
   const charge = { order, scope, payment };
   const refund = (of: string, step: StepContext): unknown =>
     transfer(teller, { ...charge, of }, step);
+  const settle = async (of: string, step: StepContext): Promise<object> => {
+    await refund(of, step);
+    return { settled: true };
+  };
   const undo = {
     none: {},
     result: { compensate: ({ key }: Receipt, step: StepContext) => refund(key, step) },
-    key: { compensate: { byKey: refund } },
+    key: { compensate: { byKey: plan.isDurable === true ? settle : refund } },
+    "known key": { compensate: { byKey: refund } },
     call: {
       compensate: { call: TRANSFER_TASK, input: ({ key }: Receipt) => ({ ...charge, of: key }) },
     },
   }[payment.undo];
-  const options = { ...undo, maxAttempts: 2, retry: { baseMs: 50, jitter: "none" } } as const;
+  const declared = payment.isIdempotent === true ? { idempotent: true } : {};
+  const isOnce =
+    plan.isDurable === true && payment.undo !== "none" && payment.isIdempotent !== true;
+  const code = (step: StepContext): Promise<Receipt> => {
+    if (isOnce) teller.book({ kind: "once", key: step.idempotencyKey });
+    return transfer(teller, charge, step);
+  };
+  const options = {
+    ...undo,
+    ...declared,
+    maxAttempts: 2,
+    retry: { baseMs: 50, jitter: "none" },
+  } as const;
   if (payment.via === "call")
     return ctx.call<Receipt>(payment.name, TRANSFER_TASK, charge, options);
-  return ctx.step<Receipt>(payment.name, (step) => transfer(teller, charge, step), {
+  return ctx.step<Receipt>(payment.name, code, {
     ...options,
     timeoutMs: payment.fault === "late" ? LATE_MS : 0,
     ...(teller.isLimited === true && { limit: { name: "bank", count: 1 } }),

@@ -9,7 +9,9 @@ export interface Payment {
   readonly id: string;
   readonly name: string;
   readonly via: "step" | "call";
-  readonly undo: "none" | "result" | "key" | "call";
+  /** `known key`: it refunds a charge that the bank has booked, and cannot block a late one. */
+  readonly undo: "none" | "result" | "key" | "known key" | "call";
+  readonly isIdempotent?: boolean;
   /** What happens while the bank has an outage. */
   readonly fault: "none" | "declined" | "lost" | "unstorable" | "late" | "refund_fails";
 }
@@ -34,11 +36,14 @@ export type Block = readonly Statement[];
 
 export interface OrderPlan {
   readonly isStrict: boolean;
+  /** It is made with `durable`, and strict. */
+  readonly isDurable?: boolean | undefined;
   /** It replies to its signals, and has other runs pay. */
   readonly hasMessages?: boolean;
   /** `continueAsNew` leads from each to the next. */
   readonly generations: readonly Block[];
   readonly renamed?: Readonly<Record<string, string>>;
+  readonly removed?: readonly string[];
 }
 
 export function oneOf<const Item>(draw: Draw, items: readonly [Item, ...Item[]]): Item {
@@ -78,13 +83,36 @@ export function generatePlan(draw: Draw, hasMessages: boolean = false): OrderPla
   };
 }
 
+/** The plan in the forms that `durable` permits, with the declarations that only it has. */
+export function asDurable(draw: Draw, plan: OrderPlan): OrderPlan {
+  const payment = (one: Payment): Payment => ({
+    ...one,
+    ...(one.undo !== "none" && draw(2) === 1 && { isIdempotent: true }),
+    ...(one.undo === "key" && draw(3) === 2 && { undo: "known key" }),
+  });
+  const statement = (one: Statement): Statement => {
+    if ("branches" in one)
+      return { ...one, branches: one.branches.map((own) => own.map(statement)) };
+    if ("body" in one) return { ...one, body: one.body.map(statement) };
+    if (one.kind === "pay") return payment(one);
+    if (one.kind === "poll") return { kind: "race", id: one.id, form: "bare" };
+    if (one.kind !== "race") return one;
+    const form = one.form === "helper" || one.form === "then" ? "function" : one.form;
+    return { ...one, form, ...(one.pay && { pay: payment(one.pay) }) };
+  };
+  const generations = plan.generations.map((block) => block.map(statement));
+  return { ...plan, isStrict: true, isDurable: true, generations };
+}
+
 /** A run must go on with these. */
 export const HARMLESS_EDITS = ["note", "patch", "declared rename"] as const;
 /** These would repeat, undo, drop or block the work of a run that has recorded the payment. */
 export const HARMFUL_EDITS = ["rename", "check", "return", "sleep"] as const;
-export type Edit = (typeof HARMLESS_EDITS)[number] | (typeof HARMFUL_EDITS)[number];
+/** A run of `durable` must go on with these. It pauses for all others, once it has a record of the payment. */
+export const DECLARED_EDITS = ["patch", "declared rename", "declared removal"] as const;
+export type Edit = (typeof HARMLESS_EDITS | typeof HARMFUL_EDITS | typeof DECLARED_EDITS)[number];
 
-/** Renames a payment, or adds a statement before it. */
+/** Renames or removes a payment, or adds a statement before it. */
 export function edited(plan: OrderPlan, edit: Edit, paymentId: string): OrderPlan {
   const name = `${paymentId} renamed`;
   const change = (block: Block): Block =>
@@ -93,8 +121,11 @@ export function edited(plan: OrderPlan, edit: Edit, paymentId: string): OrderPla
       if ("body" in one && one.kind !== "child") return [{ ...one, body: change(one.body) }];
       if (one.kind !== "pay" || one.id !== paymentId) return [one];
       if (edit === "rename" || edit === "declared rename") return [{ ...one, name }];
+      if (edit === "declared removal")
+        return one.undo === "none" && one.fault === "none" ? [] : [one];
       return [{ kind: edit, id: `added ${edit}` }, one];
     });
   const renamed = edit === "declared rename" ? { [paymentId]: name } : {};
-  return { ...plan, generations: plan.generations.map(change), renamed };
+  const removed = edit === "declared removal" ? [paymentId] : [];
+  return { ...plan, generations: plan.generations.map(change), renamed, removed };
 }

@@ -1,0 +1,270 @@
+# The state machine of `durable`, as events and the commands that follow. README.md has the format.
+- name: a step settles only through its committed record
+  script:
+    - expect: [start]
+    - create: a
+    - expect: [run a, wait]
+    - attempted: a succeeded
+    - expect: [commit a succeeded, resolve a]
+    - end: returned
+    - expect: [end returned]
+
+- name: a replay delivers records in their order, and runs nothing
+  history: [b succeeded, a succeeded]
+  script:
+    - expect: [start]
+    - create: a
+    - create: b
+    - expect: [resolve b]
+    - expect: [resolve a]
+
+- name: requests are committed before code that was created with them runs
+  script:
+    - expect: [start]
+    - create: mail
+    - create: ok approval
+    - expect: [commit ok waiting, run mail, wait]
+
+- name: the start of a step with a compensation is committed first
+  script:
+    - expect: [start]
+    - create: charge undo
+    - expect: [commit charge running, run charge, wait]
+
+- name: a step that was lost with its worker fails unless it is idempotent
+  history: [charge running, hold running]
+  script:
+    - expect: [start]
+    - create: charge undo
+    - create: hold undo idempotent
+    - expect: [commit charge failed, reject charge]
+    - expect: [run hold, wait]
+
+- name: a step without a record is recorded before a later one passes it
+  script:
+    - expect: [start]
+    - create: slow
+    - create: a
+    - expect: [run slow, run a, wait]
+    - attempted: a succeeded
+    - expect: [commit a succeeded, resolve a]
+    - create: nap sleep
+    - expect: [commit slow due + nap waiting, wait]
+
+- name: such a step runs after a crash
+  history: [a succeeded, slow due, nap sleep waiting after=1]
+  script:
+    - expect: [start]
+    - create: slow
+    - create: a
+    - expect: [resolve a]
+    - create: nap sleep
+    - expect: [run slow, wait]
+
+- name: a step before a recorded one pauses the run
+  history: [charge succeeded]
+  script:
+    - expect: [start]
+    - create: fraud
+    - expect: [pause]
+
+- name: so does one beside a step that the run has gone past
+  history: [a succeeded, b succeeded after=1]
+  script:
+    - expect: [start]
+    - create: added
+    - create: a
+    - expect: [resolve a]
+    - create: b
+    - expect: [resolve b]
+    - expect: [pause]
+
+- name: so do reordered steps
+  history: [a succeeded, b succeeded after=1]
+  script:
+    - expect: [start]
+    - create: b
+    - expect: [pause]
+
+- name: so does an early return
+  history: [a succeeded]
+  script:
+    - expect: [start]
+    - end: returned
+    - expect: [pause]
+
+- name: so does another kind of step
+  history: [a succeeded]
+  script:
+    - expect: [start]
+    - create: a sleep
+    - expect: [pause]
+
+- name: a removed step lets its follower start, also beside a branch that has gone on
+  removed: [nap]
+  history: [nap sleep waiting, a succeeded, b succeeded after=2]
+  script:
+    - expect: [start]
+    - create: follower
+    - create: a
+    - expect: [resolve a]
+    - create: b
+    - expect: [resolve b]
+    - expect: [run follower, wait]
+
+- name: a renamed step has its old record
+  renamed: { charge: pay }
+  history: [charge succeeded]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [resolve charge]
+    - create: charge
+    - expect: [pause]
+
+- name: after a retry, no new step takes the place of one whose effect may stay
+  history: [charge failed, charge reset doubt target=(start)]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [pause]
+
+- name: a throw cancels waits and children, lets begun work finish, and starts nothing
+  script:
+    - expect: [start]
+    - create: bad
+    - create: slow
+    - create: nap sleep
+    - create: child workflow
+    - create: job task
+    - expect: [commit nap waiting + child waiting + job waiting, run bad, run slow, wait]
+    - attempted: bad failed
+    - expect: [commit bad failed, reject bad]
+    - create: unbegun
+    - end: error
+    - expect:
+        - commit (unwind) succeeded
+        - commit slow due + unbegun cancelled + nap cancelled + child cancelled + job cancelled unless begun
+        - cancel unbegun
+    - expect: [cancel nap]
+    - expect: [cancel child]
+    - expect: [wait]
+    - attempted: slow succeeded
+    - expect: [commit slow succeeded, resolve slow]
+    - create: next
+    - expect: [cancel next]
+    - records: [job task succeeded]
+    - expect: [resolve job]
+    - expect: [commit (failure) succeeded, end failed]
+
+- name: a cancel aborts running code, and only clean-up starts
+  script:
+    - expect: [start]
+    - create: slow
+    - expect: [run slow, wait]
+    - records: [(stop) stop succeeded]
+    - expect: [abort slow, wait]
+    - attempted: slow
+    - expect: [commit slow cancelled, cancel slow]
+    - create: delete
+    - create: unlock cleanup
+    - expect: [cancel delete]
+    - expect: [run unlock, wait]
+    - attempted: unlock succeeded
+    - expect: [commit unlock succeeded, resolve unlock]
+    - end: stop
+    - expect: [commit (failure) succeeded, end stopped]
+
+- name: a bug in changed code pauses a run that has steps to undo
+  isCodeChanged: true
+  history: [charge succeeded]
+  script:
+    - expect: [start]
+    - create: charge undo
+    - expect: [resolve charge]
+    - end: bug
+    - expect: [pause]
+
+- name: in the same code it fails the run, and the plan of the server is carried out
+  history: [hold succeeded, charge failed doubt after=1]
+  script:
+    - expect: [start]
+    - create: hold undo
+    - expect: [resolve hold]
+    - create: charge undo idempotent
+    - expect: [reject charge]
+    - end: bug
+    - expect: [commit (failure) succeeded, plan]
+    - planned: [recover charge, charge, hold]
+    - expect: [recover charge, commit charge.recover running, run charge.recover, wait]
+    - attempted: charge.recover failed
+    - expect:
+        - commit charge.recover failed
+        - compensate hold
+        - commit hold.compensate running
+        - run hold.compensate
+        - wait
+    - attempted: hold.compensate succeeded
+    - expect: [commit hold.compensate succeeded, end failed]
+
+- name: a signal that reaches the loser of a race goes back before the next wait starts
+  history: [signal:a signal waiting, nap sleep waiting, nap sleep succeeded, signal:a signal succeeded]
+  script:
+    - expect: [start]
+    - create: signal:a signal
+    - create: nap sleep
+    - expect: [resolve nap]
+    - race: first signal:a
+    - create: signal:a signal
+    - expect: [cancel signal:a]
+    - expect: [commit first succeeded returning a + signal:a~2 waiting, resolve first]
+
+- name: a second wait for one signal fails the run
+  script:
+    - expect: [start]
+    - create: signal:a signal
+    - create: signal:a signal
+    - expect:
+        - commit (unwind) succeeded
+        - commit signal:a cancelled + signal:a~2 cancelled
+        - cancel signal:a
+    - expect: [cancel signal:a~2]
+    - expect: [commit (failure) succeeded, end failed]
+
+- name: so does one after a signal that came to a wait which the function had gone past
+  history:
+    - signal:a signal waiting
+    - nap sleep succeeded
+    - remind running after=2
+    - signal:a signal succeeded
+    - remind succeeded after=2
+  script:
+    - expect: [start]
+    - create: signal:a signal
+    - create: nap sleep
+    - expect: [resolve nap]
+    - create: remind
+    - expect: [resolve signal:a]
+    - expect: [resolve remind]
+    - create: signal:a signal
+    - expect: [commit (unwind) succeeded, commit signal:a~2 cancelled, cancel signal:a~2]
+
+- name: a failure that the function has not awaited fails the run
+  history: [mail failed]
+  script:
+    - expect: [start]
+    - create: mail unawaited
+    - end: returned
+    - expect: [reject mail]
+    - expect: [commit (failure) succeeded, end failed]
+
+- name: a function that returns waits for its steps, and leaves its waits behind
+  script:
+    - expect: [start]
+    - create: mail
+    - create: signal:a signal unawaited
+    - end: returned
+    - expect: [commit signal:a waiting, run mail, wait]
+    - attempted: mail succeeded
+    - expect: [commit mail succeeded, resolve mail]
+    - expect: [end returned unread signal:a]
