@@ -27,8 +27,12 @@ export async function race(
 ): Promise<{ readonly winner: string; readonly value: unknown }> {
   const { replay, lifecycle } = program;
   const { history, cursor } = replay;
-  for (const [key, given] of branches)
-    if (typeof given !== "function" && !(given instanceof StepPromise) && !keep.includes(key))
+  const promises = branches.filter(
+    ([, given]) => given instanceof Promise && !(given instanceof StepPromise),
+  );
+  for (const [, promise] of promises) void Promise.allSettled([promise]);
+  for (const [key] of promises)
+    if (!keep.includes(key))
       program.refuse(
         `the branch ${key} of race ${name} is a promise whose steps cannot be cancelled; pass a function: ${key}: () => …`,
       );

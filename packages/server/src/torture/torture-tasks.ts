@@ -23,3 +23,4 @@ export const paused = loadTask(journal, { name: PAUSED_TASK, queue: PAUSED_TASK 
 export const transfer = transferTask(directory);
 export const order = orderFunction(directory, false);
 export const strictOrder = orderFunction(directory, true);
+export const durableOrder = orderFunction(directory, "durable");

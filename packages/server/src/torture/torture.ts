@@ -109,7 +109,11 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     signal: stuck.signal,
   };
   const generated = driveModelRuns(driving);
-  const functions = driveOrders({ ...driving, concurrency: Math.ceil(driving.concurrency / 2) });
+  const functions = driveOrders({
+    ...driving,
+    hasDurable: true,
+    concurrency: Math.ceil(driving.concurrency / 2),
+  });
   let faultCount: number;
   try {
     faultCount = await hurt(faults, options);

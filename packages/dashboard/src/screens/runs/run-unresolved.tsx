@@ -62,7 +62,12 @@ export function Unresolved({ run: { id, unresolved, unresolvedCount } }: { reado
         keyOf={({ step }) => step}
         columns={{
           Step: ({ step }) => <strong>{visibleText(step)}</strong>,
-          Why: ({ reason, message }) => `${REASONS[reason]} ${visibleText(message ?? "")}`,
+          Why: ({ reason, message, advice }) => (
+            <>
+              {REASONS[reason]} {visibleText(message ?? "")}
+              {advice && <p>{visibleText(advice)}</p>}
+            </>
+          ),
           "Idempotency key": ({ idempotencyKey }) => (
             <code>{visibleText(idempotencyKey ?? "")}</code>
           ),

@@ -11,6 +11,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
 import { numberText } from "../../parts/count-text.ts";
+import { StackTrace } from "../../parts/stack-trace.tsx";
 import { Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -124,8 +125,10 @@ function Facts({ run }: { readonly run: Run }) {
 function Trouble({ run }: { readonly run: Run }) {
   const { error, pause, steps } = run;
   if (pause !== null) {
+    const [title = "", ...lines] = visibleText(pause.reason ?? "Paused").split("\n");
     return (
-      <Note look="warning" title={visibleText(pause.reason ?? "Paused")}>
+      <Note look="warning" title={title}>
+        {lines.length > 0 && <StackTrace stack={lines.join("\n")} />}
         <p>
           Paused by {visibleText(pause.by)} <Time at={pause.at} />. Running steps continue; no other
           step starts.

@@ -86,7 +86,9 @@ function Details({ run }: { readonly run: RunEntry }) {
       )}
       {pause !== null && (
         <span className={table.warning}>
-          {pause.reason === null ? `by ${visibleText(pause.by)}` : visibleText(pause.reason)}
+          {pause.reason === null
+            ? `by ${visibleText(pause.by)}`
+            : visibleText(pause.reason.split("\n", 1).join())}
         </span>
       )}
       {run.isWaiting && <span>for another run of {visibleText(run.limitKey ?? "its key")}</span>}

@@ -6,7 +6,7 @@ import { useClient, type ClientFlags } from "../client.ts";
 import { CliError, usageError } from "../failure.ts";
 import { countText } from "../output/count-text.ts";
 import { writeJson, writeLine } from "../output/output.ts";
-import { paint, printable } from "../output/terminal.ts";
+import { paint, printable, printableLines } from "../output/terminal.ts";
 
 interface Finding extends FunctionCheck {
   readonly workflow: string;
@@ -54,7 +54,8 @@ export async function checkFunctions(files: readonly string[], flags: CheckFlags
 
 function findingText({ workflow, runId, mismatch, warnings = [] }: Finding): string {
   const run = `${printable(workflow)} ${runId}`;
-  if (mismatch !== undefined) return `${paint("red", "mismatch:")} ${run}: ${printable(mismatch)}`;
+  if (mismatch !== undefined)
+    return `${paint("red", "mismatch:")} ${run}: ${printableLines(mismatch)}`;
   return warnings
     .map((text) => `${paint("yellow", "warning:")} ${run}: ${printable(text)}`)
     .join("\n");

@@ -3,7 +3,7 @@ import type { PlannedStep, RetryPlan, Run, UnresolvedStep } from "@baton/sdk";
 
 import { countText } from "./count-text.ts";
 import { tableText, type Column } from "./table.ts";
-import { commandName } from "./terminal.ts";
+import { commandName, printable } from "./terminal.ts";
 
 const UNRESOLVED_COLUMNS: readonly Column<UnresolvedStep>[] = [
   { head: "UNRESOLVED", cell: ({ step }) => step, style: () => "red" },
@@ -14,7 +14,12 @@ const UNRESOLVED_COLUMNS: readonly Column<UnresolvedStep>[] = [
 
 export function unresolvedStepsText({ id, unresolved, unresolvedCount }: Run): string {
   const table = partText(UNRESOLVED_COLUMNS, unresolved, unresolvedCount);
-  return `${table}\nTheir effects may remain. Resolve each: ${commandName()} runs undo|dismiss ${id} STEP`;
+  const advice = Map.groupBy(unresolved, (one) => one.advice)
+    .entries()
+    .flatMap(([text, [first]]) =>
+      text && first ? [`\n${printable(`${first.step}: ${text}`)}`] : [],
+    );
+  return `${table}${[...advice].join("")}\nTheir effects may remain. Resolve each: ${commandName()} runs undo|dismiss ${id} STEP`;
 }
 
 const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [

@@ -8,7 +8,7 @@ import type { ModelRunsOptions } from "../model-runs.ts";
 import { randomOf } from "../random.ts";
 import { BankFile, orderFunction } from "./bank-files.ts";
 import { audit, auditAnswers, type Answers, type EndedOrder } from "./bank.ts";
-import { generatePlan, type Draw } from "./order-plan.ts";
+import { asDurable, generatePlan, type Draw } from "./order-plan.ts";
 
 const POLL_MS = 250;
 const ROUNDS_MAX = 3;
@@ -18,8 +18,13 @@ const BELIEFS = z.object({
   read: z.record(z.string(), z.array(z.unknown())),
 });
 
+export interface OrderOptions extends ModelRunsOptions {
+  /** The workers have the function made with `durable`, and half of the orders use it. */
+  readonly hasDurable?: boolean;
+}
+
 export async function driveOrders(
-  options: ModelRunsOptions,
+  options: OrderOptions,
 ): Promise<{ readonly violations: readonly string[]; readonly runCount: number }> {
   const { concurrency, hasMore, signal } = options;
   const violations: string[] = [];
@@ -46,13 +51,15 @@ class Order {
   readonly #name: string;
   readonly #draw: Draw;
   readonly #hasMessages: boolean;
+  readonly #isDurable: boolean;
   /** Acknowledged signals, by run and name. */
   readonly #sent = new Map<string, number>();
 
-  constructor(options: ModelRunsOptions, number: number) {
+  constructor(options: OrderOptions, number: number) {
     const random = randomOf(options.seed, number, 2);
     this.#options = options;
     this.#hasMessages = number % 2 === 1;
+    this.#isDurable = options.hasDurable === true && number % 4 >= 2;
     this.#name = `${options.tag}-order-${number}`;
     this.#draw = (count) => Math.floor(random() * count);
   }
@@ -61,8 +68,9 @@ class Order {
     const { client, directory, failures } = this.#options;
     const order = this.#name;
     const bank = new BankFile(directory, order);
-    const plan = generatePlan(this.#draw, this.#hasMessages);
-    const made = orderFunction(directory, plan.isStrict);
+    const drawn = generatePlan(this.#draw, this.#hasMessages);
+    const plan = this.#isDurable ? asDurable(this.#draw, drawn) : drawn;
+    const made = orderFunction(directory, this.#isDurable ? "durable" : plan.isStrict);
     bank.setOutage(true);
     ({ id: this.id } = await this.#insist(() =>
       client.runs.start(made, { order, plan }, { idempotencyKey: order }),
@@ -75,6 +83,8 @@ class Order {
         faults.push(...(await auditAnswers(ended[0]?.beliefs, this.#answers())));
       if (faults.length > 0 || runs[0]?.state === "succeeded" || round === ROUNDS_MAX)
         return faults;
+      // Its retry is refused until an operator has decided about that step.
+      if (runs[0]?.unresolved.some(({ advice }) => advice?.startsWith("byKey has run"))) return [];
       bank.setOutage(false);
       bank.book({ kind: "retried" });
       if (await failures.tolerate(client.runs.retry(this.id).then(() => true))) continue;

@@ -211,6 +211,7 @@ export const Run = resource(
         message: optional(
           Type.String({ description: "The error of the step or of its compensation." }),
         ),
+        advice: optional(Type.String({ description: "Which declaration would have settled it." })),
         canUndo: Type.Boolean({ description: "false: it can only be dismissed." }),
       }),
       { description: "The first 1,000 steps whose effects may remain. Undo or dismiss each." },

@@ -1,0 +1,267 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { describe, it } from "node:test";
+
+import { z } from "zod";
+
+import { Fatal, RateLimited } from "../jobs/control-errors.ts";
+import { durable } from "../workflows/durable.ts";
+import { workflow } from "../workflows/workflow-builder.ts";
+import type { DurableSettings } from "./define-function.ts";
+import { testFunction } from "./testing/test-function.ts";
+import type { FunctionStepOptions, WorkflowContext } from "./workflow-context.ts";
+
+type Code = (ctx: WorkflowContext<unknown>) => Promise<unknown>;
+
+class Declined extends Error {}
+
+const made = (code: Code, more: Partial<DurableSettings> = {}) =>
+  durable({ name: "f", ...more, run: (_input: unknown, ctx) => code(ctx) });
+const start = (code: Code) => testFunction(made(code), null);
+
+describe("the input of durable", () => {
+  it("is validated once, and keeps its computed defaults and its dates", async () => {
+    let count = 0;
+    const input = z
+      .object({ id: z.string().default(() => randomUUID()), at: z.coerce.date() })
+      .refine(() => (count += 1) === 1);
+    const ids = new Set<string>();
+    const run = await testFunction(
+      durable({
+        name: "f",
+        input,
+        async run({ id, at }, ctx) {
+          ids.add(id);
+          await ctx.sleep("nap", "1d");
+          return at.getUTCFullYear();
+        },
+      }),
+      { at: "2030-01-01" },
+    );
+
+    await run.skipTime("1d");
+
+    assert.deepEqual([await run.result(), ids.size, count], [2030, 1, 1]);
+  });
+
+  it("is refused by name if a record would change it", async () => {
+    const input = z.object({ tags: z.array(z.string()).transform((tags) => new Set(tags)) });
+
+    const run = await testFunction(durable({ name: "f", input, run: async () => 0 }), { tags: [] });
+
+    assert.equal(run.error?.code, "invalid_input");
+    assert.match(run.error.message, /input\.tags is a Set/);
+  });
+});
+
+describe("changed code", () => {
+  const order = (before: Code, more?: Partial<DurableSettings>) =>
+    made(async (ctx) => {
+      await before(ctx);
+      await ctx.step("charge", () => 1, { compensate: () => assert.fail() });
+      await ctx.waitFor("shipped");
+    }, more);
+
+  it("pauses before an added step, shows both paths, and goes on with the line that it advises", async () => {
+    const run = await testFunction(
+      order(async () => 0),
+      null,
+    );
+    const fraud: Code = (ctx) => ctx.step("fraud", () => assert.fail());
+
+    await run.deploy(order(fraud));
+    const message = run.error?.message ?? "";
+    await run.deploy(order(async (ctx) => ctx.patched("fraud") && fraud(ctx)));
+    await run.signal("shipped");
+
+    assert.match(
+      message,
+      /recorded +\| new code\n +charge +\| fraud\n +signal:shipped \|\n.*ctx\.patched\("fraud"\)/,
+    );
+    assert.equal(run.state, "succeeded");
+  });
+
+  it("cannot ship without a lock that faulty code has released", async () => {
+    const effects: string[] = [];
+    const version = (isFaulty: boolean) =>
+      made(async (ctx) => {
+        await ctx.step("charge", () => 1, { compensate: () => effects.push("refund") });
+        try {
+          await ctx.waitFor("go");
+          if (isFaulty) throw new TypeError("no owner");
+          await ctx.step("ship", () => effects.push("ship"));
+        } finally {
+          await ctx.cleanup(() => ctx.step("unlock", () => effects.push("unlock")));
+        }
+      });
+    const run = await testFunction(version(false), null);
+
+    await run.deploy(version(true));
+    await run.signal("go");
+    await run.deploy(version(false));
+
+    assert.deepEqual([run.state, effects], ["paused", ["unlock"]]);
+  });
+
+  for (const [first, second, ran] of [
+    ["lenient", "durable", ["delete"]],
+    ["strict", "durable", []],
+    ["durable", "lenient", []],
+  ] as const)
+    it(`keeps the stops of a ${first} run under ${second} code`, async () => {
+      const effects: string[] = [];
+      const code: Code = (ctx) =>
+        ctx.waitFor("renewed").catch(() => ctx.step("delete", () => effects.push("delete")));
+      const inForm = (form: string) =>
+        form === "durable"
+          ? made(code)
+          : workflow({ name: "f", strict: form === "strict", run: (_input, ctx) => code(ctx) });
+      const run = await testFunction(inForm(first), null);
+
+      await run.deploy(inForm(second));
+      await run.cancel();
+
+      assert.deepEqual([run.state, effects], ["cancelled", ran]);
+    });
+});
+
+describe("a form that could lose a message or a failure", () => {
+  const fail = (ctx: WorkflowContext) => ctx.step("mail", () => Promise.reject(new Fatal("no")));
+  const forms: Record<string, [Code, RegExp]> = {
+    "Promise.race": [(ctx) => Promise.race([ctx.sleep("z", "1d"), ctx.waitFor("a")]), /ctx\.race/],
+    "Promise.any": [(ctx) => Promise.any([ctx.approval("a"), ctx.sleep("z", "1d")]), /ctx\.race/],
+    "a loop over Promise.race of helpers": [
+      async (ctx) => {
+        for (;;) await Promise.race([(async () => ctx.waitFor("a"))(), ctx.sleep("z", 1)]);
+      },
+      /ctx\.race/,
+    ],
+    "a promise in ctx.race": [
+      (ctx) => ctx.race("r", { a: ctx.waitFor("a").then(String), z: ctx.sleep("z", 1) }),
+      /pass a function: a: \(\) =>/,
+    ],
+    "the result of a loser": [
+      async (ctx) => {
+        const [a, b] = [ctx.step("a", () => 1), ctx.step("b", () => 2)];
+        await ctx.sleep("z", 1);
+        await ctx.race("r", { a, b });
+        return await b;
+      },
+      /keep/,
+    ],
+    "a step that nothing awaits": [async (ctx) => void fail(ctx), /mail failed/],
+  };
+  for (const [name, [code, message]] of Object.entries(forms))
+    it(`fails the run: ${name}`, async () => {
+      const run = await start(code);
+
+      await run.skipTime(5);
+
+      assert.equal(run.state, "failed");
+      assert.match(run.error?.message ?? "", message);
+    });
+
+  it("is neither Promise.all of waits nor a caught step in the background", async () => {
+    const run = await start(async (ctx) => {
+      const read = [];
+      for (let round = 0; round < 2; round += 1)
+        read.push(await Promise.all([ctx.waitFor("a"), ctx.waitFor("b")]));
+      fail(ctx).catch(() => 0);
+      return read;
+    });
+
+    for (const [index, name] of ["a", "b", "b", "a"].entries()) await run.signal(name, index);
+
+    assert.deepEqual(await run.result(), [
+      [0, 1],
+      [3, 2],
+    ]);
+  });
+});
+
+describe("a step with a compensation", () => {
+  const [lost, declined, limited] = [new Error("lost"), new Declined("no"), new RateLimited(0)];
+  const settled = { byKey: () => ({ settled: true }) };
+  const stories: [string, (Error | 1)[], FunctionStepOptions<number>, string][] = [
+    ["is not repeated in doubt", [lost], {}, "failed, unresolved"],
+    ["is repeated if it is idempotent", [lost, 1], { idempotent: true }, "succeeded"],
+    [
+      "is repeated in order to be undone",
+      [lost, 1],
+      { idempotent: true, maxAttempts: 1 },
+      "failed, undone",
+    ],
+    ["has had no effect if it is declined", [declined], { fatal: [Declined] }, "failed"],
+    ["also by a predicate", [declined], { fatal: (error) => error === declined }, "failed"],
+    ["also after a rate limit", [limited, declined], { fatal: Declined }, "failed"],
+    [
+      "also after an error, under one key",
+      [lost, declined],
+      { idempotent: true, fatal: Declined },
+      "failed",
+    ],
+    [
+      "also in its recovery",
+      [lost, declined],
+      { idempotent: true, fatal: Declined, maxAttempts: 1 },
+      "failed",
+    ],
+    ["stays in doubt after a rate limit and an error", [limited, lost], {}, "failed, unresolved"],
+    ["is settled by a byKey that says so", [lost], { compensate: settled }, "failed"],
+    [
+      "stays unresolved after any other",
+      [lost],
+      { compensate: { byKey: () => true } },
+      "failed, unresolved",
+    ],
+  ];
+  for (const [name, outcomes, options, end] of stories)
+    it(name, async () => {
+      const [left, seen] = [[...outcomes], new Array<string>()];
+      const charge = () => {
+        const outcome = left.shift() ?? assert.fail();
+        return outcome === 1 ? outcome : Promise.reject(outcome);
+      };
+
+      const run = await start((ctx) =>
+        ctx.step("charge", charge, { compensate: () => seen.push("undone"), ...options }),
+      );
+
+      assert.deepEqual(
+        [[run.state, ...seen, ...run.unresolved.map(() => "unresolved")].join(", "), left],
+        [end, []],
+      );
+    });
+});
+
+it("durable tells a replay from the first time", async () => {
+  const firsts: string[] = [];
+
+  await start(async (ctx) => {
+    for (const name of ["a", "b"]) {
+      if (!ctx.isReplaying) firsts.push(name);
+      await ctx.step(name, () => 0);
+    }
+  });
+
+  assert.deepEqual(firsts, ["a", "b"]);
+});
+
+it("durable survives an async callback that nothing awaits, and never loads the runtime of the older form", () => {
+  const program = `
+    import { registerHooks } from "node:module";
+    registerHooks({ load: (url, context, next) => (/functions\\/legacy/.test(url) && console.log(url), next(url, context)) });
+    const [{ durable, Fatal }, { testFunction }] = [await import("@baton/sdk"), await import("@baton/sdk/testing")];
+    const run = async (_, ctx) => [1].forEach(async () => await ctx.step("mail", () => Promise.reject(new Fatal("no"))));
+    console.log((await testFunction(durable({ name: "f", run }), null)).error.message);`;
+
+  const output = execFileSync(process.execPath, [
+    "--conditions=source",
+    "--input-type=module",
+    "-e",
+    program,
+  ]);
+
+  assert.equal(String(output), "Step mail failed: no\n");
+});
