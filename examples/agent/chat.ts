@@ -1,6 +1,6 @@
 /** The agent: one run for each conversation. It needs no worker while it waits for a message or an approval. */
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import { StepFailed, stream, workflow } from "@baton/sdk";
+import { durable, StepFailed, stream } from "@baton/sdk";
 import { durableModel, durableTools, toolStep } from "@baton/sdk/ai";
 import { generateText, isStepCount, tool, type LanguageModel, type ModelMessage } from "ai";
 import { z } from "zod";
@@ -26,9 +26,8 @@ const shopTools = {
   }),
 };
 
-export const chat = workflow({
+export const chat = durable({
   name: "chat",
-  strict: true,
   async run(input: { readonly messages: readonly ModelMessage[] }, ctx) {
     const messages = [...input.messages];
     const show = (event: ChatEvent) =>

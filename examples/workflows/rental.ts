@@ -7,16 +7,15 @@
  *
  * Restart the worker while the run waits, or cancel the run. `baton runs logs RUN` shows each effect.
  */
-import { workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 import { z } from "zod";
 
 const REMINDERS_MAX = 3;
 
 /** Keeps the deposit if the bike is not returned. A cancel refunds it. */
-export const rental = workflow({
+export const rental = durable({
   name: "rental",
   input: z.object({ bike: z.string().min(1) }),
-  strict: true,
   async run({ bike }, ctx) {
     const deposit = await ctx.step(
       "deposit",
@@ -24,7 +23,7 @@ export const rental = workflow({
         log.info("charged", { key: idempotencyKey });
         return idempotencyKey;
       },
-      { compensate: { byKey: (key, { log }) => log.info("refunded", { key }) } },
+      { idempotent: true, compensate: (key, { log }) => log.info("refunded", { key }) },
     );
     for (let reminder = 0; reminder <= REMINDERS_MAX; reminder += 1) {
       if (reminder > 0) await ctx.step("remind", ({ log }) => log.info("reminded", { bike }));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 
-import { createClient, createWorker, workflow } from "@baton/sdk";
+import { createClient, createWorker, durable } from "@baton/sdk";
 import { durableModel, durableTools } from "@baton/sdk/ai";
 import { generateText, isStepCount, jsonSchema, tool, type ModelMessage } from "ai";
 import { convertArrayToReadableStream, MockLanguageModelV4 } from "ai/test";
@@ -35,7 +35,7 @@ const lookUp = tool({
   execute: ({ turn }) => wordsOf(`document ${turn}`),
 });
 
-const chat = workflow({
+const chat = durable({
   name: "chat",
   async run(turns: number, ctx) {
     const model = durableModel(ctx, scripted, { stream: "answer" });

@@ -4,7 +4,7 @@ import { Agent, request, type IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createClient, createWorker, workflow } from "@baton/sdk";
+import { createClient, createWorker, durable } from "@baton/sdk";
 
 import { deployService, loadRestate } from "../workflows/restate-workflows.ts";
 import { serveCommands } from "./party.ts";
@@ -37,7 +37,7 @@ serveCommands({
 });
 
 async function serveFunction(): Promise<void> {
-  const counter = workflow({
+  const counter = durable({
     name: "counter",
     async run(_input, ctx) {
       let total = 0;

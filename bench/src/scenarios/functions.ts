@@ -6,8 +6,8 @@ import { runInNewContext } from "node:vm";
 import {
   createClient,
   createWorker,
+  durable,
   task,
-  workflow,
   type Client,
   type WorkflowContext,
 } from "@baton/sdk";
@@ -33,14 +33,14 @@ const LOOPS: readonly {
   { name: "calls", size: 100, once: (ctx) => ctx.call("one", noop, null) },
 ];
 
-const loop = workflow({
+const loop = durable({
   name: "loop",
   async run({ shape, count }: { readonly shape: number; readonly count: number }, ctx) {
     for (let done = 0; done < count; done += 1) await LOOPS[shape]?.once(ctx);
   },
 });
 
-const sleeper = workflow({
+const sleeper = durable({
   name: "sleeper",
   async run(_input, ctx) {
     await ctx.step("before", () => 1);

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   createClient,
   createWorker,
+  durable,
   task,
-  workflow,
   type Client,
   type StepDefinition,
   type WorkerOptions,
@@ -51,16 +51,16 @@ export async function openGraphs(address: string, mark: Mark): Promise<WorkflowE
 export async function openFunctions(address: string, mark: Mark): Promise<WorkflowEngine> {
   const client = createClient({ address });
   const noop = noopOf(mark);
-  const shaped = workflow({
+  const shaped = durable({
     name: FUNCTION,
     run: (input: ShapedRun, ctx) => {
-      const durable: Durable = {
+      const steps: Durable = {
         step: (name, work) => ctx.step(name, work),
         call: (name, run) => ctx.call(name, noop, { run }),
         all: (steps) => Promise.all(steps),
         sleep: (durationMs) => ctx.sleep("pause", durationMs),
       };
-      return runShape(input, durable, mark);
+      return runShape(input, steps, mark);
     },
   });
   return withWorker(client, { address, tasks: [noop], workflows: [shaped] });

@@ -23,7 +23,7 @@ export async function checkFunctions(files: readonly string[], flags: CheckFlags
     .filter((one) => one.function !== undefined);
   if (functions.length === 0)
     throw usageError(
-      "The files export no durable function: export what workflow({ name, run }) returns.",
+      "The files export no durable function: export what durable({ name, run }) returns.",
     );
   const findings: Finding[] = [];
   let runCount = 0;
