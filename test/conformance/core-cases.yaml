@@ -208,7 +208,8 @@
     - expect: [commit hold.compensate succeeded, end failed]
 
 - name: a signal that reaches the loser of a race goes back before the next wait starts
-  history: [signal:a signal waiting, nap sleep waiting, nap sleep succeeded, signal:a signal succeeded]
+  history:
+    [signal:a signal waiting, nap sleep waiting, nap sleep succeeded, signal:a signal succeeded]
   script:
     - expect: [start]
     - create: signal:a signal

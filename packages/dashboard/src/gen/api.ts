@@ -793,6 +793,8 @@ export type Run = {
     readonly idempotencyKey: string | null;
     /** The error of the step or of its compensation. */
     readonly message: string | null;
+    /** Which declaration would have settled it. */
+    readonly advice: string | null;
     /** false: it can only be dismissed. */
     readonly canUndo: boolean;
   })[];
