@@ -54,13 +54,13 @@ export async function openFunctions(address: string, mark: Mark): Promise<Workfl
   const shaped = durable({
     name: FUNCTION,
     run: (input: ShapedRun, ctx) => {
-      const steps: Durable = {
+      const context: Durable = {
         step: (name, work) => ctx.step(name, work),
         call: (name, run) => ctx.call(name, noop, { run }),
         all: (steps) => Promise.all(steps),
         sleep: (durationMs) => ctx.sleep("pause", durationMs),
       };
-      return runShape(input, steps, mark);
+      return runShape(input, context, mark);
     },
   });
   return withWorker(client, { address, tasks: [noop], workflows: [shaped] });

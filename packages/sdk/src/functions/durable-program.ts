@@ -196,14 +196,13 @@ export class DurableProgram implements Program, Steps {
     this.lifecycle.awaited(step);
     if (step.cancellation === "race" && step.hasResult)
       this.lifecycle.misused(misuse(messageOf(this.#cancelled(step))));
-    // The resolving functions of a promise have no name.
-    if (typeof onResult !== "function" || onResult.name !== "") return;
+    if (typeof onResult !== "function") return;
     const other = this.#receivers.get(onResult) ?? step;
     const message = [other, step].find(
       ({ spec: { kind } }) => kind === "signal" || kind === "approval",
     );
     this.#receivers.set(onResult, message ?? step);
-    if (other !== step && message !== undefined)
+    if (other !== step && message !== undefined && isResolving(onResult))
       this.lifecycle.misused(
         misuse(
           `${message.name} would stay open if it lost Promise.race or Promise.any, and take a message that nothing reads. Use ${RACE_FORM}`,
@@ -224,4 +223,9 @@ export class DurableProgram implements Program, Steps {
   #watched<Thrown extends Error>(error: Thrown): Thrown {
     return watchRejections(error, this.#rejections);
   }
+}
+
+/** The resolving functions of a promise are built in, and have no name. */
+function isResolving(given: { readonly name: string }): boolean {
+  return given.name === "" && Function.prototype.toString.call(given).includes("[native code]");
 }

@@ -146,7 +146,7 @@ describe("a form that could lose a message or a failure", () => {
         const [a, b] = [ctx.step("a", () => 1), ctx.step("b", () => 2)];
         await ctx.sleep("z", 1);
         await ctx.race("r", { a, b });
-        return await b;
+        return [await b];
       },
       /keep/,
     ],

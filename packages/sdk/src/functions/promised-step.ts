@@ -32,7 +32,7 @@ export class StepPromise extends Promise<never> {
 
   static {
     // `await` reads it. As `Promise`, it also makes `Promise.race` call `then` with its own resolving function.
-    Object.defineProperty(this.prototype, "constructor", {
+    void Object.defineProperty(this.prototype, "constructor", {
       get(this: StepPromise): PromiseConstructor {
         if (#step in this && this.#step !== undefined) this.#observer?.(this.#step);
         return Promise;

@@ -1,6 +1,6 @@
 /** `ctx.race`. The order of the records decides it, so the function goes on at once, and the race's own record follows. */
-import { isWait, posting, type Step } from "./core/step.ts";
-import type { DurableProgram } from "./durable-program.ts";
+import type { Lifecycle } from "./core/lifecycle.ts";
+import { isWait, posting, type Step, type StepSpec } from "./core/step.ts";
 import { asCleanUp, currentScope, type Branch, type Branches } from "./program.ts";
 import { PromisedStep, StepPromise } from "./promised-step.ts";
 import type { RaceBranch } from "./workflow-context.ts";
@@ -17,7 +17,11 @@ interface Runner {
   readonly branch?: Branch;
 }
 
-type Racing = Pick<DurableProgram, "replay" | "lifecycle" | "open" | "refuse">;
+interface Racing {
+  readonly lifecycle: Lifecycle<PromisedStep>;
+  open(spec: StepSpec): PromisedStep;
+  refuse(message: string): never;
+}
 
 export async function race(
   program: Racing,
@@ -25,7 +29,8 @@ export async function race(
   branches: Branches,
   keep: readonly unknown[],
 ): Promise<{ readonly winner: string; readonly value: unknown }> {
-  const { replay, lifecycle } = program;
+  const { lifecycle } = program;
+  const { replay } = lifecycle;
   const { history, cursor } = replay;
   const promises = branches.filter(
     ([, given]) => given instanceof Promise && !(given instanceof StepPromise),
@@ -87,7 +92,7 @@ function enter(program: Racing, key: string, given: RaceBranch): Runner {
   const original = given instanceof StepPromise ? given.step : undefined;
   if (original === undefined) return { key, promise: given };
   let step = original.successor ?? original;
-  const { dueMs = step.spec.dueMs } = program.replay.history.steps.get(step.name) ?? {};
+  const { dueMs = step.spec.dueMs } = program.lifecycle.replay.history.steps.get(step.name) ?? {};
   // A wait that has lost an earlier race goes on, until the same instant.
   if (step.cancellation === "race" && isWait(step.spec.kind) && step.spec.kind !== "approval")
     step = original.successor = program.open({ ...step.spec, dueMs });

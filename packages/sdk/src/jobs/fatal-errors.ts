@@ -23,9 +23,10 @@ export function isFatal(
 ): boolean {
   return declared.flat().some((one) => {
     try {
-      return isClass(one)
+      const answer: unknown = isClass(one)
         ? error instanceof one
-        : one !== undefined && Reflect.apply(one, undefined, [error]) === true;
+        : one && Reflect.apply(one, undefined, [error]);
+      return answer === true;
     } catch {
       return false;
     }

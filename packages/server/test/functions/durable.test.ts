@@ -92,7 +92,7 @@ describe("durable on a server", () => {
       name: "pay",
       fatal: [Declined],
       retry: { baseMs: 1 },
-      run: () => Promise.reject(outcomes.shift()),
+      run: () => Promise.reject(outcomes.shift() ?? new Error("again")),
     });
     const compensate = () => assert.fail();
     const { id } = await start(

@@ -1,5 +1,6 @@
 /** The past of a run is closed: finds code that departs from its history, and says how to mend that. */
 import type { Failure } from "./failure.ts";
+import { isMarker } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
 import type { Replay } from "./replay.ts";
 import { isAction, type Step } from "./step.ts";
@@ -13,7 +14,7 @@ export class ClosedPast {
   /** The latest turn in which the code has created a recorded step. */
   #closedTurn = 0;
   #closing: string | undefined;
-  /** By turn, the step whose record it has delivered. Only those of unrecorded steps are kept. */
+  /** Of unrecorded steps: the step whose end has made the code create them. */
   readonly #places = new WeakMap<Step, string>();
 
   constructor(replay: Replay) {
@@ -67,12 +68,12 @@ export class ClosedPast {
   ): Pick<RecordedStep, "name" | "kind"> | undefined {
     const { cursor, history } = this.#replay;
     const place = this.#places.get(step) ?? "";
-    if (history.resets.size === 0 || (history.resets.has(place) && !isCodeChanged))
+    if (history.resets.has(place) ? !isCodeChanged : !history.isBeforeRepair(step.after))
       return undefined;
     return [
       ...history.resets.values().filter(({ target }) => target === place),
       ...history.steps.values().filter(({ after, kind }) => after === step.after && isAction(kind)),
-    ].find(({ name }) => !cursor.hasReached(name) && !cursor.isRemoved(name) && name[0] !== "(");
+    ].find(({ name }) => !cursor.hasReached(name) && !cursor.isRemoved(name) && !isMarker(name));
   }
 }
 

@@ -74,6 +74,11 @@ export class History {
     return isInDoubt ?? this.resets.get(name)?.isInDoubt ?? (attempts > 0 && state !== "failed");
   }
 
+  /** Whether a repair has come after the record of this number. */
+  isBeforeRepair(number: number): boolean {
+    return number < this.#repaired.to;
+  }
+
   /** Whether the code that has recorded a step reaches it in every replay. After a repair, the way to it can be another one. */
   isCertain({ after, firstNumber, state }: RecordedStep): boolean {
     const { from, to } = this.#repaired;

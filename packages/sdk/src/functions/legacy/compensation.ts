@@ -6,7 +6,7 @@ import type { LegacyReplay } from "./replay.ts";
 import { StepFailed } from "../step-failed.ts";
 import { instantly, type StepCode, type StepSpec, type Undo } from "../core/step.ts";
 import { trusted } from "../../base/trusted.ts";
-import { type LegacyStep } from "./step.ts";
+import type { LegacyStep } from "./step.ts";
 
 export interface Undoing {
   readonly replay: LegacyReplay;

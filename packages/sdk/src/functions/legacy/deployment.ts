@@ -5,7 +5,7 @@ import type { RecordedStep } from "../core/history.ts";
 import { anything, lookAhead, lookToEnd, type Outlook } from "./look-ahead.ts";
 import type { LegacyReplay } from "./replay.ts";
 import { isAction, isWait } from "../core/step.ts";
-import { type LegacyStep } from "./step.ts";
+import type { LegacyStep } from "./step.ts";
 
 export type Verdict =
   | { readonly kind: "mismatch"; readonly reason: string }

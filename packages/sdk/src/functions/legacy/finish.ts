@@ -10,7 +10,7 @@ import { endsWithout } from "./look-ahead.ts";
 import type { LegacyReplay } from "./replay.ts";
 import { stepsBehind } from "../step-failed.ts";
 import { instantly } from "../core/step.ts";
-import { type LegacyStep } from "./step.ts";
+import type { LegacyStep } from "./step.ts";
 import { unreadWaits } from "./unread-signals.ts";
 import { isStopError, STRICT_ADVICE } from "./unwinding.ts";
 

@@ -88,7 +88,7 @@ async function ignoringRejections(start: () => void, drive: () => Promise<void>)
     isHandling = false;
   });
   inFork.run(true, start);
-  await drive().finally(() => void stop());
+  await drive().finally(() => void Reflect.apply(stop, undefined, []));
 }
 
 /** A result that most code accepts: it is truthy, has every property and method, and no items. */

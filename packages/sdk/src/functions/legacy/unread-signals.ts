@@ -3,7 +3,7 @@ import type { ReturnedSignal } from "../../gen/baton/v1/function.ts";
 import { endsWithout, lookAhead } from "./look-ahead.ts";
 import type { LegacyReplay } from "./replay.ts";
 import { isAction } from "../core/step.ts";
-import { type LegacyStep } from "./step.ts";
+import type { LegacyStep } from "./step.ts";
 
 const ADVICE = 'Race for it with ctx.race("name", { key: () => ctx.waitFor(…) }).';
 

@@ -3,7 +3,7 @@ import { Cancelled } from "../../jobs/control-errors.ts";
 import { lookToEnd } from "./look-ahead.ts";
 import type { LegacyReplay } from "./replay.ts";
 import { isWait } from "../core/step.ts";
-import { type LegacyStep } from "./step.ts";
+import type { LegacyStep } from "./step.ts";
 import { causesOf } from "../step-failed.ts";
 
 export const STRICT_ADVICE =

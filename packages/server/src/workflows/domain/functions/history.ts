@@ -183,8 +183,8 @@ export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, Rec
       return { ...record, ...doubt, startedMs: atMs - durationMs, round };
     }
     const given = Object.fromEntries(Object.entries(record).filter(([, one]) => one !== undefined));
-    const isInDoubt = foldDoubt(record, before);
-    return { ...before, ...given, isInDoubt, ...(isFinal(record) && { error }) };
+    const doubt = { isInDoubt: foldDoubt(record, before) };
+    return { ...before, ...given, ...doubt, ...(isFinal(record) && { error }) };
   };
   for (const record of records) foldRecord({ steps, resets }, record, merge);
   return steps;
