@@ -88,7 +88,8 @@ export function asDurable(draw: Draw, plan: OrderPlan): OrderPlan {
   const payment = (one: Payment): Payment => ({
     ...one,
     ...(one.undo !== "none" && draw(2) === 1 && { isIdempotent: true }),
-    ...(one.undo === "key" && draw(3) === 2 && { undo: "known key" }),
+    ...(one.undo === "key" &&
+      draw(3) === 2 && { undo: "known key", fault: draw(2) === 0 ? "late" : one.fault }),
   });
   const statement = (one: Statement): Statement => {
     if ("branches" in one)
