@@ -82,6 +82,21 @@ describe("changed code", () => {
     assert.equal(run.state, "succeeded");
   });
 
+  it("pauses for a bad option, and refunds nothing", async () => {
+    const version = (until: number) =>
+      made(async (ctx) => {
+        await ctx.step("charge", () => 1, { compensate: () => assert.fail() });
+        await ctx.waitFor("go");
+        await ctx.sleep("nap", until);
+      });
+    const run = await testFunction(version(1), null);
+
+    await run.deploy(version(Number.NaN));
+    await run.signal("go");
+
+    assert.equal(run.state, "paused");
+  });
+
   it("cannot ship without a lock that faulty code has released", async () => {
     const effects: string[] = [];
     const version = (isFaulty: boolean) =>

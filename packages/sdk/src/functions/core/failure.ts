@@ -1,4 +1,5 @@
 /** Why a function fails, as data. */
+import { BatonError } from "../../base/errors.ts";
 import { controlOf, Fatal } from "../../jobs/control-errors.ts";
 import { toWireError } from "../../worker/job-error.ts";
 import { causesOf, StepFailed, stepsBehind } from "../step-failed.ts";
@@ -26,11 +27,12 @@ export function failureOf(thrown: unknown): Failure {
   const error = toWireError(thrown, control?.kind === "fatal" ? control.code : undefined);
   const code = thrown instanceof StepFailed ? thrown.code : error.code;
   const isStop = causesOf(thrown).some((one) => controlOf(one)?.kind === "cancelled");
+  const isMisuse = thrown instanceof BatonError && code === "invalid_argument";
   return {
     ...error,
     code: LEFTOVER_CODES.has(code) ? "child_compensation_failed" : code,
     causes: stepsBehind(thrown),
-    kind: isStop ? "stop" : BUGS.some((one) => thrown instanceof one) ? "bug" : "error",
+    kind: isStop ? "stop" : isMisuse || BUGS.some((one) => thrown instanceof one) ? "bug" : "error",
   };
 }
 

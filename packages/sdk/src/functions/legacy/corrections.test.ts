@@ -5,8 +5,11 @@ import { describe, it } from "node:test";
 
 import { z } from "zod";
 
+import { StepRecord } from "../../gen/baton/v1/function.ts";
 import { Fatal } from "../../jobs/control-errors.ts";
+import { WORKFLOW } from "../../workflows/typed-workflow.ts";
 import { workflow } from "../../workflows/workflow-builder.ts";
+import type { Run } from "../../workflows/workflow-views.ts";
 import { testFunction } from "../testing/test-function.ts";
 import type { WorkflowContext } from "../workflow-context.ts";
 
@@ -56,6 +59,26 @@ describe("a deployment of workflow({ run })", () => {
 
       assert.deepEqual([run.state, effects], [end, expected]);
     });
+
+  it("is reported by a check if it throws after a recorded step", async () => {
+    const made = workflow({
+      name: "f",
+      async run(_input, ctx) {
+        await charge(ctx, []);
+        throw new TypeError("no field");
+      },
+    });
+    const record = StepRecord.fromPartial({
+      number: 1,
+      name: "charge",
+      kind: "step",
+      state: "succeeded",
+    });
+
+    const check = await made[WORKFLOW].function?.check({ id: "", generation: 1 } as Run, [record]);
+
+    assert.match(check?.mismatch ?? "", /no field/);
+  });
 
   it("adds no step before one that has reacted to an error", async () => {
     const { run, effects } = await deployed(async (ctx, isNew, own) => {

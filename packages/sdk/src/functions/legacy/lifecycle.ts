@@ -32,12 +32,16 @@ const HAS_FAILED = "The run has failed and begun its compensations, but the code
 const UNSTEADY =
   "Two replays of the code have taken different paths. Move clocks, random numbers and I/O into steps.";
 
+/** Each costs a replay. Later ones only close the past. */
+const CLEARED_MAX = 20;
 const THROWS =
   "The code throws outside of its steps, perhaps on a result that older code has recorded. Deploy a fix, or cancel the run to compensate it:";
 
 export class LegacyProgram implements Program {
   readonly replay: LegacyReplay;
   readonly rules: string;
+  /** The reason of a pause that waits for a marker. */
+  departure: string | undefined;
   readonly #options: LegacyOptions;
   readonly #isStrict: boolean;
   #phase: "new" | "running" | "closed" = "new";
@@ -50,7 +54,7 @@ export class LegacyProgram implements Program {
   #cleanUp: ReadonlySet<string> = new Set();
   #hasWarned = false;
   /** Steps of `ctx.cleanup` that are known not to react to a faulty deployment. */
-  readonly #cleared = new WeakSet<LegacyStep>();
+  readonly #cleared = new Set<LegacyStep>();
 
   constructor(history: History, body: LegacyBody, options: LegacyOptions) {
     const replay = new LegacyReplay(history, body);
@@ -150,8 +154,9 @@ export class LegacyProgram implements Program {
     if (kind !== "threw" && replay.hasWork && !hasFailed) return undefined;
     const error = kind === "threw" ? value : replay.failures.hidden;
     const mustPause = this.#mayStemFromDeployment(error);
+    if (mustPause) this.departure = `${THROWS} ${messageOf(error)}`;
     if (!this.#closePast(mustPause)) return undefined;
-    if (mustPause) return replay.reject(`${THROWS} ${messageOf(error)}`);
+    if (this.departure !== undefined) return replay.reject(this.departure);
     if (replay.open.size > 0 && !hasFailed)
       return void (replay.isStopped || replay.cursor.mark(UNWIND));
     const { last, wasStopped = false } = this.#atEnd ?? {};
@@ -186,7 +191,8 @@ export class LegacyProgram implements Program {
     const steps = [...replay.unrecorded].filter(
       (step) => step.cleanUp === "declared" && isAction(step.spec.kind) && !this.#cleared.has(step),
     );
-    if (steps.length === 0 || !this.#isAtRisk()) return undefined;
+    if (steps.length === 0 || this.#cleared.size >= CLEARED_MAX || !this.#isAtRisk())
+      return undefined;
     for (const step of steps) this.#cleared.add(step);
     // Only the clean-up gets made-up results, which no other code has seen.
     const assumed = ({ open }: LegacyReplay): LegacyStep[] =>

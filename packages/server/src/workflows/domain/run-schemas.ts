@@ -211,7 +211,11 @@ export const Run = resource(
         message: optional(
           Type.String({ description: "The error of the step or of its compensation." }),
         ),
-        advice: optional(Type.String({ description: "Which declaration would have settled it." })),
+        advice: optional(
+          Type.String({
+            description: "Which declaration would have settled it. Only the first 100 have it.",
+          }),
+        ),
         canUndo: Type.Boolean({ description: "false: it can only be dismissed." }),
       }),
       { description: "The first 1,000 steps whose effects may remain. Undo or dismiss each." },

@@ -34,13 +34,19 @@ export interface RunNotices {
 }
 
 const UNRESOLVED_MAX = 1_000;
+/** The state of a run is bounded, and the advice for so many steps repeats itself. */
+const ADVISED_MAX = 100;
 const WARNINGS_MAX = 20;
 const TEXT_CHARACTERS_MAX = 500;
 
 export function setUnresolved(state: RunNotices, steps: readonly UnresolvedStep[]): void {
   state.unresolved = steps
     .slice(0, UNRESOLVED_MAX)
-    .map((one) => ({ ...one, message: one.message && shortened(one.message) }));
+    .map(({ advice, ...one }, index) => ({
+      ...one,
+      message: one.message && shortened(one.message),
+      ...(advice !== undefined && index < ADVISED_MAX && { advice }),
+    }));
   if (steps.length === 0) delete state.unresolvedCount;
   else state.unresolvedCount = steps.length;
 }
