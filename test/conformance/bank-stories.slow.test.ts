@@ -2,19 +2,22 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import { asDurable, generatePlan } from "../../packages/server/src/torture/effects/order-plan.ts";
 import { randomOf } from "../../packages/server/src/torture/random.ts";
 import { Story } from "../../packages/server/test/functions/effect-story.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { lacksPython } from "../python-environment.ts";
 import { PythonSimulator } from "./functions-simulator.ts";
 
-const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 250, full: 1_500 }));
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 125, full: 750 }));
 const EVENTS = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
 
 describe("generated functions keep the bank's books right", { skip: lacksPython() }, () => {
-  for (const [name, isMixed] of [
-    ["in Python, with task groups and cancelled waits", false],
-    ["when each new worker has the other SDK", true],
+  for (const [name, isMixed, isDurable] of [
+    ["with durable in Python, with task groups and cancelled waits", false, true],
+    ["with durable, when each new worker has the other SDK", true, true],
+    ["with workflow in Python, with task groups and cancelled waits", false, false],
+    ["with workflow, when each new worker has the other SDK", true, false],
   ] as const) {
     it(name, { timeout: 120_000 + 500 * CASES }, async (t) => {
       const python = new PythonSimulator(t);
@@ -23,9 +26,11 @@ describe("generated functions keep the bank's books right", { skip: lacksPython(
       for (let number = 0; number < CASES; number += 1) {
         const random = randomOf(SEED, number);
         let turn = number;
+        const draw = (count: number) => Math.floor(random() * count);
+        const generated = generatePlan(draw, draw(2) === 1);
         const story = await new Story(
-          (count) => Math.floor(random() * count),
-          undefined,
+          draw,
+          isDurable ? asDurable(draw, generated) : generated,
           undefined,
           (plan, teller) => {
             python.kill();

@@ -22,8 +22,10 @@ LATE_S = 0.2
 SLEEP_S = 0.3
 
 
-def order_name(is_strict):
-    return "bank-strict-order" if is_strict else "bank-order"
+def order_name(plan):
+    if plan.get("isDurable"):
+        return "bank-durable-order"
+    return "bank-strict-order" if plan["isStrict"] else "bank-order"
 
 
 async def transfer(teller, request, attempt):
@@ -41,7 +43,8 @@ async def transfer(teller, request, attempt):
     if has("refund_fails" if of else "declined"):
         raise Fatal("refused by the bank")
     charge = {"kind": "charge", **entry, "key": key, "isUndoable": is_undoable}
-    teller.book({"kind": "refund", "key": of} if of else charge)
+    refund = {"kind": "refund", "key": of, "isOfKnown": payment["undo"] == "known key"}
+    teller.book(refund if of else charge)
     await teller.delay(False)
     if not of and has("lost"):
         raise ConnectionError("the response was lost")
@@ -133,8 +136,11 @@ class Place:
             case "lock":
                 await self.lock(name, one["body"])
             case "child":
-                plan = {"isStrict": self.plan["isStrict"], "generations": [one["body"]]}
-                child = WorkflowName(order_name(plan["isStrict"]))
+                form = {
+                    key: self.plan[key] for key in ("isStrict", "isDurable") if key in self.plan
+                }
+                plan = {**form, "generations": [one["body"]]}
+                child = WorkflowName(order_name(plan))
                 await ctx.call(name, child, {"order": self.order, "plan": plan})
             case "note":
                 len((await ctx.step(name, lambda: {"text": "note"}))["text"])
@@ -185,11 +191,14 @@ class Place:
             self.ctx.publish(self.channel, signal.payload)
             signal.reply(signal.payload)
             signal = signal.payload
+        elif self.plan.get("isDurable"):
+            # It must see a reaction to a signal that comes beside other branches.
+            self.ctx.publish(self.channel, signal)
         self.beliefs["read"][self.channel].append(signal)
 
     async def pay_by_clerk(self, kind, name):
         clerk = {"order": self.order, "plan": {**self.plan, "generations": []}, "isClerk": True}
-        to = Key(order_name(self.plan["isStrict"]), f"{self.order} {name}", True, clerk)
+        to = Key(order_name(self.plan), f"{self.order} {name}", True, clerk)
         if kind == "ask":
             await self.ctx.ask(name, to, "pay", name)
         else:
@@ -203,20 +212,39 @@ class Place:
             work = transfer(self.teller, {**request, "of": of}, current_step())
             return await (work if payment["fault"] == "none" else stubborn(work))
 
+        async def settle(of):
+            await move(of)
+            return {"settled": True}
+
+        async def pay():
+            if is_durable and undo and not payment.get("isIdempotent"):
+                self.teller.book({"kind": "once", "key": current_step().idempotency_key})
+            return await move()
+
+        is_durable = self.plan.get("isDurable")
         undo = {
             "result": lambda receipt: move(receipt["key"]),
-            "key": UndoByKey(move),
+            "key": UndoByKey(settle if is_durable else move),
+            "known key": UndoByKey(move),
             "call": UndoByCall(TRANSFER_TASK, lambda receipt: {**request, "of": receipt["key"]}),
         }.get(payment["undo"])
         options = {"compensate": undo, "max_attempts": 2, "retry": {"base": 0.05, "jitter": "none"}}
+        options["idempotent"] = payment.get("isIdempotent")
         if payment["via"] == "call":
             return self.ctx.call(payment["name"], TRANSFER_TASK, request, **options)
         timeout = LATE_S if payment["fault"] == "late" else 0
         limits = [{"name": "bank", "count": 1}] if self.teller.is_limited else []
-        return self.ctx.step(payment["name"], move, timeout=timeout, limits=limits, **options)
+        return self.ctx.step(payment["name"], pay, timeout=timeout, limits=limits, **options)
 
     async def race(self, one, name):
         ctx, payment = self.ctx, one.get("pay")
+        if (
+            self.plan.get("isDurable")
+            and self.cancels_tasks
+            and not payment
+            and name[-1] in "02468"
+        ):
+            return await self.poll(name)
 
         def start():
             return self.charge(payment) if payment else self.next_signal()

@@ -82,9 +82,9 @@ export class PythonSimulator {
         return ask.result
           ? job.resolve(ask.result)
           : job.reject(new Fatal(ask.message, { code: ask.code }));
-      const { revision, records } = Checkpoint.decode(Buffer.from(ask.sent, "base64"));
+      const { revision, records, planRequest } = Checkpoint.decode(Buffer.from(ask.sent, "base64"));
       return activationOf(job.context)
-        ?.checkpoint(revision, records)
+        ?.checkpoint(revision, records, false, false, planRequest)
         .then(
           (ack) => answer(Buffer.from(CheckpointAck.encode(ack).finish()).toString("base64")),
           () => answer(),
@@ -92,14 +92,14 @@ export class PythonSimulator {
     };
     tell({ kind: "worker", ...code, isLimited: teller?.isLimited });
     return {
-      run(told, context) {
+      run(input, context) {
         const end = Promise.withResolvers<unknown>();
         const job = jobs.push({ ...end, context }) - 1;
         context.signal.addEventListener("abort", () => tell({ kind: "stop", job }));
         tell({
           kind: "job",
           job,
-          told,
+          input,
           attempt: context.job.attempt,
           runId: activationOf(context)?.runId,
         });

@@ -12,7 +12,8 @@ from types import SimpleNamespace
 import histories_functions
 from bank_order import run_order
 
-from batonq import Cancelled, LeaseLost, workflow
+from batonq import Cancelled, LeaseLost, durable, workflow
+from batonq.functions.host import activate
 from batonq.gen.wire import Checkpoint, CheckpointAck
 from batonq.worker.outcome import Ended
 
@@ -34,7 +35,12 @@ class SimulatedWorker(asyncio.SelectorEventLoop):
             return await run_order(ctx, given, self, cancels_tasks=event["cancelsTasks"])
 
         if plan:
-            self.function = workflow(order, strict=plan["isStrict"], renamed=plan.get("renamed"))
+            changes = {"renamed": plan.get("renamed"), "removed": plan.get("removed")}
+            self.function = (
+                durable(order, **changes)
+                if plan.get("isDurable")
+                else workflow(order, strict=plan["isStrict"], **changes)
+            )
         else:
             self.function = getattr(histories_functions, event["sample"])
 
@@ -86,14 +92,14 @@ class SimulatedJob:
 
     connection, result_bytes_max, log = 1, 1024 * 1024, logging.getLogger()
     stop_reason, has_lease, has_streams, is_draining = None, True, False, False
-    code_version = None
+    code_version, around_step, fatal = None, None, ()
 
     def __init__(self, worker, event):
         self.worker, self.run_id, self.number = worker, event["runId"], event["job"]
         self.info = SimpleNamespace(attempt=event["attempt"])
         self.listeners = []
         self.on_stop = self.listeners.append
-        self.task = worker.create_task(self.run(event["told"]))
+        self.task = worker.create_task(self.run(event["input"]))
 
     def supports(self, _feature):
         return True
@@ -107,16 +113,17 @@ class SimulatedJob:
         result = code(*args)
         return await result if asyncio.iscoroutine(result) else result
 
-    async def checkpoint(self, revision, records, **_hints):
-        sent = b64encode(Checkpoint(revision=revision, records=records).SerializeToString())
+    async def checkpoint(self, revision, records, plan_request=None, **_hints):
+        checkpoint = Checkpoint(revision=revision, records=records, plan_request=plan_request)
+        sent = b64encode(checkpoint.SerializeToString())
         ack = await self.worker.ask("checkpoint", job=self.number, sent=sent.decode())
         if ack is None:
             raise LeaseLost("stale")
         return CheckpointAck.FromString(b64decode(ack))
 
-    async def run(self, told):
+    async def run(self, input):
         try:
-            end = {"result": await self.worker.function.activate(told, self)}
+            end = {"result": await activate(self.worker.function, input, self)}
         except Ended as ended:
             end = {"code": ended.outcome.error.code, "message": ended.outcome.error.message}
         except Exception as error:

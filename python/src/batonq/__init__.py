@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from .client.views import StreamReset as StreamReset
     from .context import JobContext as JobContext
     from .context import JobInfo as JobInfo
+    from .context import StepContext as StepContext
+    from .context import StepInfo as StepInfo
     from .context import current_job as current_job
     from .duration import Duration as Duration
     from .errors import BatonError as BatonError
@@ -39,21 +41,21 @@ if TYPE_CHECKING:
     from .errors import Snooze as Snooze
     from .errors import TimedOut as TimedOut
     from .errors import WorkerStopped as WorkerStopped
-    from .functions.attempt import StepContext as StepContext
     from .functions.attempt import current_step as current_step
     from .functions.context import Approval as Approval
     from .functions.context import ReceivedMessage as ReceivedMessage
     from .functions.context import WorkflowContext as WorkflowContext
+    from .functions.decorators import durable as durable
+    from .functions.decorators import workflow as workflow
     from .functions.failures import StepFailed as StepFailed
-    from .functions.race import RaceResult as RaceResult
+    from .functions.program import RaceResult as RaceResult
     from .functions.specs import StepLimit as StepLimit
     from .functions.specs import UndoByCall as UndoByCall
     from .functions.specs import UndoByKey as UndoByKey
     from .functions.specs import WorkflowName as WorkflowName
-    from .functions.step import StepFuture as StepFuture
+    from .functions.step_future import StepFuture as StepFuture
     from .functions.workflow import RunCall as RunCall
     from .functions.workflow import Workflow as Workflow
-    from .functions.workflow import workflow as workflow
     from .gen.options import JobOptions as JobOptions
     from .gen.options import RetryPolicy as RetryPolicy
     from .gen.options import RunOptions as RunOptions
@@ -73,17 +75,18 @@ else:
         "client.submissions": "Key",
         "client.views": "Job JobFailedError Run RunFailedError StreamChunk StreamEnd StreamReset",
         "values": "AesCodec Codec",
-        "context": "JobContext JobInfo current_job",
+        "context": "JobContext JobInfo StepContext StepInfo current_job",
         "duration": "Duration",
         "errors": "BatonError Cancelled Fatal LeaseLost RateLimited RetryAfter Snooze TimedOut"
         " WorkerStopped",
-        "functions.attempt": "StepContext current_step",
+        "functions.attempt": "current_step",
         "functions.context": "Approval ReceivedMessage WorkflowContext",
+        "functions.decorators": "durable workflow",
         "functions.failures": "StepFailed",
-        "functions.race": "RaceResult",
+        "functions.program": "RaceResult",
         "functions.specs": "StepLimit UndoByCall UndoByKey WorkflowName",
-        "functions.step": "StepFuture",
-        "functions.workflow": "RunCall Workflow workflow",
+        "functions.step_future": "StepFuture",
+        "functions.workflow": "RunCall Workflow",
         "gen.options": "JobOptions RetryPolicy RunOptions",
         "secret_text": "secret",
         "tasks": "Call Limit Task task",

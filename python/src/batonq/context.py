@@ -1,7 +1,8 @@
-"""What a handler can learn about its job, and tell about itself."""
+"""What a handler or step can learn about its attempt, and tell about itself."""
 
 import logging
 from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import datetime
@@ -73,6 +74,59 @@ class JobContext(Protocol):
         """Opens a stream of the job, or of its run. A new attempt voids these chunks."""
         ...
 
+
+class StepContext(Protocol):
+    """What the code of a step can learn and tell. Any thread may use it."""
+
+    @property
+    def attempt(self) -> int:
+        """From 1. An attempt that was lost with its worker is repeated with the same number."""
+        ...
+
+    @property
+    def idempotency_key(self) -> str:
+        """The same in all attempts. It changes only when the step must repeat its effect."""
+        ...
+
+    @property
+    def log(self) -> logging.Logger:
+        """Writes to the run's log."""
+        ...
+
+    @property
+    def stop_reason(self) -> Exception | None:
+        """Set when the attempt times out or is cancelled, or its run or worker is stopped."""
+        ...
+
+    def raise_if_stopped(self) -> None:
+        """Raises the `stop_reason`, if there is one."""
+
+    def stream(self, name: str) -> "StreamWriter":
+        """Opens a stream of the run. A new attempt voids these chunks."""
+        ...
+
+    def progress(self, value: object) -> None:
+        """Shows any JSON of up to 16 KiB. The latest value wins."""
+
+
+class StepInfo(StepContext, Protocol):
+    """An attempt of a step, for `around_step`."""
+
+    @property
+    def name(self) -> str:
+        """As in the history, such as `charge~2` or `charge.compensate`."""
+        ...
+
+    @property
+    def workflow(self) -> str: ...
+
+    @property
+    def run_id(self) -> str: ...
+
+
+AroundStep = Callable[
+    [StepInfo], AbstractContextManager[object] | AbstractAsyncContextManager[object]
+]
 
 CURRENT_JOB: ContextVar[JobContext] = ContextVar("baton_job")
 

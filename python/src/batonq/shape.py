@@ -75,6 +75,18 @@ class Shape:
                 refusal = error
         raise _invalid(name, refusal)
 
+    def nodes(self) -> list[dict[str, Any]]:
+        """All parts of Pydantic's schema."""
+        seen: dict[int, Any] = {}
+        parts: list[Any] = [self._adapter.core_schema] if self._adapter else []
+        for part in parts:
+            if isinstance(part, dict | list | tuple) and id(part) not in seen:
+                seen[id(part)] = part
+                parts += part.values() if isinstance(part, dict) else part
+        return [
+            one for one in seen.values() if isinstance(one, dict) and type(one.get("type")) is str
+        ]
+
     def schema(self) -> dict[str, Any] | None:
         """Its JSON Schema, if it has one."""
         if self._adapter is None:

@@ -50,21 +50,50 @@ class Signature:
 
     def arguments_of(self, text: bytes) -> tuple[list[Any], dict[str, Any]]:
         """Raises `invalid_input`."""
+        return self.split(self.value_of(text))
+
+    def value_of(self, text: bytes) -> Any:
+        """The whole input, or the arguments by name. Raises `invalid_input`."""
         is_absent = text in (b"", b"null")
         if self._whole is not None:
             if is_absent and self._whole.default is not Parameter.empty:
-                return [], {}
-            return [self._input.load("input", text or b"null")], {}
+                return self._whole.default
+            return self._input.load("input", text or b"null")
         kwargs = self._input.load("input", b"{}" if is_absent else text)
         if self._rest:
             rest = {name: value for name, value in kwargs.items() if name not in self._named}
             kwargs.update(self._rest_shape.load("input", to_json("input", rest)))
+        return kwargs
+
+    def unvalidated(self, text: bytes) -> Any:
+        """Like `value_of`, as plain JSON."""
+        value = json.loads(text or b"null")
+        return {} if value is None and self._whole is None else value
+
+    def with_defaults(self, value: Any) -> Any:
+        """Adds the defaults of the parameters to a `value_of`."""
+        given = (one for one in self._parameters if one.default is not Parameter.empty)
+        return value if self._whole else {**{one.name: one.default for one in given}, **value}
+
+    @cached_property
+    def schema_nodes(self) -> list[dict[str, Any]]:
+        """All parts of Pydantic's schemas of the input."""
+        return [*self._input.nodes(), *(self._rest_shape.nodes() if self._rest else ())]
+
+    def split(self, value: Any) -> tuple[list[Any], dict[str, Any]]:
+        """The arguments of a call with a `value_of`. It may change that value."""
+        if self._whole is not None:
+            return [value], {}
+        kwargs = value
         args: list[Any] = []
         for parameter in self._positional:
             if parameter.kind is Parameter.VAR_POSITIONAL:
                 args += kwargs.pop(parameter.name, ())
-            else:
+            elif parameter.name in kwargs or parameter.default is not Parameter.empty:
                 args.append(kwargs.pop(parameter.name, parameter.default))
+            else:
+                # Only in an input that other code has validated.
+                raise TypeError(f"the input of {self._name}() lacks {parameter.name}")
         return args, kwargs
 
     def result_of(self, value: Any) -> Any:

@@ -12,6 +12,7 @@ from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unp
 from .celery_names import missing_attribute
 from .duration import Duration
 from .errors import refuse, shown
+from .fatal_errors import FatalErrors, read_fatal
 from .gen.options import JobOptions, TaskJobOptions
 from .options import read_options
 from .schedule import ScheduleOptions, add_schedule
@@ -55,6 +56,8 @@ class TaskOptions(TaskJobOptions, total=False):
     notify: Sequence[str]
     isolate: bool
     """Runs it in a pool of processes: for CPU work, and for code that can crash."""
+    fatal: FatalErrors
+    """Errors that count like `Fatal`: nothing has happened, and a retry is of no use."""
 
 
 @dataclass(frozen=True)
@@ -75,7 +78,8 @@ class Task(Generic[P, R, Direct]):
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             refuse("a task cannot be a generator; write to current_job().stream(name)")
         functools.update_wrapper(self, function, updated=())
-        self._settings = read_options(TaskOptions, options)
+        self._settings = read_options(TaskOptions, {**options, "fatal": None})
+        self._fatal = read_fatal(options.get("fatal"))
         self.function: Callable[P, Direct] = function
         self.name: str = self._settings.pop("name", None) or getattr(function, "__name__", "")
         if self.name in ("", "<lambda>"):

@@ -77,10 +77,12 @@ def test_a_context_manager_that_rolls_back_fails_the_step(play, database):
     url = database.replace(":", "+psycopg:", 1)
     engine = sqlalchemy.create_engine(url, poolclass=sqlalchemy.NullPool)
 
-    error, ledger = play(engine.connect, book)
+    attempts = set()
 
-    assert "that commits" in error
-    assert ledger == []
+    error, ledger = play(lambda: attempts.add(current_step().attempt) or engine.connect(), book)
+
+    assert "ctx.transaction needs a context manager that commits" in error
+    assert (ledger, attempts) == ([], {1})
 
 
 def test_a_rollback_to_a_savepoint_fails_the_step(play, database):
@@ -137,11 +139,14 @@ def test_a_lost_connection_in_the_check_does_not_fail_a_step_that_has_committed(
 
 
 def test_a_commit_that_fails_silently_is_retried(play, database):
+    keys = set()
+
     @contextmanager
     def begin():
         with psycopg.connect(database) as tx:
             yield tx
-            if current_step().attempt == 1:
+            if current_step().idempotency_key not in keys:
+                keys.add(current_step().idempotency_key)
                 # PostgreSQL answers the commit of an aborted transaction with a rollback.
                 with suppress(psycopg.DataError):
                     tx.execute("select 1 / 0")

@@ -9,18 +9,19 @@ import random
 import threading
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, NamedTuple
 
-from ..context import LOG_TARGET
-from ..errors import Fatal, TimedOut
+from ..context import LOG_TARGET, StepContext
+from ..errors import RetryAfter, TimedOut
 from ..gen.wire import NewStepRecord, Outcome
 from ..job_error import job_error, message_of
+from ..worker.activation import Activation
 from ..worker.chunks import Chunks, StreamWriter
 from ..worker.outcome import outcome_of_error
-from .step import Code, Step
-
-if TYPE_CHECKING:
-    from .execution import Execution
+from .around_step import around_step
+from .core.history import Recorded
+from .core.scheduler import Run
+from .core.step import Code
 
 #: How long aborted code keeps its permits while it stops: the default grace period of jobs.
 LIMITED_GRACE_S = 10
@@ -31,40 +32,6 @@ _chunks_lock = threading.Lock()
 _random = random.SystemRandom()
 
 
-class StepContext(Protocol):
-    """What the code of a step can learn and tell. Any thread may use it."""
-
-    @property
-    def attempt(self) -> int:
-        """From 1. An attempt that was lost with its worker is repeated with the same number."""
-        ...
-
-    @property
-    def idempotency_key(self) -> str:
-        """The same in all attempts. It changes only when the step must repeat its effect."""
-        ...
-
-    @property
-    def log(self) -> logging.Logger:
-        """Writes to the run's log."""
-        ...
-
-    @property
-    def stop_reason(self) -> Exception | None:
-        """Set when the attempt times out or is cancelled, or its run or worker is stopped."""
-        ...
-
-    def raise_if_stopped(self) -> None:
-        """Raises the `stop_reason`, if there is one."""
-
-    def stream(self, name: str) -> StreamWriter:
-        """Opens a stream of the run. A new attempt voids these chunks."""
-        ...
-
-    def progress(self, value: object) -> None:
-        """Shows any JSON of up to 16 KiB. The latest value wins."""
-
-
 def current_step() -> StepContext:
     """The step whose code calls it. Raises `LookupError` elsewhere."""
     attempt = current_attempt.get(None)
@@ -73,38 +40,50 @@ def current_step() -> StepContext:
     return attempt
 
 
+class AttemptFacts(NamedTuple):
+    """`on_end` is called once: without a record, the attempt was aborted and counts for nothing."""
+
+    workflow: str
+    idempotency_key: str
+    recorded: Recorded
+    #: Gets the attempt if no record may get its result.
+    keep_result: Callable[[asyncio.Task[tuple[Any, ...]]], None]
+    on_end: Callable[[Attempt, NewStepRecord | None], None]
+
+
 class Attempt:
-    """Starts at once, and reports its end to the execution once."""
+    """Starts at once. It is the `StepInfo` of its code."""
 
     stop_reason: Exception | None = None
     #: It has raised `RateLimited` with this time.
     closes_limits_ms = 0
-    has_permits = False
     _timer: asyncio.TimerHandle | None = None
     _timeout: Outcome | None = None
     _chunks: Chunks | None = None
     _is_cancellable = False
+    #: Middleware has passed the attempt on to the code.
+    _has_run = False
     _is_over = False
 
-    def __init__(self, execution: Execution, step: Step, code: Code, was_in_doubt: bool) -> None:
-        recorded = execution.replay.history.of(step.name)
+    def __init__(self, run: Run, activation: Activation, facts: AttemptFacts) -> None:
+        self.step, self._was_in_doubt, self.has_permits = run
+        code = self.step.spec.work
+        assert isinstance(code, Code)
+        self.name, self.workflow, self.run_id = self.step.name, facts.workflow, activation.run_id
         self._loop = asyncio.get_running_loop()
-        self.step = step
         self.started_at = self._loop.time()
         #: The history shows that it runs.
-        self.is_noted = recorded.state == "running"
-        self.attempt = recorded.attempts + (not self.is_noted)
-        self.idempotency_key = execution.key_of(step)
-        self._execution = execution
-        self._activation = execution.activation
+        self.is_noted = facts.recorded.state == "running"
+        self.attempt = facts.recorded.attempts + (not self.is_noted)
+        self.idempotency_key = facts.idempotency_key
+        self._activation = activation
         self._code = code
-        self._failures = recorded.failures
-        self._was_in_doubt = was_in_doubt
+        self._facts = facts
         if code.timeout_ms:
             self._timer = self._loop.call_later(code.timeout_ms / 1000, self._time_out)
-        if self._activation.has_streams:
+        if activation.has_streams:
             self._open_chunks().announce()
-        self._task = step.context.run(self._loop.create_task, self._run())
+        self._task = self.step.context.run(self._loop.create_task, self._run())
 
     @property
     def log(self) -> logging.Logger:
@@ -131,7 +110,7 @@ class Attempt:
     def keep_result(self) -> None:
         """For the compensation, if no record gets the result."""
         if self.step.spec.undo:
-            self._execution.course.late.add(self.idempotency_key, self._task)
+            self._facts.keep_result(self._task)
 
     def record(self, state: str, **fields: Any) -> NewStepRecord:
         """A record of its step, with its number and duration."""
@@ -164,7 +143,8 @@ class Attempt:
         LOG_TARGET.set(self._write_log)
         result: tuple[Any, ...] = ()
         try:
-            result = (await self.invoke(self._code.run, *self._code.args),)
+            around = self._activation.around_step
+            result = (await (around_step(around, self, self._call) if around else self._call()),)
             if self._chunks:
                 await self._chunks.finish()
         except GeneratorExit:
@@ -172,15 +152,15 @@ class Attempt:
         except BaseException as error:
             if result:
                 self.keep_result()
-            is_in_doubt = self._was_in_doubt or not isinstance(error, Fatal)
             # An error after an abort counts for nothing.
-            if self.stop_reason:
-                self._end(None)
-            else:
-                self._end(self._record_failure(outcome_of_error(error), is_in_doubt))
+            self._end(None if self.stop_reason else self._record_error(error, bool(result)))
         else:
             self._end(self._record_result(*result))
         return result
+
+    async def _call(self) -> Any:
+        self._has_run = True
+        return await self.invoke(self._code.run, *self._code.args)
 
     def _write_log(self, record: logging.LogRecord) -> None:
         self.log.handle(record)
@@ -217,38 +197,58 @@ class Attempt:
             record = self._record_failure(self._timeout)
         if self._chunks:
             self._closing = self._loop.create_task(self._chunks.close())
-            self._closing.add_done_callback(lambda _: self._execution.end_attempt(self, record))
+            self._closing.add_done_callback(lambda _: self._facts.on_end(self, record))
         else:
-            self._execution.end_attempt(self, record)
+            self._facts.on_end(self, record)
 
     def _record_result(self, value: object) -> NewStepRecord:
-        bytes_max = self._activation.result_bytes_max
+        spec, bytes_max = self.step.spec, self._activation.result_bytes_max
+        is_settled = not spec.must_settle or (isinstance(value, dict) and value.get("settled"))
+        doubt = None if is_settled is True else True
         try:
-            output = self.step.spec.result.encode(value)
+            output = spec.result.encode(value)
         except Exception as refusal:
             error = job_error("invalid_result", message_of(refusal))
         else:
             if output is None or len(output) <= bytes_max:
-                return self.record("succeeded", output=output)
+                return self.record("succeeded", output=output, is_in_doubt=doubt)
             message = f"result is {len(output)} bytes of JSON, the server takes {bytes_max}"
             error = job_error("payload_too_large", message)
         # Nothing reads the result of a compensation, and its work is done.
-        if self.step.spec.compensates and not self.step.spec.is_recovery:
-            return self.record("succeeded")
+        if spec.compensates and not spec.is_recovery:
+            return self.record("succeeded", is_in_doubt=doubt)
         self.keep_result()
         return self.record("failed", error=error, is_in_doubt=True)
 
-    def _record_failure(self, outcome: Outcome, is_in_doubt: bool = True) -> NewStepRecord:
-        failures, delay_ms = self._failures + 1, outcome.delay_ms
+    def _record_error(self, error: BaseException, has_result: bool) -> NewStepRecord:
+        outcome = outcome_of_error(error, (*self._code.fatal, *self._activation.fatal))
+        is_idempotent, was_in_doubt = self.step.spec.is_idempotent, self._was_in_doubt
+        if outcome.kind == "snoozed":
+            # A rate limit has refused the request.
+            is_refused = outcome.closes_limits and is_idempotent is not None
+            return self._record_failure(outcome, was_in_doubt if is_refused else None)
+        if not self._has_run:
+            return self._record_failure(outcome, was_in_doubt, is_retry_asked=True)
+        if outcome.kind != "failed" or has_result:
+            return self._record_failure(outcome, is_retry_asked=isinstance(error, RetryAfter))
+        # A refusal under a key answers for the earlier attempts under that key.
+        return self._record_failure(outcome, False if is_idempotent else was_in_doubt or None)
+
+    def _record_failure(
+        self, outcome: Outcome, is_in_doubt: bool | None = True, *, is_retry_asked: bool = False
+    ) -> NewStepRecord:
+        failures, delay_ms = self._facts.recorded.failures + 1, outcome.delay_ms
+        may_repeat = is_retry_asked or self.step.spec.is_idempotent is not False
         if outcome.kind == "snoozed":
             self.closes_limits_ms = delay_ms if outcome.closes_limits else 0
-            record = self.record("waiting")
-        elif outcome.kind == "retry" and failures < self._code.max_attempts:
-            record = self.record("waiting", error=outcome.error)
+            record = self.record("waiting", is_in_doubt=is_in_doubt)
+        elif outcome.kind == "retry" and may_repeat and failures < self._code.max_attempts:
+            doubt = None if is_in_doubt else is_in_doubt
+            record = self.record("waiting", error=outcome.error, is_in_doubt=doubt)
             if not outcome.HasField("delay_ms"):
                 delay_ms = _backoff_ms(self._code.retry or {}, failures)
         else:
-            return self.record("failed", error=outcome.error, is_in_doubt=is_in_doubt or None)
+            return self.record("failed", error=outcome.error, is_in_doubt=is_in_doubt)
         record.request = b'{"wait":{"forMs":%d}}' % delay_ms
         return record
 

@@ -27,12 +27,13 @@ from ..options import read_options
 from ..signature import Signature
 from ..tasks import Call, Task
 from . import specs
-from .history import Recorded
-from .race import RaceResult, clean_up, race
-from .replay import Replay
+from .core.history import Recorded
+from .core.step import Request, Spec, Value
+from .program import RaceResult, Steps
 from .results import result_type, result_type_of
+from .scope import CLEANUP, clean_up
 from .specs import ApprovalOptions, Compensation, StepOptions, UndoByKey, WorkflowName, checked_name
-from .step import CLEANUP, Request, Spec, StepFuture, Value
+from .step_future import StepFuture
 from .workflow import RunCall, Workflow
 
 R = TypeVar("R", default=Any)
@@ -79,13 +80,14 @@ class WorkflowContext:
 
     def __init__(
         self,
-        replay: Replay,
+        steps: Steps,
         run: RunInfo,
         signature: Signature,
         write_log: Callable[[logging.LogRecord], None],
     ) -> None:
         self.run = run
-        self._replay = replay
+        self._steps = steps
+        self._replay = steps.replay
         self._signature = signature
         self._write_log = write_log
 
@@ -95,6 +97,11 @@ class WorkflowContext:
         log = logging.Logger("batonq.function")
         log.handle = self._write_log  # type: ignore[assignment]
         return log
+
+    @property
+    def is_replaying(self) -> bool:
+        """Whether the function has been here before. For telemetry: no step may depend on it."""
+        return self._steps.is_replaying
 
     @overload
     def step(
@@ -128,14 +135,15 @@ class WorkflowContext:
         compensate: Any = None,
         **options: Unpack[StepOptions],
     ) -> StepFuture[Any]:
-        """Runs `code(*args)` in this worker, at least once: `def` in a thread.
+        """Runs `code(*args)` in this worker: `def` in a thread.
 
         The code has `current_step()`, and cannot use `ctx`.
         """
-        work = specs.code_of(code, args, {} if self._replay.has_made_up_results else options)
+        options = {} if self._steps.has_made_up_results else options
+        work = specs.code_of(code, args, options)
         result = result_type_of(code) if returns is None else result_type(returns)
         undo = None if compensate is None else specs.undo_of(compensate, work)
-        return self._create(name, Spec("step", work, result, undo))
+        return self._act(name, Spec("step", work, result, undo), options.get("idempotent"))
 
     def transaction(
         self,
@@ -159,9 +167,12 @@ class WorkflowContext:
         result = result_type_of(code) if returns is None else result_type(returns)
         database = Database(begin, result, is_async=iscoroutinefunction(code))
         work = specs.code_of(database.as_code(database.run, code), args, options)
-        spec = Spec("step", work, result)
+        # Its table tells whether it has committed, so it needs no declaration to run again.
+        spec = Spec("step", work, result, is_idempotent=options.get("idempotent"))
         if compensate:
-            spec.undo = specs.undo_of(UndoByKey(database.as_code(database.undo, compensate)), work)
+            settled = {"settled": True} if self._steps.is_durable else None
+            undo = database.as_code(database.undo, compensate, settled)
+            spec.undo = specs.undo_of(UndoByKey(undo), work)
         return self._create(name, spec)
 
     def call(
@@ -172,6 +183,7 @@ class WorkflowContext:
         *,
         returns: type[R] | None = None,
         compensate: Compensation[R] | None = None,
+        idempotent: bool | None = None,
         fill_secrets: bool = False,
         **options: Unpack[CallOptions],
     ) -> StepFuture[R]:
@@ -187,7 +199,7 @@ class WorkflowContext:
         spec = specs.call_of(target, text, options, fills_secrets=fill_secrets)
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
         spec.undo = None if compensate is None else specs.undo_of(compensate)
-        return self._create(name, spec)
+        return self._act(name, spec, idempotent)
 
     def sleep(self, name: str, until: Duration | datetime) -> StepFuture[None]:
         """Waits without a worker, for a duration or until an instant with a time zone."""
@@ -243,7 +255,7 @@ class WorkflowContext:
 
     def publish(self, name: str, value: object) -> Awaitable[None]:
         """Sets a value that clients read; None deletes it. It commits before any later step."""
-        work = Value(None) if value is None else self._value(name, value)
+        work = Request(b"") if value is None else self._value(name, value)
         return self._post(f"publish:{checked_name(name)}", Spec("publish", work, target=name))
 
     def send(
@@ -306,7 +318,7 @@ class WorkflowContext:
         Steps and coroutines that lose are cancelled, unless their keys are in `keep`. Losers that
         have taken effect are compensated when the function ends.
         """
-        self._replay.require_own_code(name)
+        self._steps.loop.require_own_code(name)
         pairs = branches.items() if isinstance(branches, Mapping) else ()
         if not pairs or not all(
             isinstance(k, str) and (isawaitable(v) or callable(v)) for k, v in pairs
@@ -314,21 +326,23 @@ class WorkflowContext:
             refuse(f"race {name} needs steps or coroutines by name, got {shown(branches)}")
         if isinstance(keep, str) or not all(key in branches for key in keep):
             refuse(f"keep of race {name} must list keys of its branches, got {shown(keep)}")
-        return await race(self._replay, checked_name(name), branches, keep)
+        return await self._steps.race(checked_name(name), branches, keep)
 
     async def cleanup(self, code: Callable[[], Awaitable[R]]) -> R:
         """Runs steps that neither a stop nor a cancelled task interrupts, for `finally`.
 
         `await ctx.cleanup(lambda: ctx.step("unlock", unlock))`
         """
-        self._replay.require_own_code("cleanup")
-        result: R = await clean_up(self._replay, code)
+        self._steps.loop.require_own_code("cleanup")
+        result: R = await clean_up(self._steps.loop, code, lambda: self._steps.stop_reason)
         return result
 
     def patched(self, name: str) -> bool:
         """False for a run that older code has taken past this point. A run keeps its answer."""
-        self._replay.require_own_code(name)
-        return self._replay.trail.is_patched(checked_name(name), self._replay.after)
+        self._steps.loop.require_own_code(name)
+        cursor = self._replay.cursor
+        is_past = self._steps.is_durable and cursor.first_missed() is not None
+        return cursor.is_patched(checked_name(name), self._replay.after, is_past=is_past)
 
     def now(self, name: str = "now") -> StepFuture[datetime]:
         """The time by the database's clock, in UTC."""
@@ -349,17 +363,22 @@ class WorkflowContext:
 
         It never returns, so the steps of `finally` blocks do not run.
         """
-        self._replay.require_own_code("continue_as_new")
+        self._steps.loop.require_own_code("continue_as_new")
         text = self._encode(lambda: to_json("input", self._signature.input_of(args, kwargs)))
-        self._replay.end("continued", text)
-        return self._replay.loop.create_future()
+        self._steps.continue_as_new(text)
+        return self._steps.loop.create_future()
 
     def _create(self, name: str, spec: Spec) -> StepFuture[Any]:
-        return self._replay.create(checked_name(name), spec).future
+        return self._steps.start_step(checked_name(name), spec)
+
+    def _act(self, name: str, spec: Spec, idempotent: bool | None) -> StepFuture[Any]:
+        can_be_in_doubt = self._steps.is_durable and spec.undo is not None
+        spec.is_idempotent = specs.idempotent_of(idempotent, can_be_in_doubt=can_be_in_doubt)
+        return self._create(name, spec)
 
     def _draw(self, name: str, kind: str, drawn: object) -> StepFuture[Any]:
         # A retry can hand the earlier value back.
-        reset = self._replay.history.resets.get(self._replay.trail.name_of(checked_name(name)))
+        reset = self._replay.history.resets.get(self._replay.cursor.name_of(checked_name(name)))
         text = reset.output if reset and reset.output else to_json(kind, drawn)
         return self._create(name, Spec(kind, Value(text), result_type(type(drawn))))
 
@@ -373,12 +392,12 @@ class WorkflowContext:
         spec = Spec("signal", self._request(wait={"signal": signal, **limit}), result_type(returns))
         spec.target, spec.wrap, spec.for_ms = signal, wrap, limit.get("forMs", math.inf)
         spec.fallback = () if on_timeout is _FAIL else (on_timeout,)
-        return self._replay.create(f"signal:{signal}", spec).future
+        return self._steps.start_step(f"signal:{signal}", spec)
 
     def _post(self, name: str, spec: Spec) -> Awaitable[None]:
         """The function goes on at once, so no stop may cancel the record."""
-        self._replay.create(name, spec, CLEANUP)
-        done = self._replay.loop.create_future()
+        self._steps.start_step(name, spec, CLEANUP)
+        done = self._steps.loop.create_future()
         done.set_result(None)
         return done
 
@@ -390,14 +409,14 @@ class WorkflowContext:
     def _request(self, **fields: object) -> Request:
         return Request(self._encode(lambda: to_json("step", fields)))
 
-    def _value(self, name: str, value: object) -> Value:
-        return Value(self._encode(lambda: to_json(name, value)))
+    def _value(self, name: str, value: object) -> Request:
+        return Request(self._encode(lambda: to_json(name, value)))
 
     def _encode(self, encode: Callable[[], bytes]) -> bytes:
         try:
             return encode()
         except BatonError:
             # A look-ahead sends nothing, and its results have no JSON.
-            if self._replay.has_made_up_results:
+            if self._steps.has_made_up_results:
                 return b"null"
             raise

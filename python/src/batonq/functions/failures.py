@@ -4,10 +4,10 @@ import asyncio
 import builtins
 import re
 
-from ..errors import Cancelled
-
-#: Of runs that have ended with unfinished compensations.
-LEFTOVER_CODES = frozenset({"compensation_failed", "child_compensation_failed"})
+from ..errors import Cancelled, Fatal
+from ..job_error import error_of, job_error
+from .core.failure import LEFTOVER_CODES, Failure
+from .core.history import Recorded
 
 _BUGS = (
     TypeError,
@@ -36,6 +36,38 @@ class StepFailed(Exception):
         self.step = step
         self.code: str = own[1] if own and code == "Error" else code
         self.stack = stack
+
+
+def error_of_step(recorded: Recorded) -> StepFailed:
+    """What a step raises."""
+    error = recorded.last.error
+    message = error.message if error.code else "It was cancelled."
+    failure = StepFailed(recorded.name, error.code or "cancelled", message, error.stack)
+    if error.code and (recorded.kind == "step" or recorded.first.is_keyless):
+        # A replay must see the code that the function has seen, also with a worker of schema 0121.
+        failure.code = error.code
+    return failure
+
+
+def stalled(stop_reason: str | None) -> Exception:
+    """Why a function ends that waits, and has no step that could wake it."""
+    message = (
+        "The function waits for a lock, event, queue or future that none of its steps can release."
+    )
+    return Cancelled(stop_reason) if stop_reason else Fatal(message, code="function_stalled")
+
+
+def failure_of(raised: BaseException) -> Failure:
+    """A group has the code and message of its first failure, and the tracebacks of all."""
+    first = next((one for one in members_of(raised) if not is_stop(one)), raised)
+    own = error_of(first, first.code if isinstance(first, StepFailed) else None)
+    stacks = [one.stack for one in causes_of(first) if isinstance(one, StepFailed) and one.stack]
+    code = "child_compensation_failed" if own.code in LEFTOVER_CODES else own.code
+    error = job_error(code, own.message, "\ncaused by: ".join([error_of(raised).stack, *stacks]))
+    causes = [one.step for one in causes_of(raised) if isinstance(one, StepFailed)]
+    return Failure(
+        error, "stop" if is_stop(raised) else "bug" if is_bug(raised) else "error", causes
+    )
 
 
 def members_of(error: BaseException) -> list[BaseException]:

@@ -2,20 +2,18 @@
 
 import asyncio
 import logging
-import zlib
 from contextvars import Context
 from typing import Any
+from weakref import WeakKeyDictionary
 
-from ..context import LOG_TARGET
-from ..errors import BatonError, Fatal
-from ..json_text import to_json
 from ..worker.activation import Activation
 from ..worker.outcome import failed
-from .context import RunInfo, WorkflowContext
-from .course import Course
+from .context import RunInfo
+from .core.history import History
+from .core.replay import Replay
 from .execution import Execution
-from .late_results import LateResults
-from .replay import Body, Replay
+from .open_program import open_program
+from .program import ProgramOptions
 from .workflow import Workflow
 
 # A function that waits for a call, a retry or a message usually goes on soon. Any other is kept
@@ -26,86 +24,67 @@ _KEPT_BYTES_MAX = 64 * 1024 * 1024
 _KEPT_STEPS_MIN = 50
 #: Unfinished runs of which it remembers that it has begun them.
 _BEGUN_MAX = 10_000
+_OLD_SERVER = "The function is made with @durable, which its server lacks. Upgrade the server."
+
+_hosts: WeakKeyDictionary[object, dict[str, "_Host"]] = WeakKeyDictionary()
 
 
-class Host:
+async def activate(
+    workflow: Workflow[..., Any], given: dict[str, Any], activation: Activation
+) -> dict[str, Any]:
+    """Takes the input of a function's job, and returns its result. Raises `Ended` otherwise.
+
+    A stop does not cancel this coroutine. Abandoning the attempt does.
+    """
+    hosts = _hosts.setdefault(activation.worker, {})
+    host = hosts[workflow.name] = hosts.get(workflow.name) or _Host(workflow)
+    return await host.activate(given, activation)
+
+
+class _Host:
     """All of it runs on the worker's loop."""
 
     def __init__(self, workflow: Workflow[..., Any]) -> None:
         self._workflow = workflow
-        self._late = LateResults()
         self._begun: set[str] = set()
         #: With their expiry, the oldest first.
         self._kept: dict[object, tuple[Execution, float]] = {}
         self._kept_bytes = 0
         self._sweeper: asyncio.Task[None] | None = None
 
-    async def activate(self, told: dict[str, Any], activation: Activation) -> dict[str, Any]:
-        """Runs one job, whose input is `told`."""
+    async def activate(self, given: dict[str, Any], activation: Activation) -> dict[str, Any]:
         run_id = activation.run_id
         # Behind a new connection, the database may have been restored to an earlier state.
-        key = (run_id, told["epoch"], activation.connection)
-        revision = told.get("revision") if activation.info.attempt == 1 else None
+        key = (run_id, given["epoch"], activation.connection)
+        revision = given.get("revision") if activation.info.attempt == 1 else None
         is_original = revision is not None or run_id in self._begun
         self._begun.discard(run_id)
-        execution = self._take(key) if key in self._kept else None
-        execution = execution or self._begin(told, activation, is_original)
+        if given.get("isProbe") and key in self._kept:
+            self._take(key).program.loop.drop()
+        kept = self._take(key) if key in self._kept else None
+        execution = kept or await new_execution(
+            self._workflow, {**given, "revision": revision}, activation, is_original
+        )
         execution.activation = activation
-        kind = None
+        kind, rules = None, execution.program.rules
         try:
-            end = await (execution.probe() if told.get("isProbe") else execution.activate(revision))
+            if rules == "durable" and not activation.supports("durable"):
+                return {"kind": "mismatch", "value": _OLD_SERVER}
+            is_probe = given.get("isProbe")
+            end = await (execution.probe() if is_probe else execution.activate(is_kept=bool(kept)))
             kind = end["kind"] if isinstance(end, dict) else "failed"
         finally:
             if kind == "suspended" and _is_worth_keeping(execution.replay):
                 self._keep(key, execution)
             else:
-                execution.replay.loop.drop()
+                execution.program.loop.drop()
         if len(self._begun) >= _BEGUN_MAX:
             self._begun.clear()
         if is_original and kind != "returned":
             self._begun.add(run_id)
         if not isinstance(end, dict):
             raise failed(end)
-        return end
-
-    def _begin(self, told: dict[str, Any], activation: Activation, is_original: bool) -> Execution:
-        workflow, signature = self._workflow, self._workflow.signature
-        info = RunInfo(activation.run_id, told["generation"])
-        text = to_json("input", told.get("input"))
-
-        async def run(replay: Replay) -> bytes:
-            def write_log(record: logging.LogRecord) -> None:
-                if not replay.is_replaying:
-                    execution.activation.log.handle(record)
-
-            LOG_TARGET.set(write_log)
-            try:
-                args, kwargs = signature.arguments_of(text)
-            except BatonError as error:
-                if replay.trail.first_missed():
-                    replay.reject(f"The code no longer accepts the input of the run: {error}")
-                raise
-            ctx = WorkflowContext(replay, info, signature, write_log)
-            value = await workflow.function(ctx, *args, **kwargs)
-            try:
-                return b"" if replay.has_made_up_results else signature.result.dump("result", value)
-            except BatonError as error:
-                raise Fatal(error.message, code="invalid_result") from None
-
-        seed = zlib.crc32(info.id.encode())
-        body = Body(run, seed, workflow.is_strict, workflow.renamed, workflow.removed)
-        prefix = f"{info.id}:{info.generation}"
-        course = Course(
-            body,
-            prefix,
-            self._late,
-            is_original=is_original,
-            code_version=activation.code_version,
-            undo=told.get("undo"),
-        )
-        course.replay.history.memory_bytes += len(text)
-        execution = Execution(course, activation)
-        return execution
+        return {**end, "rules": rules}
 
     def _take(self, key: object) -> Execution:
         execution, _ = self._kept.pop(key)
@@ -114,7 +93,7 @@ class Host:
 
     def _keep(self, key: object, execution: Execution) -> None:
         if key in self._kept:
-            self._take(key).replay.loop.drop()
+            self._take(key).program.loop.drop()
         self._kept_bytes += execution.replay.history.memory_bytes
         while self._kept and (len(self._kept) >= _KEPT_MAX or self._kept_bytes > _KEPT_BYTES_MAX):
             self._drop_oldest()
@@ -123,7 +102,7 @@ class Host:
             self._sweeper = Context().run(asyncio.create_task, self._sweep())
 
     def _drop_oldest(self) -> None:
-        self._take(next(iter(self._kept))).replay.loop.drop()
+        self._take(next(iter(self._kept))).program.loop.drop()
 
     async def _sweep(self) -> None:
         """A task, not a timer: the end of the loop cancels it, and so unwinds what is kept."""
@@ -139,7 +118,40 @@ class Host:
                 self._drop_oldest()
 
 
-def _is_worth_keeping(replay: Replay) -> bool:
+async def new_execution(
+    workflow: Workflow[..., Any],
+    given: dict[str, Any],
+    activation: Activation,
+    is_original: bool,
+    **more: Any,
+) -> Execution:
+    """Reads the history, unless `revision` in the job's input says that it is empty."""
+    history, is_new = History(), given.get("revision") is not None
+    history.revision, is_paused, has_more = given.get("revision") or 0, False, not is_new
+    while has_more:
+        ack = await activation.checkpoint(history.revision, [], is_idle=True)
+        for record in ack.records:
+            history.add(record)
+        history.revision, has_more, is_paused = ack.revision, ack.has_more, is_paused or ack.is_held
+    run, version = RunInfo(activation.run_id, given["generation"]), activation.code_version
+    options = ProgramOptions(
+        f"{run.id}:{run.generation}",
+        lambda: history.has_other_code(version, is_original),
+        given.get("undo"),
+        **more,
+    )
+
+    def write_log(record: logging.LogRecord) -> None:
+        execution.activation.log.handle(record)
+
+    program = open_program(workflow, run, given.get("input"), history, options, write_log)
+    if is_new:
+        program.replay.cursor.use_new_names()
+    execution = Execution(workflow.name, program, activation, is_paused)
+    return execution
+
+
+def _is_worth_keeping(replay: Replay[Any]) -> bool:
     return len(replay.history.steps) >= _KEPT_STEPS_MIN or any(
         step.is_work or step.is_receive for step in replay.open.values()
     )

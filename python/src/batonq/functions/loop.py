@@ -8,10 +8,12 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections import deque
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Generator
 from contextvars import Context
 from types import FrameType
 from typing import Any, NoReturn, TypeVar
+
+from .failures import is_stop
 
 T = TypeVar("T")
 
@@ -23,29 +25,48 @@ _CANCELS_MAX = 100
 _unstoppable: list[asyncio.Task[Any]] = []
 
 
-class OrderedFuture(asyncio.Future[T]):
+class _Watched(asyncio.Future[T]):
     """Has the same hash in each replay, so the sets of `asyncio.wait` keep their order."""
+
+    _hash: int
+    #: The code has read its outcome, or has dismissed it by `cancel`.
+    _is_read = False
+
+    def __hash__(self) -> int:
+        return self._hash
+
+    def result(self) -> T:
+        self._is_read = self.done()
+        return super().result()
+
+    def exception(self) -> BaseException | None:
+        self._is_read = self.done()
+        return super().exception()
+
+    def cancel(self, msg: Any = None) -> bool:
+        self._is_read = self.done()
+        return super().cancel(msg)
+
+    def __await__(self) -> Generator[Any, None, T]:
+        self._is_read = self.done()
+        return super().__await__()
+
+
+class OrderedFuture(_Watched[T]):
+    """A future of a function."""
 
     def __init__(self, loop: ReplayLoop) -> None:
         self._hash = loop.next_hash()
         super().__init__(loop=loop)
 
-    def __hash__(self) -> int:
-        return self._hash
 
-
-class BranchTask(asyncio.Task[Any]):
-    """A task of a function, with a hash like that of `OrderedFuture`."""
+class BranchTask(_Watched[Any], asyncio.Task[Any]):
+    """A task of a function."""
 
     def __init__(self, coroutine: Any, loop: ReplayLoop, **options: Any) -> None:
         self._hash = loop.next_hash()
         self.parent = loop.current_branch()
-        #: It has lost a race, and goes on.
-        self.has_lost = False
-        super().__init__(coroutine, loop=loop, **options)
-
-    def __hash__(self) -> int:
-        return self._hash
+        asyncio.Task.__init__(self, coroutine, loop=loop, **options)
 
 
 class ReplayLoop(asyncio.AbstractEventLoop):
@@ -54,18 +75,23 @@ class ReplayLoop(asyncio.AbstractEventLoop):
     def __init__(self, seed: int, misuse: Callable[[str], Exception]) -> None:
         #: Held strongly, as are generators: the garbage collector must not decide when code runs.
         self.tasks: dict[BranchTask, None] = {}
-        self.failed: list[asyncio.Future[Any]] = []
+        self.failed: list[tuple[_Watched[Any], BaseException]] = []
+        #: Of the tasks that have failed in this `run`.
+        self.recent_errors: list[BaseException] = []
+        #: What the caller of `run` is handling, which is none of the function's errors.
+        self.outer_error: BaseException | None = None
         self.is_dropped = False
         self._generators: list[AsyncGenerator[Any, Any]] = []
         self._ready: deque[asyncio.Handle] = deque()
         self._hash = seed << 24
-        self._misuse = misuse
+        self.misuse = misuse
 
     def run(self, action: Callable[..., object], *args: object) -> None:
         """Calls `action` in this loop, and then all callbacks that follow from it."""
         outer = asyncio._get_running_loop()
         task = asyncio.current_task(outer) if outer else None
         hooks = sys.get_asyncgen_hooks()
+        self.outer_error, self.recent_errors = sys.exc_info()[1], []
         # From Python 3.14 on, a thread has one current task for all its loops.
         if outer and task:
             asyncio._leave_task(outer, task)
@@ -91,7 +117,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
             except SystemExit:
                 # Its task has failed with it. It must end the run, not the worker.
                 continue
-        self._misuse("The function waits in a busy loop. Await a step, a task or an asyncio.Event.")
+        self.misuse("The function waits in a busy loop. Await a step, a task or an asyncio.Event.")
         self.cancel_tasks()
 
     def cancel_tasks(self) -> None:
@@ -130,7 +156,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         if isinstance(coro, OrderedFuture):
             return coro
         if caller := _unordered_caller(sys._getframe(1)):
-            self._misuse(
+            self.misuse(
                 f"asyncio.{caller} starts coroutines in a random order, which cannot be replayed. "
                 "Pass it steps, or tasks from asyncio.create_task."
             )
@@ -143,8 +169,19 @@ class ReplayLoop(asyncio.AbstractEventLoop):
 
     def _forget(self, task: BranchTask) -> None:
         del self.tasks[task]
-        if task._log_traceback:
-            self.failed.append(task)
+        if not task.cancelled() and (error := asyncio.Task.exception(task)) is not None:
+            self.failed.append((task, error))
+            self.recent_errors.append(error)
+
+    def unread_error(self) -> BaseException | None:
+        """The first error of a step or task that the function has not looked at."""
+        self.failed = [(one, e) for one, e in self.failed if not one._is_read and not is_stop(e)]
+        return self.failed[0][1] if self.failed else None
+
+    def require_own_code(self, name: str) -> None:
+        """Refuses a use of `ctx` by the code of a step."""
+        if asyncio._get_running_loop() is not self:
+            raise self.misuse(f"The code of a step uses ctx for {name}. Use it outside of steps.")
 
     def create_future(self) -> asyncio.Future[Any]:
         return OrderedFuture(self)
@@ -153,7 +190,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         self, callback: Callable[..., object], *args: Any, context: Context | None = None
     ) -> asyncio.Handle:
         if asyncio._get_running_loop() is not self:
-            self._misuse(
+            self.misuse(
                 "Code outside of the function has woken it, which cannot be replayed. Do not share "
                 "its locks, events, queues or futures with the code of steps or with other runs."
             )
@@ -166,7 +203,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         # All other reports come from the garbage collector; `failed` has those errors in time.
         if "handle" in context:
-            self._misuse(f"A callback of the function has raised {context.get('exception')!r}.")
+            self.misuse(f"A callback of the function has raised {context.get('exception')!r}.")
 
     def get_debug(self) -> bool:
         return False
@@ -178,20 +215,20 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         return False
 
     def _refuse_clock(self, *_args: Any, **_options: Any) -> NoReturn:
-        raise self._misuse(
+        raise self.misuse(
             "asyncio.sleep and the timeouts of asyncio are not durable. Use ctx.sleep, the option "
             'timeout of a step, or ctx.race("name", {"done": ..., "late": ctx.sleep(...)}).'
         )
 
     def _refuse_io(self, *_args: Any, **_options: Any) -> NoReturn:
-        raise self._misuse(
+        raise self.misuse(
             "A durable function cannot use I/O or threads outside of its steps. "
             'Move that code into one: await ctx.step("name", code).'
         )
 
     def refuse_client(self) -> NoReturn:
         """A blocking client calls it, which needs no loop for its I/O."""
-        raise self._misuse(
+        raise self.misuse(
             "Each replay would repeat a call of a client, such as enqueue(). "
             'Use await ctx.call("name", task.prepare(...)), or move it into a step.'
         )

@@ -11,13 +11,14 @@ from typing_extensions import TypedDict
 from ..client.submissions import Key, workflow_name
 from ..duration import Duration
 from ..errors import refuse, shown
+from ..fatal_errors import FatalErrors, read_fatal
 from ..gen.options import CallOptions, RetryPolicy, RunOptions
 from ..json_text import tagged_json, to_json
 from ..options import read_options
 from ..secret_text import with_references
 from ..tasks import Call, Rate, Task
+from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
-from .step import Code, Request, Spec, UndoCall, UndoCode
 from .workflow import RunCall, Workflow
 
 R = TypeVar("R")
@@ -38,7 +39,7 @@ class StepLimit(TypedDict, total=False):
 
 
 class StepOptions(TypedDict, total=False):
-    """A compensation has the same, except the limits."""
+    """A compensation has the same, except `limits`, `fatal` and `idempotent`."""
 
     max_attempts: Annotated[int, 1, 1000]
     """Default: 3."""
@@ -46,6 +47,10 @@ class StepOptions(TypedDict, total=False):
     timeout: Duration
     """Of one attempt; 0 means none. Default: 1 hour."""
     limits: Sequence[StepLimit]
+    fatal: FatalErrors
+    """Errors that count like `Fatal`: nothing has happened, and a retry is of no use."""
+    idempotent: bool
+    """It may run again under its key. Without that, a step with a compensation runs once."""
 
 
 class Approvers(TypedDict, total=False):
@@ -79,7 +84,8 @@ Target = Task[..., Any] | Workflow[..., Any] | WorkflowName | str
 class UndoByKey:
     """A compensation that gets its step's idempotency key, and also runs for a step in doubt.
 
-    If the key is unused, it must block its later use: a frozen worker can still act.
+    If the key is unused, it must block its later use: a frozen worker can still act. It returns
+    `{"settled": True}` once it has undone the effect or blocked the key.
     """
 
     code: Callable[[str], object]
@@ -125,7 +131,7 @@ def code_of(run: object, args: tuple[Any, ...], options: Mapping[str, Any]) -> C
     code = Code(run, args)
     if not options:
         return code
-    read = read_options(StepOptions, options)
+    read = read_options(StepOptions, {**options, "fatal": None})
     for limit in (limits := read.get("limits", ())):
         if "count" not in limit and "rate" not in limit:
             refuse("a limit needs a count or a rate, got neither")
@@ -136,7 +142,17 @@ def code_of(run: object, args: tuple[Any, ...], options: Mapping[str, Any]) -> C
         retry=read.get("retry"),
         timeout_ms=read.get("timeoutMs", code.timeout_ms),
         limits=to_json("limits", limits).decode() if limits else None,
+        fatal=read_fatal(options.get("fatal")),
     )
+
+
+def idempotent_of(given: object, *, can_be_in_doubt: bool) -> bool | None:
+    """`can_be_in_doubt`: the step needs the declaration to run again."""
+    if given is None:
+        return False if can_be_in_doubt else None
+    if not isinstance(given, bool):
+        refuse(f"idempotent must be a bool, got {shown(given)}")
+    return given
 
 
 def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | UndoCall:
@@ -156,7 +172,7 @@ def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | Un
         refuse(f"a compensation must take one argument, the result or key, got {shown(run)}")
     except ValueError:
         pass  # Some built-in functions have no signature.
-    code = like._replace(run=run, args=(), limits=None) if like else Code(run)
+    code = like._replace(run=run, args=(), limits=None, fatal=()) if like else Code(run)
     return UndoCode(code, is_by_key=isinstance(given, UndoByKey))
 
 

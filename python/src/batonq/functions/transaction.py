@@ -25,6 +25,7 @@ _READ = "select result from baton_outbox.step_result where key = %(key)s"
 _READ_KEY = "select key from baton_outbox.step_result where key = %(key)s"
 _WRITE = """update baton_outbox.step_result set result = %(result)s
              where key = %(key)s and cast(pg_current_xact_id() as text) = %(id)s returning result"""
+_STATUS = "select pg_xact_status(cast(cast(%(id)s as text) as xid8))"
 # The status finds an outer transaction that is still open, and the row a rollback to a savepoint.
 _READ_COMMITTED = _READ + " and pg_xact_status(cast(cast(%(id)s as text) as xid8)) = 'committed'"
 # Together they outlast a restart of PostgreSQL.
@@ -65,7 +66,7 @@ class Database:
 
         return self._result.decode((await self._once(work)).encode())
 
-    async def undo(self, code: Callable[..., Any], key: str) -> None:
+    async def undo(self, code: Callable[..., Any], answer: object, key: str) -> object:
         """Runs `code(tx, result)` if the key has committed, and else bars a late attempt."""
 
         async def work(tx: Any, id: str) -> str:
@@ -76,6 +77,7 @@ class Database:
             return ""
 
         await self._once(work)
+        return answer
 
     async def _once(self, work: Callable[[Any, str], Awaitable[str]]) -> str:
         """The row is claimed first, so an overlapping attempt waits, and then reads the result."""
@@ -98,10 +100,20 @@ class Database:
             raise _misuse(_STAYS_OPEN)
         # `engine.connect` and `Session` look like `engine.begin`, but roll back without an error.
         if not await self._has_committed(key, id):
+            advice = "needs a context manager that commits, such as engine.begin"
+            if await self._never_commits(id):
+                raise _misuse(advice)
             # Not `Fatal`: the cause can pass, and an outer transaction may still commit.
-            advice = "it needs a context manager that commits, such as engine.begin"
-            raise BatonError("invalid_argument", f"ctx.transaction did not commit; {advice}")
+            raise BatonError("invalid_argument", f"ctx.transaction did not commit; it {advice}")
         return text
+
+    async def _never_commits(self, id: str) -> bool:
+        """Whether it has rolled back this transaction, and does the same to an empty one."""
+        async with AsyncExitStack() as stack:
+            empty = await self._value(await self._enter(stack), _BEGIN) or id
+        async with AsyncExitStack() as stack:
+            tx = await self._enter(stack)
+            return {await self._value(tx, _STATUS, id=one) for one in (id, empty)} == {"aborted"}
 
     async def _has_committed(self, key: str, id: str) -> bool:
         """An error here would fail a step that has written, so it is retried."""

@@ -1,11 +1,10 @@
-"""`@workflow`: an `async def` that survives crashes, because its steps are recorded."""
+"""A durable function: an `async def` that survives crashes, because its steps are recorded."""
 
 import copy
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, Any, Concatenate, Generic, Literal, Protocol, overload
-from weakref import WeakKeyDictionary
+from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal
 
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
@@ -18,9 +17,6 @@ from ..signature import Signature
 
 if TYPE_CHECKING:
     from ..client import AsyncClient, AsyncRunHandle, Client, RunHandle
-    from ..worker.activation import Activation
-    from .context import WorkflowContext
-    from .host import Host
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -47,15 +43,20 @@ class _DefinitionOptions(TypedDict, total=False):
     on_failure: str
 
 
-class WorkflowOptions(_DefinitionOptions, FunctionJobOptions, total=False):
+class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):
     """Job options apply to the jobs that run the function."""
 
-    strict: bool
-    """After a stop, only steps inside `ctx.cleanup` start. Recommended."""
     renamed: Mapping[str, str]
     """New names of steps by their old names. A final `*` in both matches any rest."""
     removed: Sequence[str]
     """Steps that runs may have recorded, and that the code has dropped on purpose."""
+
+
+class WorkflowOptions(DurableOptions, total=False):
+    """Of the older form."""
+
+    strict: bool
+    """After a stop, only steps inside `ctx.cleanup` start."""
 
 
 @dataclass(frozen=True)
@@ -68,19 +69,21 @@ class RunCall(Generic[R]):
 
 
 class Workflow(Generic[P, R]):
-    """A durable function, made by `@workflow`."""
+    """A durable function, made by `@durable` or `@workflow`."""
 
     def __init__(self, function: Callable[..., Awaitable[R]], options: WorkflowOptions) -> None:
         self.function = function
         if not inspect.iscoroutinefunction(function) or not inspect.signature(function).parameters:
             refuse(
-                f"@workflow needs an async def with ctx as first parameter, got {shown(function)}"
+                f"a workflow needs an async def with ctx as first parameter, got {shown(function)}"
             )
         self.__doc__, self.__module__ = function.__doc__, function.__module__
         settings = read_options(WorkflowOptions, options)
         self.name: str = settings.get("name") or function.__name__
         self.signature = Signature(function, skip=1)
         self.is_strict: bool = settings.get("strict", False)
+        #: Of the runs that it begins.
+        self._rules = "strict" if self.is_strict else "lenient"
         self.renamed: Mapping[str, str] = settings.get("renamed", {})
         self.removed: Sequence[str] = settings.get("removed", [])
         self.schedules: dict[str, dict[str, Any]] = {}
@@ -88,7 +91,6 @@ class Workflow(Generic[P, R]):
         self._definition = _part(_DefinitionOptions, options)
         self._job = {"cancelGraceMs": _CANCEL_GRACE_MS, **_part(FunctionJobOptions, options)}
         self._client: Client | AsyncClient | None = None
-        self._hosts: WeakKeyDictionary[object, Host] = WeakKeyDictionary()
         if len({*self.renamed, *self.renamed.values()} - {""}) < 2 * len(self.renamed) or any(
             old.endswith("*") != new.endswith("*") for old, new in self.renamed.items()
         ):
@@ -148,36 +150,6 @@ class Workflow(Generic[P, R]):
         job = {name: value for name, value in self._job.items() if name != "priority"}
         return {"description": f"Runs the workflow {self.name}.", "attemptTimeoutMs": 0, **job}
 
-    async def activate(self, told: dict[str, Any], activation: "Activation") -> dict[str, Any]:
-        """For workers: runs one job of that task."""
-        host = self._hosts.get(activation.worker)
-        if host is None:
-            from .host import Host
-
-            host = self._hosts[activation.worker] = Host(self)
-        return await host.activate(told, activation)
-
 
 def _part(table: Any, options: Mapping[str, Any]) -> dict[str, Any]:
     return read_options(table, {name: options.get(name) for name in table.__annotations__})
-
-
-class _Decorator(Protocol):
-    def __call__(
-        self, function: "Callable[Concatenate[WorkflowContext, P], Awaitable[R]]", /
-    ) -> Workflow[P, R]: ...
-
-
-@overload
-def workflow(
-    function: "Callable[Concatenate[WorkflowContext, P], Awaitable[R]]",
-    /,
-    **options: Unpack[WorkflowOptions],
-) -> Workflow[P, R]: ...
-@overload
-def workflow(**options: Unpack[WorkflowOptions]) -> _Decorator: ...
-def workflow(function: Any = None, /, **options: Unpack[WorkflowOptions]) -> Any:
-    """Defines a durable function: `@workflow`, or `@workflow(strict=True)`."""
-    if function is None:
-        return lambda function: Workflow(function, options)
-    return Workflow(function, options)

@@ -4,8 +4,8 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
-from ..context import JobInfo
-from ..gen.wire import CheckpointAck, NewStepRecord
+from ..context import AroundStep, JobInfo
+from ..gen.wire import CheckpointAck, NewStepRecord, PlanRequest
 
 if TYPE_CHECKING:
     from .chunks import Chunks
@@ -38,6 +38,13 @@ class Activation(Protocol):
     def result_bytes_max(self) -> int: ...
 
     @property
+    def fatal(self) -> Sequence[Any]:
+        """Of the worker, from `read_fatal`."""
+
+    @property
+    def around_step(self) -> AroundStep | None: ...
+
+    @property
     def log(self) -> logging.Logger:
         """Its `handle` is a `LOG_TARGET`."""
 
@@ -66,8 +73,9 @@ class Activation(Protocol):
         *,
         is_idle: bool = False,
         awaits_call: bool = False,
+        plan_request: PlanRequest | None = None,
     ) -> CheckpointAck:
-        """One at a time. What it raises must end `Function.activate` unchanged.
+        """One at a time. What it raises must end the job unchanged.
 
         `is_idle`: no step runs or must start. `awaits_call`: nothing can happen until one of these
         records' calls ends.
@@ -101,13 +109,7 @@ class Function(Protocol):
         """By name, from `add_schedule`."""
 
     def definition(self) -> dict[str, Any]:
-        """The workflow's definition. The worker registers it before any `activate`."""
+        """The workflow's definition. The worker registers it before any job runs."""
 
     def task_definition(self) -> dict[str, Any]:
         """That of its task `function:NAME`, in the form of `Task.definition`."""
-
-    async def activate(self, told: dict[str, Any], activation: Activation) -> dict[str, Any]:
-        """Takes the job's input, and returns its result. Raises `Ended` for any other outcome.
-
-        A stop does not cancel this coroutine. Abandoning the attempt does.
-        """

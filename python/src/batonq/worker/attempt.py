@@ -4,10 +4,11 @@ import asyncio
 import itertools
 import logging
 import threading
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timezone
 from functools import cached_property, partial
+from typing import Any
 
 from ..context import CURRENT_JOB, LOG_TARGET, JobInfo
 from ..duration import Duration
@@ -30,6 +31,8 @@ class Attempt:
     stop_reason: Exception | None = None
     is_over = False
     has_returned = False
+    fatal: Sequence[Any] = ()
+    """Of its task and its worker, from `read_fatal`."""
     has_writers = False
     seal_chunks: Callable[[wire.StreamAppend], Awaitable[None]] | None = None
     _stop_code = ""
@@ -199,7 +202,7 @@ class Attempt:
             if self.is_over:
                 return outcome_of_stop(*self.stop_order)
             if self.stop_reason is None:
-                outcome = outcome_of_error(raised)
+                outcome = outcome_of_error(raised, () if self.has_returned else self.fatal)
             else:
                 error = raised.outcome.error if isinstance(raised, Ended) else error_of(raised)
                 outcome = outcome_of_stop(*self.stop_order, error.stack)

@@ -5,10 +5,11 @@ import json
 import logging
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..context import LOG_TARGET, JobInfo
 from ..errors import BatonError, LeaseLost
+from ..functions.workflow import Workflow
 from ..gen import wire
 from ..job_error import job_error
 from ..json_text import to_json
@@ -17,26 +18,28 @@ from .activation import Function
 from .attempt import Attempt
 from .attempt_values import AttemptValues
 from .chunks import Chunks
+from .connected_host import ConnectedHost
 from .outcome import Ended, failed
 from .record_values import RecordValues
 
-if TYPE_CHECKING:
-    from .runner import Runner
-
 
 async def run_function(
-    function: Function, runner: "Runner", attempt: Attempt, values: AttemptValues
+    function: Function, runner: ConnectedHost, attempt: Attempt, values: AttemptValues
 ) -> bytes:
+    # A worker of tasks does not need the runtime.
+    from ..functions.host import activate
+
+    assert isinstance(function, Workflow)
     job = attempt.job
-    told = json.loads(job.input) if job.run_id and job.input else None
-    if not isinstance(told, dict) or "epoch" not in told:
+    given = json.loads(job.input) if job.run_id and job.input else None
+    if not isinstance(given, dict) or "epoch" not in given:
         message = f"Only runs of the workflow {function.name} start jobs of this task."
         raise failed(job_error("invalid_input", message))
     await runner.registered.wait()
     LOG_TARGET.set(lambda record: attempt.log.handle(record))
     # The epoch grows with each generation and each repair.
-    records = RecordValues(values, job, is_repaired=told["epoch"] >= told["generation"])
-    end = await function.activate(told, _Activation(runner, attempt, values, records))
+    records = RecordValues(values, job, is_repaired=given["epoch"] >= given["generation"])
+    end = await activate(function, given, _Activation(runner, attempt, values, records))
     try:
         return to_json("result", {"kind": end["kind"], **end})
     except BatonError as error:
@@ -45,7 +48,7 @@ async def run_function(
 
 class _Activation:
     def __init__(
-        self, runner: "Runner", attempt: Attempt, values: AttemptValues, records: RecordValues
+        self, runner: ConnectedHost, attempt: Attempt, values: AttemptValues, records: RecordValues
     ) -> None:
         self.worker = runner
         self.run_id = attempt.job.run_id
@@ -55,6 +58,8 @@ class _Activation:
         self.code_version = (
             runner.settings.code_versions[attempt.job.task] if has_versions else None
         )
+        self.fatal = runner.fatal
+        self.around_step = runner.settings.around_step
         self._attempt = attempt
         self._values = values
         self._records = records
@@ -114,6 +119,7 @@ class _Activation:
         *,
         is_idle: bool = False,
         awaits_call: bool = False,
+        plan_request: wire.PlanRequest | None = None,
     ) -> wire.CheckpointAck:
         known: dict[bytes, bytes] = {}
         if not all(map(self._records.is_plain, records)):
@@ -123,7 +129,7 @@ class _Activation:
             known = {sent.record.output: own.record.output for sent, own in pairs}
             records = sealed
         may_lend = is_idle and self.worker.settings.lends_slots
-        ack = await self._send(revision, records, awaits_call, may_lend)
+        ack = await self._send(revision, records, awaits_call, may_lend, plan_request)
         for record in ack.records:
             if has_marker(output := record.output):
                 record.output = known.get(output) or await self._values.open(output)
@@ -151,8 +157,14 @@ class _Activation:
         records: Sequence[wire.NewStepRecord],
         awaits_call: bool = False,
         is_idle: bool = False,
+        plan_request: wire.PlanRequest | None = None,
     ) -> wire.CheckpointAck:
-        data = wire.Checkpoint(revision=revision, records=records, awaits_call=awaits_call or None)
+        data = wire.Checkpoint(
+            revision=revision,
+            records=records,
+            awaits_call=awaits_call or None,
+            plan_request=plan_request,
+        )
         reply = await self.worker.ask(
             "checkpoint", self._attempt.serial, data.SerializeToString(), is_idle
         )

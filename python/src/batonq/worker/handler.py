@@ -35,6 +35,7 @@ async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
         return _result_json(task, await value)
 
     attempt.enter()
+    attempt.fatal = [*task._fatal, *host.fatal]
     if inspect.iscoroutinefunction(task.function):
         return await _until_stopped(attempt, begin)
     result = await host.threads.run(lambda: host.wrapped(begin))

@@ -21,6 +21,7 @@ class Host:
         self.threads = threads
         self.namespace = ""
         self.around: Around = nullcontext
+        self.fatal: list[Any] = []
         self.numbers = itertools.count(1)
         """For tickets and writers."""
         self._replies: dict[int, asyncio.Future[Any]] = {}

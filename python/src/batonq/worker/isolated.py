@@ -86,6 +86,7 @@ class _IsolatedHost(Host):
             spawn.prepare(setup["main"])
             if setup["around"]:
                 self.around = resolve_name(setup["around"])
+            self.fatal = [resolve_name(path) for path in setup["fatal"]]
             self._is_set_up = True
         members = vars(import_module(module)).values()
         capture_logs()

@@ -37,14 +37,13 @@ def module_of(task: Task[..., Any]) -> str:
 
 
 def setup_of(
-    modules: Iterable[str], around: Around | None, connection: dict[str, object]
+    modules: Iterable[str], around: Around | None, fatal: list[Any], connection: dict[str, object]
 ) -> dict[str, Any]:
     """What a new process needs to find the user's code."""
-    path = around and f"{around.__module__}:{getattr(around, '__qualname__', '<unnamed>')}"
-    if path and "<" in path:
-        refuse("with isolated tasks, `around` must be defined at the top level of a module")
+    path = around and _path_of("around", around)
+    paths = [_path_of("fatal", one) for one in fatal]
     main, program = {}, sys.modules["__main__"]
-    if "__main__" in (*modules, around and around.__module__):
+    if "__main__" in (*modules, *(one.__module__ for one in (around, *fatal) if one)):
         is_named = program.__spec__ and not program.__spec__.name.endswith("__main__")
         if program.__spec__ and is_named:
             main = {"init_main_from_name": program.__spec__.name}
@@ -54,7 +53,14 @@ def setup_of(
         copied = json.loads(json.dumps(connection, default=os.fspath))
     except TypeError:
         copied = None
-    return {"connection": copied, "around": path, "main": main, "argv": sys.argv}
+    return {"connection": copied, "around": path, "fatal": paths, "main": main, "argv": sys.argv}
+
+
+def _path_of(option: str, code: Any) -> str:
+    path = f"{code.__module__}:{getattr(code, '__qualname__', '<unnamed>')}"
+    if "<" in path:
+        refuse(f"with isolated tasks, `{option}` must be defined at the top level of a module")
+    return path
 
 
 class Processes:

@@ -1,6 +1,10 @@
 """Decides what an exception or a stop means for a job."""
 
+from collections.abc import Iterable
+from typing import Any
+
 from ..errors import Cancelled, Fatal, RateLimited, RetryAfter, Snooze
+from ..fatal_errors import is_fatal
 from ..gen.wire import JobError, Outcome
 from ..job_error import error_of, job_error, message_of
 
@@ -19,9 +23,10 @@ def failed(error: JobError) -> Ended:
     return Ended(Outcome(kind="failed", error=error))
 
 
-def outcome_of_error(raised: BaseException) -> Outcome:
+def outcome_of_error(raised: BaseException, fatal: Iterable[Any] = ()) -> Outcome:
+    """`fatal` is from `read_fatal`."""
     try:
-        return _outcome_of(_unwrapped(raised))
+        return _outcome_of(_unwrapped(raised), fatal)
     except Exception as error:
         # Such as a subclass that has skipped its constructor. The job must end all the same.
         return Outcome(kind="retry", error=job_error(type(raised).__name__, message_of(error)))
@@ -37,7 +42,7 @@ def _unwrapped(raised: BaseException) -> BaseException:
     return fatal[0] if fatal else members[0] if steer else raised
 
 
-def _outcome_of(raised: BaseException) -> Outcome:
+def _outcome_of(raised: BaseException, fatal: Iterable[Any]) -> Outcome:
     match raised:
         case Ended():
             return raised.outcome
@@ -50,7 +55,7 @@ def _outcome_of(raised: BaseException) -> Outcome:
             return Outcome(kind="snoozed", delay_ms=raised.delay_ms, closes_limits=closes)
         case Cancelled():
             return Outcome(kind="cancelled", error=error_of(raised, "cancelled"))
-    return Outcome(kind="retry", error=error_of(raised))
+    return Outcome(kind="failed" if is_fatal(raised, fatal) else "retry", error=error_of(raised))
 
 
 def outcome_of_stop(reason: str, message: str, stack: str = "") -> Outcome:

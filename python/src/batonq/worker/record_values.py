@@ -43,7 +43,7 @@ class RecordValues:
             signal.payload = await self._sealed(signal.payload)
         try:
             # The server reads markers, such as the failure.
-            if record.output and not record.name.startswith("("):
+            if record.output and (record.name == "(input)" or not record.name.startswith("(")):
                 record.output = await self._sealed(record.output)
             if request:
                 repeated = await self._repeated_call(record, request)

@@ -15,14 +15,13 @@ from ..pipe import now
 from ..values import PAYLOAD_BYTES_MAX_DEFAULT, ValueLimits
 from .attempt import Attempt
 from .attempt_values import AttemptValues
+from .connected_host import ConnectedHost
 from .function_job import run_function
 from .handler import run_handler
-from .host import Host
 from .isolation import Processes
 from .outcome import failed
 from .registration import register
 from .settings import Settings
-from .threads import Threads
 
 _CLEAN_UP_S = 0.5
 _TOKEN_INTERVAL_S = 5
@@ -31,28 +30,15 @@ _FAILURES_LOGGED_MAX = 10
 _logger = logging.getLogger("batonq.worker")
 
 
-class Runner(Host):
+class Runner(ConnectedHost):
     def __init__(self, settings: Settings, on_ready: Callable[[], object]) -> None:
-        super().__init__(Threads())
-        self.namespace = settings.endpoint.namespace
-        self.around = settings.around or self.around
-        self.registered = asyncio.Event()
+        super().__init__(settings)
         self._on_ready = on_ready
-        self.connection_count = 0
-        self.is_draining = False
-        self.features: list[str] = []
-        self.limits = ValueLimits(PAYLOAD_BYTES_MAX_DEFAULT, 0, False)
-        self.settings = settings
         self._processes = Processes(self.pipe, settings.isolation, settings.jobs_per_process)
         self._attempts: dict[int, tuple[Attempt, asyncio.Task[None]]] = {}
         self._chores: dict[str, asyncio.Task[None]] = {}
-        self._lease_ends_at = 0.0
         self._refusal: BatonError | None = None
         self._failure_window = self._failure_count = 0
-
-    @property
-    def has_lease(self) -> bool:
-        return now() < self._lease_ends_at
 
     async def start(self) -> None:
         settings, endpoint = self.settings, self.settings.endpoint

@@ -11,9 +11,11 @@ from typing_extensions import TypedDict
 
 from .. import __version__
 from ..client.defaults import worker_options
+from ..context import AroundStep
 from ..duration import Duration
 from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse, shown
+from ..fatal_errors import FatalErrors, read_fatal
 from ..gen import wire
 from ..options import read_options
 from ..secret_text import read_secrets_in_text
@@ -24,6 +26,8 @@ from .code_version import code_version
 from .host import Around
 from .isolation import module_of, setup_of
 from .registration import schedule_message, task_message
+
+_OF_CODE = {"around", "around_step", "fatal"}
 
 
 class _PlainOptions(TypedDict, total=False):
@@ -65,6 +69,10 @@ class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
     """For the jobs that handlers enqueue. Default: as for `Client`."""
     around: Around | None
     """Makes a context manager that wraps each handler and step, in its thread."""
+    around_step: AroundStep | None
+    """Makes a context manager, plain or asynchronous, for each attempt of a step."""
+    fatal: FatalErrors | None
+    """Errors of tasks and steps that count like `Fatal`."""
 
 
 class Settings:
@@ -79,12 +87,16 @@ class Settings:
             )
         others = WorkerOptions.__annotations__.keys() - _PlainOptions.__annotations__.keys()
         plain = read_options(_PlainOptions, {k: v for k, v in options.items() if k not in others})
-        self.connection = {k: v for k in others - {"around"} if (v := options.get(k)) is not None}
+        self.connection = {k: v for k in others - _OF_CODE if (v := options.get(k)) is not None}
         connection = worker_options(self.connection)
         self.endpoint = read_endpoint(connection)
         self.codec = read_codec(connection.get("codec"))
         read_secrets_in_text(connection.get("secrets_in_text"))
         self.around = options.get("around")
+        self.around_step = options.get("around_step")
+        if self.around_step is not None and not callable(self.around_step):
+            refuse(f"around_step must make a context manager, got {shown(self.around_step)}")
+        self.fatal = read_fatal(options.get("fatal"))
         self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
         self.jobs_per_process: int = plain.get("jobsPerProcess", 1_000)
 
@@ -94,7 +106,9 @@ class Settings:
         self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
         self.isolation = {"namespace": self.endpoint.namespace, "setup": plain.get("setup")}
         if self.modules:
-            self.isolation.update(setup_of(self.modules.values(), self.around, self.connection))
+            self.isolation.update(
+                setup_of(self.modules.values(), self.around, self.fatal, self.connection)
+            )
         self.schedules = wire.ApplySchedulesRequest(
             source=plain.get("source", "worker"),
             version=plain.get("version"),
@@ -127,6 +141,7 @@ class Settings:
             automatic_prefetch=None if "prefetch" in plain else wire.AutomaticPrefetch(),
             labels={**version, **plain.get("labels", {})},
             host=host,
+            knows_rules=True,
             sdk=f"batonq/{__version__}",
             lease_ms=plain.get("leaseMs", 0),
         )
@@ -140,7 +155,7 @@ def _by_name(given: Iterable[object]) -> dict[str, Task[..., Any] | Function]:
         if found.setdefault(name, one).schedules is not one.schedules:
             places = f"{found[name].__module__} and {one.__module__}"
             refuse(f'{places} both define "{one.name}"; give one another name, with name="..."')
-    return found or refuse("a worker needs at least one @task or @workflow, and has found none")
+    return found or refuse("a worker needs at least one @task or @durable, and has found none")
 
 
 def _members(given: Iterable[object]) -> Iterator[Task[..., Any] | Function]:

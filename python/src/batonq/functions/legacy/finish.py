@@ -5,38 +5,33 @@ from __future__ import annotations
 import json
 import math
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from ..gen.wire import JobError
-from ..job_error import error_of, job_error
-from ..json_text import to_json
-from .compensation import compensate
-from .failures import LEFTOVER_CODES, StepFailed, causes_of, is_stop, members_of
-from .history import FAILURE, HALT, STOP, is_marker
+from ...job_error import job_error
+from ...json_text import to_json
+from ..core.history import FAILURE, HALT, STOP, is_marker
+from ..core.step import Spec, Value
+from ..core.undoing import End
+from ..failures import StepFailed, causes_of, failure_of, is_stop
+from .compensation import Undoing, compensate
 from .look_ahead import ends_without
-from .replay import Ending, Replay
-from .step import Spec, Step, Value
+from .replay import Ending, LegacyReplay
+from .step import LegacyStep
 from .unread_signals import unread_waits
-
-if TYPE_CHECKING:
-    from .course import Course
-
-#: The result of a function's job, or its error.
-End = dict[str, Any] | JobError
 
 STRICT_ADVICE = "Use @workflow(strict=True), so that only steps in ctx.cleanup start after a stop."
 
 
-async def succeed(course: Course, ending: Ending) -> End:
+async def succeed(undoing: Undoing, ending: Ending) -> End:
     """Undoes the losers of races, and cancelled steps that have taken effect."""
-    replay, history = course.replay, course.replay.history
+    replay, history = undoing.replay, undoing.replay.history
     left_open = replay.open
     replay.close()
     end = unread_waits(replay, left_open) if replay.listeners else {}
     if ending.kind != "continued":
         end.pop("warning", None)
     losers = [step for step in replay.undoable if step.has_lost and _is_unused(replay, step)]
-    await compensate(course, losers)
+    await compensate(undoing, losers)
     if losers or any(history.is_in_doubt(step.name) for step in replay.undoable):
         end["isUnsettled"] = True
     pending = (step for step in replay.undoable if step.is_left_pending and not step.has_lost)
@@ -49,11 +44,11 @@ async def succeed(course: Course, ending: Ending) -> End:
     return {"kind": ending.kind, **end, "value": json.loads(ending.json or "null")}
 
 
-async def fail(course: Course, ending: Ending, raised: BaseException | None) -> End:
+async def fail(undoing: Undoing, ending: Ending, raised: BaseException | None) -> End:
     """Undoes all steps. Without `raised`, the function was stopped and has returned."""
-    replay, history = course.replay, course.replay.history
+    replay, history = undoing.replay, undoing.replay.history
     reason = replay.leftover or (None if STOP in history.steps and is_stop(raised) else raised)
-    error = None if reason is None else _error_of(reason)
+    error = None if reason is None else failure_of(reason).error
     causes = [one.step for one in causes_of(raised) if isinstance(one, StepFailed)]
     last = ending.last if history.of(ending.last).state == "failed" else ""
     target = causes[0] if causes else last
@@ -70,7 +65,7 @@ async def fail(course: Course, ending: Ending, raised: BaseException | None) -> 
         await replay.begin(
             FAILURE, Spec("failure", Value(to_json("error", summary)), target=target)
         )
-    if problem := await compensate(course, replay.undoable):
+    if problem := await compensate(undoing, replay.undoable):
         because = (error or history.of(STOP).last.error).message
         message = f"{problem} The run ended because: {because}"
         return job_error("compensation_failed", message, problem.stack)
@@ -82,22 +77,22 @@ async def fail(course: Course, ending: Ending, raised: BaseException | None) -> 
     return {"kind": "stopped"}
 
 
-async def undo_one(course: Course) -> End:
+async def undo_one(undoing: Undoing) -> End:
     """Undoes the step that an operator has named."""
-    course.replay.close()
-    if steps := [step for step in course.replay.undoable if step.name == course.undo]:
-        await compensate(course, steps)
+    undoing.replay.close()
+    if steps := [step for step in undoing.replay.undoable if step.name == undoing.options.undo]:
+        await compensate(undoing, steps)
         return {"kind": "stopped"}
-    warning = f"Cannot undo {course.undo}: the code does not reach that step."
+    warning = f"Cannot undo {undoing.options.undo}: the code does not reach that step."
     return {"kind": "stopped", "warning": warning}
 
 
-def _is_unused(replay: Replay, step: Step) -> bool:
+def _is_unused(replay: LegacyReplay, step: LegacyStep) -> bool:
     is_only_raced = step.cancellation is not None and step.observers <= 1
     return step.loss == "lost" or is_only_raced or ends_without(replay, step)
 
 
-def _cut_off(replay: Replay, causes: set[str]) -> list[str]:
+def _cut_off(replay: LegacyReplay, causes: set[str]) -> list[str]:
     """Further steps that a retry must discard, because it discards why they were cancelled.
 
     A `TaskGroup` cancels its tasks before the function fails, so no `(unwind)` tells the server.
@@ -124,12 +119,3 @@ def _cut_off(replay: Replay, causes: set[str]) -> list[str]:
             if step.after not in discarded:
                 misread.add(step.number)
     return names
-
-
-def _error_of(raised: BaseException) -> JobError:
-    """A group has the code and message of its first failure, and the tracebacks of all."""
-    first = next((one for one in members_of(raised) if not is_stop(one)), raised)
-    own = error_of(first, first.code if isinstance(first, StepFailed) else None)
-    stacks = [one.stack for one in causes_of(first) if isinstance(one, StepFailed) and one.stack]
-    code = "child_compensation_failed" if own.code in LEFTOVER_CODES else own.code
-    return job_error(code, own.message, "\ncaused by: ".join([error_of(raised).stack, *stacks]))

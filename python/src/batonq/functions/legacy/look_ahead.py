@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from .failures import is_stop
-from .replay import Replay
-from .step import WAITS, Step
+from ..core.step import WAITS
+from ..failures import is_stop
+from .replay import LegacyReplay
+from .step import LegacyStep
 
 #: Steps in sequence whose results are made up.
 _ROUNDS_MAX = 100
@@ -18,14 +19,14 @@ _CLEANUP_SLEEP_MS_MAX = 3_600_000
 
 
 def look_ahead(
-    replay: Replay,
-    choose: Callable[[Replay], list[Step]] | None = None,
+    replay: LegacyReplay,
+    choose: Callable[[LegacyReplay], list[LegacyStep]] | None = None,
     result: object = None,
     hidden: str = "",
-) -> tuple[Replay, list[Step]]:
+) -> tuple[LegacyReplay, list[LegacyStep]]:
     """Returns the fork, and the steps that `choose` has ended with `result`. No step runs."""
-    fork = Replay(replay.body, replay, hidden)
-    assumed: list[Step] = []
+    fork = LegacyReplay(replay.history, replay.body, replay, hidden)
+    assumed: list[LegacyStep] = []
     rounds = 0
     fork.start()
     while not fork.mismatch:
@@ -41,21 +42,21 @@ def look_ahead(
     return fork, assumed
 
 
-def look_to_end(replay: Replay) -> tuple[Replay, list[Step]]:
+def look_to_end(replay: LegacyReplay) -> tuple[LegacyReplay, list[LegacyStep]]:
     """What the function does if all its further steps succeed."""
     return look_ahead(replay, lambda fork: list(fork.open.values()), Anything())
 
 
-def ends_without(replay: Replay, step: Step) -> bool:
+def ends_without(replay: LegacyReplay, step: LegacyStep) -> bool:
     """Whether the function would have ended in the same way if this step had never ended."""
     fork, _ = look_ahead(replay, hidden=step.name)
     own, other = (
         end and (end.kind, end.json, repr(end.error)) for end in (replay.ending, fork.ending)
     )
-    return own == other and not (step.is_bypassed and fork.trail.first_missed())
+    return own == other and not (step.is_bypassed and fork.cursor.first_missed())
 
 
-def way_out(replay: Replay) -> list[Step] | None:
+def way_out(replay: LegacyReplay) -> list[LegacyStep] | None:
     """The steps that a stopped function runs on its way out; None if it has swallowed the stop."""
     fork, assumed = look_to_end(replay)
     error = fork.ending.error if fork.ending else None

@@ -4,11 +4,14 @@ import json
 from collections.abc import Collection
 from typing import NamedTuple
 
-from .history import Recorded
+from ..core.history import Recorded
+from ..core.step import ACTIONS, WAITS
 from .look_ahead import Anything, look_ahead, look_to_end
-from .replay import Replay
-from .step import ACTIONS, WAITS, Step
+from .replay import LegacyReplay
+from .step import LegacyStep
 
+#: A marker, before the name of a step.
+THREW_AFTER = "(threw after) "
 _PATCH = 'Keep the old path for such runs with if ctx.patched("name").'
 
 
@@ -22,11 +25,11 @@ class Fit(NamedTuple):
     removed: list[str]
 
 
-def review_code(replay: Replay, *, is_stopped: bool) -> Fit | str:
+def review_code(replay: LegacyReplay, *, is_stopped: bool) -> Fit | str:
     """For a replay that has missed recorded steps. A string is the reason of a mismatch."""
 
     def review(result: Anything | None) -> Fit | str:
-        def is_harmless(step: Step) -> bool:
+        def is_harmless(step: LegacyStep) -> bool:
             if step.spec.kind in WAITS:
                 return is_stopped and result is None
             # It may be a recorded step, with a new one of the same name before it.
@@ -36,20 +39,39 @@ def review_code(replay: Replay, *, is_stopped: bool) -> Fit | str:
         fork, assumed = look_ahead(
             replay, lambda one: [*filter(is_harmless, _blockers(one))], result
         )
-        missed = fork.trail.missed()
-        fit = Fit({step.name for step in assumed}, result is None, [step.name for step in missed])
+        missed, added = fork.cursor.missed(), {step.name: None for step in assumed}
+        fit = Fit(added, result is None, [step.name for step in missed])
         return fork.mismatch or _objection(fork, missed, assumed) or fit
 
     plain = review(None)
-    return review(Anything()) if isinstance(plain, str) and replay.unplaced else plain
+    fit = review(Anything()) if isinstance(plain, str) and replay.unrecorded else plain
+    if isinstance(fit, str) or not fit.added or (is_stopped and fit.can_skip):
+        return fit
+    added = next(iter(fit.added))
+    if added in replay.history.steps or not (reaction := _reaction_to_error(replay)):
+        return fit
+    return (
+        f"The code starts {added} before the recorded step {reaction}, which has reacted to an "
+        f"error. {_PATCH}"
+    )
 
 
-def review_retry(replay: Replay) -> str | None:
+def _reaction_to_error(replay: LegacyReplay) -> str | None:
+    """A missed step that has followed a failed one, or after which the code has raised."""
+    failed = {step.number for step in replay.history.steps.values() if step.state == "failed"}
+    for step in replay.cursor.missed():
+        has_reacted = step.kind in ACTIONS and step.after in failed
+        if has_reacted or replay.cursor.marker(THREW_AFTER + step.name):
+            return step.name
+    return None
+
+
+def review_retry(replay: LegacyReplay) -> str | None:
     """Objects to a new step in the place of a discarded one whose effect may stay."""
-    history, trail = replay.history, replay.trail
+    history, cursor = replay.history, replay.cursor
     added = {
         step.cause: name
-        for name, step in replay.unplaced.items()
+        for name, step in replay.unrecorded.items()
         if step.spec.kind in ACTIONS
         and name not in history.resets
         and history.of(step.cause).state in ("", "succeeded")
@@ -59,29 +81,36 @@ def review_retry(replay: Replay) -> str | None:
     missing = [
         reset
         for name, reset in history.resets.items()
-        if reset.target in added and name not in trail.reached and not trail.is_removed(name)
+        if reset.target in added and name not in cursor.reached and not cursor.is_removed(name)
     ]
     if missing:
         fork, _ = look_to_end(replay)
         for reset in missing:
-            if reset.name not in fork.trail.reached:
+            if reset.name not in fork.cursor.reached:
                 return _may_repeat(added[reset.target], reset.name)
     return None
 
 
-def _blockers(fork: Replay) -> list[Step]:
+def _blockers(fork: LegacyReplay) -> list[LegacyStep]:
     """The new steps that stand where missed ones began; after a reordering, all in the past."""
-    places = {step.after for step in fork.trail.missed() if not step.is_added}
+    places = {step.after for step in fork.cursor.missed() if not step.is_added}
     past = [
-        one for one in fork.unplaced.values() if places and one.after <= fork.history.reacted_to
+        one for one in fork.unrecorded.values() if places and one.after <= fork.history.reacted_to
     ]
     return [step for step in past if step.after in places] or past
 
 
-def _objection(fork: Replay, missed: list[Recorded], assumed: list[Step]) -> str | None:
+def _objection(fork: LegacyReplay, missed: list[Recorded], assumed: list[LegacyStep]) -> str | None:
     blockers = _blockers(fork)[:1]
     added = [step.name for step in assumed + blockers if step.spec.kind in ACTIONS]
     worked = [step.name for step in missed if step.kind in ACTIONS and not step.is_added]
+    # Its made-up result may have led the code away from the recorded steps.
+    has_raised = fork.ending and fork.ending.error
+    if added and worked and has_raised and any(step.name == added[0] for step in assumed):
+        return (
+            f"The code starts {added[0]} before the recorded step {worked[0]}, and its path "
+            f"depends on the result. {_PATCH} If it only has a new name, declare that in renamed."
+        )
     if added and worked:
         return _may_repeat(added[0], worked[0])
     passed = _passed(fork, missed)
@@ -104,10 +133,12 @@ def _objection(fork: Replay, missed: list[Recorded], assumed: list[Step]) -> str
     return None
 
 
-def _passed(fork: Replay, missed: list[Recorded]) -> set[Recorded]:
+def _passed(fork: LegacyReplay, missed: list[Recorded]) -> set[Recorded]:
     """The missed steps that have ended, and with or after which a reached step began."""
     steps = fork.history.steps.values()
-    places = {step.after for step in steps if step.name in fork.trail.reached and not step.is_added}
+    places = {
+        step.after for step in steps if step.name in fork.cursor.reached and not step.is_added
+    }
     passed = set()
     for step in (*reversed(missed), *missed):
         if step.is_final and (step.is_added or step.number in places or step.after in places):

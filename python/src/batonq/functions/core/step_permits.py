@@ -1,7 +1,7 @@
 """The records by which a limited step asks for its permits, and gives them back."""
 
-from ..gen.wire import NewStepRecord
-from ..job_error import job_error
+from ...gen.wire import NewStepRecord
+from ...job_error import job_error
 from .history import History
 from .step import Step
 

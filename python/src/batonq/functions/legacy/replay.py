@@ -1,56 +1,34 @@
-"""A durable function in memory, driven by its history. It starts no step, so it can be repeated.
-
-A step settles only through a committed record, live and in replay alike. Records are delivered one
-at a time, and the function runs until it waits again before the next one. So concurrent tasks
-interleave in every replay as they did the first time.
-"""
+"""A function of the older form in memory. It starts no step, so a look-ahead can repeat it."""
 
 from __future__ import annotations
 
-import asyncio
-import heapq
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 
-from ..errors import BatonError, Cancelled, Fatal
-from ..gen.wire import StepRecord
-from .failures import StepFailed, is_stop
-from .history import HALT, STOP, UNWIND, History, Recorded
-from .loop import BranchTask, ReplayLoop
-from .settlement import make_up, settle, settle_cancelled
-from .step import (
-    OUTERMOST,
-    POSTS,
-    WAITS,
-    Cancellation,
-    Scope,
-    Spec,
-    Step,
-    StepFuture,
-    current_scope,
-)
-from .trail import Trail
-
-_STOPS = frozenset({STOP, UNWIND, HALT})
-#: Their order does not matter, so concurrent ones can share a name.
-_UNORDERED = POSTS | {"now", "random", "uuid"}
-#: Ends a loop that catches every refusal.
-_REFUSALS_MAX = 10_000
-_STALLED = (
-    "The function waits for a lock, event, queue or future that none of its steps can release."
-)
+from ...errors import BatonError, Cancelled
+from ..core.cursor import Cursor
+from ..core.failure import LEFTOVER_CODES
+from ..core.history import HALT, UNWIND, History, Recorded
+from ..core.lifecycle import REFUSALS_MAX
+from ..core.replay import STOPS, Replay
+from ..core.step import POSTS, UNORDERED, WAITS, Spec, Value
+from ..failures import StepFailed, error_of_step, stalled
+from ..loop import BranchTask, ReplayLoop
+from ..program import Body, RaceResult
+from ..scope import OUTERMOST, Scope, current_scope
+from ..step_future import LOST_ADVICE, StepFuture
+from .step import Cancellation, LegacyStep
 
 EndingKind = Literal["returned", "continued", "raised"]
 
 
-class Body(NamedTuple):
-    """A function with its input. `run` returns JSON, and `seed` is the same throughout a run."""
+class LegacyBody(NamedTuple):
+    """`race` is that of this runtime."""
 
-    run: Callable[[Replay], Awaitable[bytes | None]]
-    seed: int
+    code: Body
     is_strict: bool
-    renamed: Mapping[str, str]
-    removed: Sequence[str]
+    race: Callable[..., Awaitable[RaceResult]]
+    intercept: Callable[[str, str, Spec], Spec]
 
 
 class Ending(NamedTuple):
@@ -61,22 +39,21 @@ class Ending(NamedTuple):
     error: BaseException | None
     last: str
     was_stopped: bool
+    is_after_cleanup: bool
 
 
-class Replay:
+class LegacyReplay(Replay[LegacyStep]):
     """With `original`, it is a fork of that replay, in which the step `hidden` never ends."""
 
-    #: The number of the latest delivered record, and its step.
-    after = 0
-    delivered: Step | None = None
+    is_durable = False
+    #: The step of the latest delivered record.
+    delivered: LegacyStep | None = None
     #: Grows whenever the function moves.
     version = 0
     #: Open steps that a function which has returned waits for.
     work_count = 0
     ending: Ending | None = None
     stop_reason: str | None = None
-    #: Why the code does not fit the history.
-    mismatch: str | None = None
     #: It fails the function even if it is caught.
     misuse: Exception | None = None
     #: A cancelled child could not undo its steps. The function has only seen the cancellation.
@@ -90,35 +67,36 @@ class Replay:
     _has_cancelled_tasks = False
     _main: BranchTask
 
-    def __init__(self, body: Body, original: Replay | None = None, hidden: str = "") -> None:
+    def __init__(
+        self,
+        history: History,
+        body: LegacyBody,
+        original: LegacyReplay | None = None,
+        hidden: str = "",
+    ) -> None:
         self.body = body
         self.is_fork = original is not None
-        self.history: History = original.history if original else History()
-        self.trail: Trail = Trail(self.history, body.renamed, body.removed)
-        self.loop = ReplayLoop(body.seed, self.refuse)  # type: ignore[abstract]
-        #: Steps that the function has created, and whose results are not delivered.
-        self.open: dict[str, Step] = {}
-        #: Open steps that may have to be started or cancelled.
-        self.changed: dict[str, Step] = {}
-        #: Open steps that have no record, or that a deployment has added.
-        self.unplaced: dict[str, Step] = {}
-        self.undoable: list[Step] = []
+        self.loop = ReplayLoop(body.code.seed, self.refuse)  # type: ignore[abstract]
+        self.lost_tasks: set[BranchTask] = set()
+        self.undoable: list[LegacyStep] = []
         #: The latest wait for each signal, and earlier ones that nothing had awaited by then.
-        self.listeners: dict[str, Step] = {}
-        self.superseded: list[Step] = []
+        self.listeners: dict[str, LegacyStep] = {}
+        self.superseded: list[LegacyStep] = []
         #: Steps that were cancelled with their task or branch, and in reaction to which record.
         self.cut_off: dict[str, int] = {}
         self._hidden = hidden
         self._is_strict = body.is_strict
-        #: A heap of the stops, and of the final records of open steps.
-        self._ready: list[tuple[bool, int, str]] = []
         #: Steps that are cancelled without a record.
-        self._refused: list[Step] = []
+        self._refused: list[LegacyStep] = []
         #: Waits whose names a later one has taken. Only a stop wakes those.
-        self.replaced: list[Step] = []
+        self.replaced: list[LegacyStep] = []
+        super().__init__(history, Cursor(history, body.code.renamed, body.code.removed))
         if original:
-            self.trail.markers.update(original.trail.markers)
-            self._notice(self.history.steps)
+            self.cursor.markers.update(original.cursor.markers)
+
+    @property
+    def replay(self) -> LegacyReplay:
+        return self
 
     @property
     def is_replaying(self) -> bool:
@@ -129,17 +107,25 @@ class Replay:
         """Runs the function until it first waits."""
         self._react(self._create_main)
 
-    def add(self, records: Iterable[StepRecord]) -> None:
-        """Appends committed records to the history."""
-        self._notice({record.name: None for record in records if self.history.add(record)})
+    def start_step(self, given: str, spec: Spec, scope: Scope | None = None) -> StepFuture[Any]:
+        return self.create(given, spec, scope).future
 
-    def create(self, given: str, spec: Spec, scope: Scope | None = None) -> Step:
+    async def race(
+        self, name: str, branches: Mapping[str, Any], keep: Collection[str]
+    ) -> RaceResult:
+        return await self.body.race(self, name, branches, keep)
+
+    def continue_as_new(self, input: bytes) -> None:
+        self.end("continued", input)
+
+    def create(self, given: str, spec: Spec, scope: Scope | None = None) -> LegacyStep:
         """Creates a step of the function's code."""
-        self.require_own_code(given)
-        is_cleanup, branches = scope or current_scope.get()
+        self.loop.require_own_code(given)
+        is_cleanup, branches, error = scope or current_scope.get()
         if spec.kind == "publish":
-            self.trail.skip_before(given, self.after)
-        step = Step(self, given, self.trail.name_of(given), spec)
+            self.cursor.skip_before(given, self.after)
+        step = self._new_step(given, self.cursor.name_of(given), spec)
+        step.error = error
         has_continued = self.ending and self.ending.kind == "continued"
         if self.is_closed or self.loop.is_dropped or (has_continued and not is_cleanup):
             return step
@@ -149,9 +135,9 @@ class Replay:
             step.cancellation = "stop"
         elif branches and any(branch.is_lost for branch in branches):
             step.cancellation = "race"
-        elif self.open and (earlier := self.open.get(self.trail.name_of(given, -1))):
+        elif self.open and (earlier := self.open.get(self.cursor.name_of(given, -1))):
             self._replace(earlier)
-        self.trail.reach(given, step.name)
+        self.cursor.reach(given, step.name)
         if spec.undo:
             self.undoable.append(step)
         if step.cancellation and step.name not in self.history.steps:
@@ -169,15 +155,15 @@ class Replay:
 
     def close(self) -> None:
         """Leaves the open steps behind. Only those of `begin` can follow."""
-        self.is_closed = True
-        self.open, self.changed, self.unplaced, self._refused = {}, {}, {}, []
+        super().close()
+        self.is_closed, self._refused = True, []
 
     def begin(self, name: str, spec: Spec) -> StepFuture[Any]:
         """Creates a step of the runtime, after `close`."""
-        own = f"{name}~0" if name in self.trail.reached else name
-        return self._open(Step(self, name, own, spec)).future
+        own = f"{name}~0" if name in self.cursor.reached else name
+        return self._open(self._new_step(name, own, spec)).future
 
-    def cancel(self, step: Step, why: Cancellation) -> None:
+    def cancel(self, step: LegacyStep, why: Cancellation) -> None:
         """Cancels an open step. It settles when its final record comes."""
         if self.open.get(step.name) is step:
             if why == "race" and not step.cancellation:
@@ -186,7 +172,7 @@ class Replay:
             step.cancellation = "stop" if step.cancellation == "stop" else why
             self.changed[step.name] = step
 
-    def abandon(self, step: Step) -> bool:
+    def abandon(self, step: LegacyStep) -> bool:
         """Cancels a step for asyncio. Returns False if no record will end it."""
         if self.loop.is_dropped or self.open.get(step.name) is not step:
             return False
@@ -202,12 +188,9 @@ class Replay:
         if self._stall:
             kind, error = "raised", self._stall
         last = self.delivered.name if self.delivered else ""
-        self.ending = Ending(kind, json, error, last, bool(self.stop_reason))
+        is_after_cleanup = self.delivered is not None and self.delivered.cleanup == "declared"
+        self.ending = Ending(kind, json, error, last, bool(self.stop_reason), is_after_cleanup)
         self._moved()
-
-    def reject(self, mismatch: str) -> None:
-        """Notes that the code does not fit the history."""
-        self.mismatch = self.mismatch or mismatch
 
     def refuse(self, message: str) -> Exception:
         """Notes a misuse, and returns the error to raise."""
@@ -215,54 +198,30 @@ class Replay:
         self.misuse = self.misuse or error
         return error
 
-    def require_own_code(self, name: str) -> None:
-        """Refuses a use of `ctx` by the code of a step."""
-        if asyncio._get_running_loop() is not self.loop:
-            raise self.refuse(f"The code of a step uses ctx for {name}. Use it outside of steps.")
-
     def hidden_failure(self) -> BaseException | None:
         """An error that fails the function although it has not raised it."""
-        # asyncio clears this flag when code retrieves the error.
-        errors = (one._exception for one in self.loop.failed if one._log_traceback)
-        return self.misuse or self.leftover or next((e for e in errors if not is_stop(e)), None)
-
-    def watch_for_stop(self) -> Callable[[], None]:
-        """Returns a function that raises a stop which has come since this call."""
-        is_exempt = self.stop_reason or current_scope.get().is_cleanup
-
-        def raise_if_stopped() -> None:
-            if self.stop_reason and not is_exempt:
-                raise Cancelled(self.stop_reason)
-
-        return raise_if_stopped
+        return self.misuse or self.leftover or self.loop.unread_error()
 
     def deliver_next(self, *, past_missed: bool = False) -> bool:
         """Lets the function go on by one record. Returns False if there is none."""
         if self._refused:
             self._react(self._reject_refused)
             return True
-        # A stop that finds no step would reach no task of the function.
-        if not self.open or not self._ready:
+        recorded = self.upcoming
+        if recorded is None or (not past_missed and self._is_early(recorded)):
             return False
-        _, number, name = self._ready[0]
-        recorded = self.history.of(name)
-        # A page can end between a stop and the repair that has discarded it.
-        is_current = recorded.number == number
-        if is_current and not past_missed and self._is_early(recorded):
-            return False
-        heapq.heappop(self._ready)
-        if is_current and name in self.open:
-            self._react(self._deliver, self.open[name], recorded)
-        elif is_current and name in _STOPS and not self.is_closed:
+        if step := self.take():
+            self._react(self._deliver, step, recorded)
+        elif recorded.name in STOPS and not self.is_closed:
             self._react(self._stop, recorded)
         return True
 
-    def assume(self, steps: Sequence[Step], result: object) -> None:
+    def assume(self, steps: Sequence[LegacyStep], result: object) -> None:
         """Ends open steps of a fork with a made-up result."""
         self.has_made_up_results = True
         for step in steps:
-            self._forget(step)
-        self._react(make_up, self, steps, result)
+            self.forget(step)
+        self._react(self._make_up, steps, result)
 
     def _create_main(self) -> None:
         self._main = self.loop.create_task(self._run_body())
@@ -270,7 +229,7 @@ class Replay:
     async def _run_body(self) -> None:
         current_scope.set(OUTERMOST)
         try:
-            self.end("returned", await self.body.run(self))
+            self.end("returned", await self.body.code.run(self))
         except BaseException as error:
             self.end("raised", None, error)
 
@@ -282,11 +241,7 @@ class Replay:
         if self.ending is None and self._stall:
             self._react(self.end, "raised", None, self._stall)
         elif self.ending is None:
-            self._stall = self.hidden_failure() or (
-                Cancelled(self.stop_reason)
-                if self.stop_reason
-                else Fatal(_STALLED, code="function_stalled")
-            )
+            self._stall = self.hidden_failure() or stalled(self.stop_reason)
             self._react(self._main.cancel)
         elif (self.ending.error or self.stop_reason) and not self._has_cancelled_tasks:
             self._has_cancelled_tasks = True
@@ -298,47 +253,34 @@ class Replay:
         if recorded.is_added or self.is_closed:
             return False
         # A step that a stop has cancelled can have its first record after that.
-        if recorded.name in _STOPS:
-            return any(step.after < recorded.number for step in self.trail.missed())
-        missed = self.trail.first_missed() if self.unplaced else None
+        if recorded.name in STOPS:
+            return any(step.after < recorded.number for step in self.cursor.missed())
+        missed = self.cursor.first_missed() if self.unrecorded else None
         return missed is not None and (
             missed.first.number < recorded.number or missed.after == self.after
         )
 
-    def _notice(self, names: Iterable[str]) -> None:
-        for name in names:
-            if name in self.open:
-                self._match(self.open[name])
-            elif name in _STOPS and name in self.history.steps:
-                heapq.heappush(self._ready, (True, self.history.steps[name].number, name))
-            else:
-                self.trail.expect(name)
+    def _new_step(self, given: str, name: str, spec: Spec) -> LegacyStep:
+        spec = spec if self.is_fork else self.body.intercept(given, name, spec)
+        step = LegacyStep(given, name, spec, self, self.loop)
+        step.cause = self.delivered.name if self.delivered else step.cause
+        step.task, step.lost_tasks = self.loop.current_branch(), self.lost_tasks
+        step.on_abandon = self.abandon
+        return step
 
-    def _match(self, step: Step) -> None:
-        name, spec = step.name, step.spec
-        recorded = self.history.steps.get(name)
-        if recorded is None:
-            self.unplaced[name] = self.changed[name] = step
-            return
-        step.attached = {}
-        if recorded.is_added:
-            self.unplaced[name] = step
-        else:
-            self.unplaced.pop(name, None)
-        was, now = (recorded.kind, recorded.first.target), (spec.kind, spec.target)
-        if was != now and spec.kind != "failure":
-            self.reject(
-                f'Step {name} is recorded as "{" ".join(was).strip()}", '
-                f'but the code makes it "{" ".join(now).strip()}".'
-            )
-        elif not recorded.is_final:
-            self.changed[name] = step
-        elif name != self._hidden:
-            heapq.heappush(self._ready, (not recorded.is_added, recorded.number, name))
+    def _match(self, step: LegacyStep) -> None:
+        super()._match(step)
+        if self.history.of(step.name).is_added:
+            self.unrecorded[step.name] = step
 
-    def _replace(self, earlier: Step) -> None:
+    def _make_ready(self, recorded: Recorded, rank: int = 0) -> None:
+        """The end of an added step is delivered before all other records."""
+        if recorded.name != self._hidden:
+            super()._make_ready(recorded, -recorded.is_added)
+
+    def _replace(self, earlier: LegacyStep) -> None:
         """Handles an open step that has the name of a new one."""
-        if earlier.name == self._hidden or earlier.spec.kind in _UNORDERED:
+        if earlier.name == self._hidden or earlier.spec.kind in UNORDERED:
             return
         if earlier.spec.kind not in WAITS:
             advice = f'Give each its own name, such as f"{earlier.given} {{item.id}}".'
@@ -351,7 +293,7 @@ class Replay:
             advice = "Await one step in both places, or cancel the first, as ctx.race does."
         raise self.refuse(f"Two steps named {earlier.given} run at the same time. {advice}")
 
-    def _listen(self, step: Step) -> None:
+    def _listen(self, step: LegacyStep) -> None:
         previous = self.listeners.get(step.given)
         if step.name not in self.history.steps:
             step.previous = previous
@@ -361,12 +303,11 @@ class Replay:
         # A race that is already won lets the function go on without a record.
         self.loop.call_soon(lambda: setattr(step, "opened_count", self._opened_count))
 
-    def _open(self, step: Step) -> Step:
+    def _open(self, step: LegacyStep) -> LegacyStep:
         self._newest_after = step.after
         self._opened_count += 1
-        self.open[step.name] = step
         self.work_count += step.is_work
-        self._match(step)
+        self.enter(step)
         self._moved()
         return step
 
@@ -375,15 +316,12 @@ class Replay:
         if self.delivered and not self.is_closed:
             self.delivered.is_bypassed = False
 
-    def _forget(self, step: Step) -> None:
+    def forget(self, step: LegacyStep) -> None:
+        super().forget(step)
         self.version += 1
         self.work_count -= step.is_work
-        del self.open[step.name]
-        self.changed.pop(step.name, None)
-        self.unplaced.pop(step.name, None)
 
-    def _deliver(self, step: Step, recorded: Recorded) -> None:
-        self._forget(step)
+    def _deliver(self, step: LegacyStep, recorded: Recorded) -> None:
         if not recorded.is_added:
             self.after, self.delivered = recorded.number, step
         step.is_bypassed = (
@@ -391,14 +329,55 @@ class Replay:
             or self._opened_count > step.opened_count
             or self.ending is not None
         )
-        settle(self, step, recorded)
+        self._settle(step, recorded)
+
+    def _settle(self, step: LegacyStep, recorded: Recorded) -> None:
+        state, why, code = recorded.state, step.cancellation, recorded.last.error.code
+        # A stopped run passes over added steps.
+        is_done = state in ("succeeded", "skipped") or (recorded.is_added and state == "cancelled")
+        if is_done and (why is None or (why == "race" and step.loss != "lost")):
+            if mismatch := step.resolve(recorded, may_fail=self.is_closed):
+                self.reject(mismatch)
+        elif why:
+            if recorded.kind == "workflow" and code in LEFTOVER_CODES:
+                self.leftover = self.leftover or error_of_step(recorded)
+            self._settle_cancelled(step)
+        elif step.spec.fallback and code == "signal_timed_out":
+            step.future.set_result(*step.spec.fallback)
+        elif recorded.kind in POSTS:
+            # Nothing awaits it, and a loop over messages would never notice.
+            self.end("raised", None, error_of_step(recorded))
+        else:
+            step.fail(error_of_step(recorded))
+
+    def _settle_cancelled(self, step: LegacyStep) -> None:
+        if step.is_abandoned or step.future.done():
+            step.future.cancel()
+        elif step.cancellation == "replaced":
+            self.replaced.append(step)
+        elif step.cancellation == "stop" and self.stop_reason:
+            step.future.set_exception(Cancelled(self.stop_reason))
+        else:
+            message = f"Step {step.name} has lost its race. {LOST_ADVICE}"
+            step.future.set_exception(Cancelled(message))
+
+    def _make_up(self, steps: Sequence[LegacyStep], result: object) -> None:
+        """A value that is already known stays, such as the winner of a race."""
+        for step in steps:
+            spec = step.spec
+            if step.cancellation:
+                self._settle_cancelled(step)
+            elif isinstance(spec.work, Value) and spec.work.json:
+                step.future.set_result(spec.result.decode(spec.work.json))
+            else:
+                step.future.set_result(result)
 
     def _reject_refused(self) -> None:
         steps, self._refused = self._refused, []
         self._refusal_count += 1
-        if self._refusal_count < _REFUSALS_MAX:
+        if self._refusal_count < REFUSALS_MAX:
             for step in steps:
-                settle_cancelled(self, step)
+                self._settle_cancelled(step)
         elif self.stop_reason:
             self.end("returned", None)
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import math
 
-from ..gen.wire import StepRecord
+from ...gen.wire import StepRecord
 
+INPUT = "(input)"
 STOP = "(stop)"
 SECOND_STOP = "(stop)~2"
 UNWIND = "(unwind)"
@@ -39,6 +40,7 @@ class Recorded:
         self.failures: int = int(has("error"))
         self.is_in_doubt: bool | None = record.is_in_doubt if has("is_in_doubt") else None
         self.has_queued: bool = has("waits_for")
+        self.due_ms: int = (before.due_ms if before else 0) or record.due_ms
         #: Attempts of a limited step that got their permits and have no outcome.
         self.losses: int = 0
         if before:
@@ -47,7 +49,8 @@ class Recorded:
             self.attempts = max(self.attempts, before.attempts)
             self.failures += before.failures
             self.has_queued |= before.has_queued
-            if self.is_in_doubt is None:
+            # A statement that it had no effect holds until it runs again.
+            if self.is_in_doubt is None and (before.is_in_doubt or self.state != "running"):
                 self.is_in_doubt = before.is_in_doubt
 
     @property
@@ -68,6 +71,8 @@ class History:
         self.resets: dict[str, StepRecord] = {}
         #: Of the code that has made the records. Workers of earlier releases report none.
         self.code_versions: set[str] = set()
+        #: The latest that a worker has recorded.
+        self.rules = ""
         self.revision = 0
         self.memory_bytes = 0
         self.waiting_count = 0
@@ -87,6 +92,7 @@ class History:
         self.memory_bytes += _RECORD_BYTES + len(record.output)
         if record.code_version:
             self.code_versions.add(record.code_version)
+        self.rules = record.rules or self.rules
         if before and before.state == "waiting":
             self.waiting_count -= 1
         if record.state == "reset":
@@ -103,6 +109,22 @@ class History:
         if step.after > self.reacted_to and (name == FAILURE or not is_marker(name)):
             self.reacted_to = step.after
         return True
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether a worker has recorded a step."""
+        return bool(self.rules) or self.reacted_to >= 0
+
+    def has_other_code(self, version: str | None, is_original: bool) -> bool | None:
+        """Whether other code has made some of the records; None if they have no version.
+
+        `is_original`: this process has begun the run.
+        """
+        if version is None:
+            return not is_original
+        if not self.code_versions:
+            return False if is_original else None
+        return self.code_versions != {version}
 
     def is_in_doubt(self, name: str) -> bool:
         """Whether a step may have had its effect, although it has not succeeded."""

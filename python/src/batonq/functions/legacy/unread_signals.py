@@ -3,15 +3,16 @@
 from collections.abc import Container
 from typing import Any
 
-from ..gen.wire import ReturnedSignal
+from ...gen.wire import ReturnedSignal
+from ..core.step import ACTIONS
 from .look_ahead import ends_without, look_ahead
-from .replay import Replay
-from .step import ACTIONS, Step
+from .replay import LegacyReplay
+from .step import LegacyStep
 
 _ADVICE = "Cancel the wait, or use ctx.race."
 
 
-def signal_of(replay: Replay, step: Step) -> list[ReturnedSignal]:
+def signal_of(replay: LegacyReplay, step: LegacyStep) -> list[ReturnedSignal]:
     """The signal that a wait holds, if any."""
     recorded = replay.history.of(step.name)
     if not recorded.last.output or step.is_returned:
@@ -20,14 +21,14 @@ def signal_of(replay: Replay, step: Step) -> list[ReturnedSignal]:
     return [ReturnedSignal(name=step.spec.target, payload=payload, arrival=recorded.arrival)]
 
 
-def pass_on_signal(replay: Replay, step: Step, previous: Step) -> None:
+def pass_on_signal(replay: LegacyReplay, step: LegacyStep, previous: LegacyStep) -> None:
     """Gives a new wait the signal of the one before, if the function has come here without it."""
     returned = signal_of(replay, previous)
     if returned and previous.cancellation:
         step.attached = {"returned": returned}
     elif returned and previous.is_bypassed and previous.observers:
         fork, _ = look_ahead(replay, hidden=previous.name)
-        if step.name in fork.trail.reached and not fork.trail.first_missed():
+        if step.name in fork.cursor.reached and not fork.cursor.first_missed():
             warning = (
                 f"The function had left a wait for {step.given} behind, "
                 f"so the next wait got its signal too. {_ADVICE}"
@@ -35,7 +36,7 @@ def pass_on_signal(replay: Replay, step: Step, previous: Step) -> None:
             step.attached = {"returned": returned, "warning": warning}
 
 
-def unread_waits(replay: Replay, left_open: Container[str]) -> dict[str, Any]:
+def unread_waits(replay: LegacyReplay, left_open: Container[str]) -> dict[str, Any]:
     """The fields `unread`, `isUnsure` and `warning` of the result of a function that has ended."""
     history = replay.history
     fields: dict[str, Any] = {"unread": []}
@@ -61,12 +62,12 @@ def unread_waits(replay: Replay, left_open: Container[str]) -> dict[str, Any]:
     return fields
 
 
-def _may_miss(replay: Replay) -> bool:
+def _may_miss(replay: LegacyReplay) -> bool:
     if (
         any(not step.observers for step in replay.superseded)
         or any("returned" in step.attached for step in replay.listeners.values())
         # A deployment has removed the wait.
-        or any(step.kind == "signal" for step in replay.trail.unused())
+        or any(step.kind == "signal" for step in replay.cursor.unused())
     ):
         return True
     # The wait was part of a `gather` that has not succeeded.

@@ -1,4 +1,4 @@
-"""How far a replay has come: the names that it has given, its markers, and what it has missed."""
+"""The replay cursor: the names that a replay has given, its markers, and what it has missed."""
 
 import re
 from collections import OrderedDict
@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from .history import History, Recorded, is_marker
 
 
-class Trail:
+class Cursor:
     """In `renamed` and `removed`, a name that ends with `*` is a prefix."""
 
     def __init__(
@@ -16,7 +16,7 @@ class Trail:
         self.reached: set[str] = set()
         self.markers: dict[str, bool] = {}
         #: Markers that must be committed before any further step starts.
-        self.unsent: list[str] = []
+        self.unsent: list[tuple[str, bytes]] = []
         self._history = history
         self._renamed = renamed
         self._removed = removed
@@ -76,15 +76,15 @@ class Trail:
         for name in self._renamed.values():
             self.mark(f"(renamed) {name}")
 
-    def is_patched(self, name: str, after: int) -> bool:
-        """False if older code has taken the run past the record `after`."""
+    def is_patched(self, name: str, after: int, *, is_past: bool = False) -> bool:
+        """False if older code has taken the run past the record `after`, as `is_past` knows."""
         marker = f"(patch) {name}"
         if self.marker(marker) is None:
             was_here = any(step.after >= after for step in self.unused()) or any(
                 reset.is_in_doubt and reset.name not in self.reached
                 for reset in self._history.resets.values()
             )
-            self.mark(marker, value=not was_here)
+            self.mark(marker, b"false" if is_past or was_here else b"true")
         return bool(self.marker(marker))
 
     def marker(self, name: str) -> bool | None:
@@ -92,11 +92,11 @@ class Trail:
         recorded = self._history.steps.get(name)
         return recorded.last.output != b"false" if recorded else self.markers.get(name)
 
-    def mark(self, name: str, *, value: bool = True) -> None:
+    def mark(self, name: str, output: bytes = b"true") -> None:
         """Sets a marker once."""
         if self.marker(name) is None:
-            self.markers[name] = value
-            self.unsent.append(name)
+            self.markers[name] = output != b"false"
+            self.unsent.append((name, output))
 
     def _is_missed(self, name: str) -> bool:
         step = self._history.steps.get(name)

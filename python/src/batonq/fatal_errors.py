@@ -1,0 +1,30 @@
+"""The option `fatal`: errors that count like `Fatal`, because nothing has happened."""
+
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
+
+from .errors import refuse, shown
+
+FatalErrors = type[BaseException] | Sequence[type[BaseException]] | Callable[[Any], bool]
+"""Classes of exceptions, or a predicate."""
+
+
+def read_fatal(given: Any) -> list[Any]:
+    """The classes, or the predicate. Raises `invalid_argument`."""
+    if callable(given) and not isinstance(given, type):
+        return [given]
+    classes = given if isinstance(given, list | tuple) else [] if given is None else [given]
+    if not all(isinstance(one, type) and issubclass(one, BaseException) for one in classes):
+        refuse(f"fatal must be exception classes, or a function of the error, got {shown(given)}")
+    return list(classes)
+
+
+def is_fatal(error: BaseException, declared: Iterable[Any]) -> bool:
+    """A predicate that raises or returns anything but True names no error, so the doubt stays."""
+    for one in declared:
+        try:
+            if isinstance(error, one) if isinstance(one, type) else one(error) is True:
+                return True
+        except Exception:
+            continue
+    return False

@@ -1,0 +1,113 @@
+"""The past of a run is closed: finds code that departs from it, and says how to mend that."""
+
+import json
+import re
+from collections.abc import Sequence
+from itertools import zip_longest
+from typing import Any
+
+from ...gen.wire import StepRecord
+from .history import is_marker
+from .replay import Replay
+from .step import ACTIONS, Step
+
+#: The reason of a pause has at most 1,000 characters.
+_ROWS_MAX = 3
+_NAME_CHARACTERS_MAX = 40
+
+
+class ClosedPast:
+    """No step may start before a recorded one."""
+
+    #: The latest turn in which the code has created a recorded step, and that step.
+    _closed_turn = 0
+    _closing = ""
+
+    def __init__(self, replay: Replay[Any]) -> None:
+        self._replay = replay
+        self._history = replay.history
+        self._cursor = replay.cursor
+
+    def created(self, step: Step) -> None:
+        """The code has created a step."""
+        recorded = self._history.steps.get(step.name)
+        if recorded and step.turn > self._closed_turn and self._history.is_certain(recorded):
+            self._closed_turn, self._closing = step.turn, step.name
+
+    def departure(self, instead: str, is_code_changed: bool) -> str | None:
+        """Why the run must pause. `instead` is what the code does if it has no new step.
+
+        Call it when no record is left to deliver.
+        """
+        history, unrecorded = self._history, self._replay.unrecorded.values()
+        is_behind = self._cursor.first_missed() is not None
+        may_intrude = unrecorded and next(iter(unrecorded)).turn < self._closed_turn
+        if not (is_behind or may_intrude or history.resets):
+            return None
+        added = [s for s in unrecorded if not s.cancellation and s.name not in history.resets]
+        if is_behind:
+            return _explain([one.first for one in self._cursor.missed()], added, instead)
+        for step in added:
+            if step.turn < self._closed_turn and not self._replaces(step):
+                return _explain([history.of(self._closing).first], [step], may_be_renamed=False)
+        for step in added:
+            if step.spec.kind in ACTIONS and (old := self._displaced_by(step, is_code_changed)):
+                return _explain([old], [step])
+        return None
+
+    def _replaces(self, step: Step) -> bool:
+        """Whether it stands where a step began that is declared as removed."""
+        cursor = self._cursor
+        return any(
+            one.after == step.after and cursor.is_removed(one.name) for one in cursor.unused()
+        )
+
+    def _displaced_by(self, step: Step, is_code_changed: bool) -> StepRecord | None:
+        """After a repair: a step whose effect may stay, and in whose place this one starts."""
+        history, cursor = self._history, self._cursor
+        # Other results can lead the same code there.
+        if not history.resets or (step.cause in history.resets and not is_code_changed):
+            return None
+        kept = (one.first for one in history.steps.values() if one.kind in ACTIONS)
+        for one in (
+            *(reset for reset in history.resets.values() if reset.target == step.cause),
+            *(first for first in kept if first.after == step.after),
+        ):
+            if not (
+                one.name in cursor.reached or cursor.is_removed(one.name) or is_marker(one.name)
+            ):
+                return one
+        return None
+
+
+def _explain(
+    recorded: Sequence[StepRecord],
+    added: Sequence[Step],
+    instead: str = "",
+    *,
+    may_be_renamed: bool = True,
+) -> str:
+    left = ["recorded", *(one.name[:_NAME_CHARACTERS_MAX] for one in recorded[:_ROWS_MAX])]
+    right = [one.name[:_NAME_CHARACTERS_MAX] for one in added[:_ROWS_MAX]] or [instead]
+    width = max(map(len, left))
+    pairs = zip_longest(left, ["new code", *right], fillvalue="")
+    old, step = recorded[0], added[0] if added else None
+    was, now = (
+        json.dumps(re.sub(r"~\d+$", "", name), ensure_ascii=False)
+        for name in (old.name, step.name if step else "change")
+    )
+    what = f"starts {step.name} before" if step else "does not reach"
+    lines = [
+        f"The code {what} the recorded step {old.name}.",
+        *(f"  {one:<{width}} | {other}".rstrip() for one, other in pairs),
+        f"Roll back, or let older runs keep their path: if ctx.patched({now}): new code, "
+        "else: old code",
+    ]
+    if step is None:
+        lines.append(f"If {was} was dropped on purpose: removed=[{was}]")
+    elif may_be_renamed and step.spec.kind == old.kind != "signal" and was != now:
+        lines.append(
+            f"Only if the code no longer has {was}, and {now} is that step: "
+            f"renamed={{{was}: {now}}}"
+        )
+    return "\n".join(lines)

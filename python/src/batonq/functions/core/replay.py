@@ -1,0 +1,130 @@
+"""The open steps of a function, and the order in which their records are delivered.
+
+A step settles only through a committed record, live and in replay alike. Records are delivered one
+at a time, always the earliest one that an open step has, and the function runs until it waits again
+before the next one. So concurrent tasks interleave in every replay as they did the first time.
+"""
+
+import heapq
+from collections import OrderedDict
+from collections.abc import Iterable
+from typing import Generic, TypeVar
+
+from ...gen.wire import StepRecord
+from .cursor import Cursor
+from .history import HALT, STOP, UNWIND, History, Recorded
+from .step import Step
+
+Own = TypeVar("Own", bound=Step)
+
+STOPS = frozenset({STOP, UNWIND, HALT})
+
+
+class Replay(Generic[Own]):
+    """Its steps are kept by their names in the history."""
+
+    #: The number of the latest delivered record, and how many were delivered.
+    after = turn = 0
+    #: Why the code does not fit the history.
+    mismatch: str | None = None
+
+    def __init__(self, history: History, cursor: Cursor) -> None:
+        self.history = history
+        self.cursor = cursor
+        #: Steps that the function has created, and whose results are not delivered.
+        self.open: dict[str, Own] = {}
+        #: Open steps that may have to be started or cancelled.
+        self.changed: dict[str, Own] = {}
+        #: Open steps that have no record, the oldest first.
+        self.unrecorded: OrderedDict[str, Own] = OrderedDict()
+        #: A heap of the stops, and of the final records of open steps.
+        self._ready: list[tuple[int, int, str]] = []
+        self._notice(history.steps)
+
+    @property
+    def is_replaying(self) -> bool:
+        """Whether the function has been here before."""
+        return self.after <= self.history.reacted_to
+
+    @property
+    def upcoming(self) -> Recorded | None:
+        """The next record to deliver. A stop that finds no step would reach no task."""
+        while self._ready and self.open:
+            _, number, name = self._ready[0]
+            if (recorded := self.history.of(name)).number == number:
+                return recorded
+            # A page can end between a stop and the repair that has discarded it.
+            heapq.heappop(self._ready)
+        return None
+
+    def add(self, records: Iterable[StepRecord]) -> None:
+        """Appends committed records to the history."""
+        names: dict[str, None] = {}
+        for record in records:
+            if self.history.add(record):
+                names[record.name] = None
+            elif record.state == "reset":
+                names.pop(record.name, None)
+        self._notice(names)
+
+    def enter(self, step: Own) -> None:
+        """Opens a step."""
+        self.open[step.name] = step
+        self._match(step)
+
+    def take(self) -> Own | None:
+        """Takes the upcoming record, and returns its step; None for a stop."""
+        step = self.open.get(heapq.heappop(self._ready)[-1])
+        if step:
+            self.forget(step)
+        return step
+
+    def forget(self, step: Own) -> None:
+        """The step is no longer open."""
+        step.move("deliver")
+        del self.open[step.name]
+        self.changed.pop(step.name, None)
+        self.unrecorded.pop(step.name, None)
+
+    def close(self) -> None:
+        """Abandons the open steps."""
+        self.open, self.changed, self.unrecorded, self._ready = {}, {}, OrderedDict(), []
+
+    def reject(self, mismatch: str) -> None:
+        """Notes that the code does not fit the history."""
+        self.mismatch = self.mismatch or mismatch
+
+    def _notice(self, names: Iterable[str]) -> None:
+        for name in names:
+            if name in self.open:
+                self._match(self.open[name])
+            elif name in STOPS:
+                self._make_ready(self.history.steps[name])
+            else:
+                self.cursor.expect(name)
+
+    def _match(self, step: Own) -> None:
+        name, spec = step.name, step.spec
+        recorded = self.history.steps.get(name)
+        if recorded is None:
+            self.unrecorded[name] = self.changed[name] = step
+            return
+        self.unrecorded.pop(name, None)
+        was, now = (recorded.kind, recorded.first.target), (spec.kind, spec.target)
+        if was != now and spec.kind != "failure":
+            self.reject(
+                f'Step {name} is recorded as "{" ".join(was).strip()}", '
+                f'but the code makes it "{" ".join(now).strip()}".'
+            )
+            return
+        if recorded.state != "due":
+            step.attached = {}
+        if recorded.is_final:
+            step.move("end")
+            self._make_ready(recorded)
+        else:
+            step.move("wait" if recorded.state == "waiting" else "resume")
+            self.changed[name] = step
+
+    def _make_ready(self, recorded: Recorded, rank: int = 0) -> None:
+        heapq.heappush(self._ready, (rank, recorded.number, recorded.name))

@@ -1,0 +1,284 @@
+"""Starts and cancels the open steps of a function: which records to commit, which code to run."""
+
+from collections.abc import Callable
+from typing import Any, Literal, NamedTuple
+
+from ...gen.wire import CheckpointAck, NewStepRecord, StepRecord
+from ...job_error import job_error
+from .history import is_marker
+from .replay import Replay
+from .step import OUTGOING, POSTS, Code, Request, Step
+from .step_permits import RECOVERIES_MAX, permit_release, permit_request
+
+#: The server's limits. Further waits queue here.
+_WAITS_MAX = 1_000
+_CHECKPOINT_RECORDS_MAX = 1_000
+_CHECKPOINT_BYTES_MAX = 1024 * 1024
+_MESSAGES = POSTS | OUTGOING
+_RECORDED_AT_ONCE = POSTS | {"race", "step", "failure"}
+_WORKER_LOST = "its worker was lost while it ran, and it is not declared idempotent"
+
+#: What the function wants of a step. `hold`: nothing yet. `finish`: it ends if it has begun, and
+#: is cancelled otherwise.
+Intent = Literal["start", "hold", "finish", "cancel"]
+
+
+class Run(NamedTuple):
+    """Begins an attempt. `was_in_doubt`: an earlier one may have had the effect."""
+
+    step: Step
+    was_in_doubt: bool
+    has_permits: bool = False
+
+
+class Abort(NamedTuple):
+    """Asks an attempt to stop."""
+
+    step: Step
+    reason: str = "cancelled"
+
+
+class Scheduling(NamedTuple):
+    """What a scheduler needs to know of its run."""
+
+    rules: str
+    code_version: str | None
+    supports: Callable[[str], bool]
+    intent_of: Callable[[Any], Intent]
+    key_of: Callable[[Step], str]
+
+
+class _Entry(NamedTuple):
+    """`step` waits for the answer, and `start` follows if the server records it as running."""
+
+    new: NewStepRecord
+    step: Step | None = None
+    start: Run | None = None
+
+
+class Scheduler:
+    """`running` also has steps that an operator has skipped, whose code has not ended."""
+
+    def __init__(self, replay: Replay[Any], run: Scheduling) -> None:
+        self.running: dict[Step, None] = {}
+        self._replay = replay
+        self._history = replay.history
+        self._run = run
+        #: Records that make the server wait, until it has room for them.
+        self._queued: dict[Step, NewStepRecord] = {}
+        self._outbox: list[_Entry] = []
+        self._sent: list[_Entry] = []
+
+    @property
+    def has_records(self) -> bool:
+        """Whether `send` has something to commit."""
+        return bool(self._outbox)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no code runs or is about to, and no request waits for room."""
+        return not (self.running or self._queued or any(one.start for one in self._sent))
+
+    def schedule(self) -> list[Run | Abort]:
+        """Call it when no record is left to deliver, so that a replay starts nothing."""
+        replay = self._replay
+        if replay.cursor.unsent:
+            for name, output in replay.cursor.unsent:
+                marker = StepRecord(name=name, kind="step", state="succeeded", output=output)
+                marker.after = replay.after
+                self.note(NewStepRecord(record=marker))
+            replay.cursor.unsent.clear()
+            return []
+        commands: list[Run | Abort] = []
+        for step in list(replay.changed.values()):
+            # The result of a step that is recording may be on its way.
+            intent = "hold" if step.state == "recording" else self._run.intent_of(step)
+            if intent == "hold":
+                continue
+            command = self._start(step) if intent == "start" else self._stop(step, intent)
+            if command:
+                commands.append(command)
+            if not isinstance(command, Run):
+                del replay.changed[step.name]
+        if replay.mismatch:
+            return []
+        if self._queued:
+            self._fill_room()
+        left = [one for one in commands if isinstance(one, Abort) or not self._announce(one)]
+        # First the requests: the code may tell others of them, as with the link of an approval.
+        return self._begin([one for one in left if isinstance(one, Abort) or not self._outbox])
+
+    def attempted(self, step: Step, record: NewStepRecord | None) -> None:
+        """An attempt has ended. Without a record, it was aborted and counts for nothing."""
+        del self.running[step]
+        if step.state != "running":
+            return
+        if record is None or step.cancellation:
+            self._replay.changed[step.name] = step
+        if record is None:
+            step.move("abandon")
+        elif record.request:
+            self._queue(step, record)
+        else:
+            self._record(step, record)
+
+    def note(self, record: NewStepRecord) -> None:
+        """Adds a record that changes no step."""
+        self._outbox.append(_Entry(record))
+
+    def send(self) -> list[NewStepRecord]:
+        """The records of the next checkpoint."""
+        history, rules, version = self._history, self._run.rules, self._run.code_version
+        count = _batch_size(self._outbox)
+        notes = self._overtaken(self._outbox[:count]) if rules == "durable" else []
+        count = count if len(notes) + count <= _CHECKPOINT_RECORDS_MAX else 0
+        self._sent = notes[:_CHECKPOINT_RECORDS_MAX] + self._outbox[:count]
+        del self._outbox[:count]
+        for new, step, _ in self._sent:
+            if step:
+                step.move("send")
+            if version and version not in history.code_versions:
+                new.record.code_version = version
+            # Markers can precede the input, which a run that has rules no longer validates.
+            if history.rules != rules and (step or not is_marker(new.record.name)):
+                new.record.rules = rules
+        return [one.new for one in self._sent]
+
+    def acknowledged(self, ack: CheckpointAck, may_start: bool) -> list[Run | Abort]:
+        """Takes one page of the answer. `may_start`: the worker still has its lease."""
+        history = self._history
+        self._replay.add(ack.records)
+        history.revision = ack.revision
+        if ack.has_more:
+            return []
+        skipped = (step for step in self.running if history.of(step.name).state == "skipped")
+        commands: list[Run | Abort] = [Abort(step, "The step was skipped.") for step in skipped]
+        # Even after a stop: a step that is recorded as running and does not run would be in doubt.
+        for start in (one.start for one in self._sent if one.start and may_start):
+            recorded = history.of(start.step.name)
+            if start.step.state == "ready" and recorded.state == "running":
+                commands.append(start)
+            elif start.has_permits and recorded.state == "skipped":
+                self.note(permit_release(start.step, recorded.attempts))
+        self._sent = []
+        return self._begin(commands)
+
+    def _overtaken(self, batch: list[_Entry]) -> list[_Entry]:
+        """Steps without a record that a later one would pass.
+
+        Recording them first lets a replay tell them from steps that new code has added.
+        """
+        latest = max((one.step.turn for one in batch if one.step), default=0)
+        ending = {
+            one.step for one in batch if one.new.record.state not in ("running", "waiting", "due")
+        }
+        notes = []
+        for step in self._replay.unrecorded.values():
+            if step.turn >= latest:
+                break
+            if step not in ending:
+                notes.append(_Entry(step.record("due")))
+                notes[-1].new.ClearField("returned")
+        return notes
+
+    def _fill_room(self) -> None:
+        room = _WAITS_MAX - self._history.waiting_count
+        room -= sum(bool(one.new.request) for one in self._outbox)
+        while self._queued:
+            step, record = next(iter(self._queued.items()))
+            if step.state != "queued":
+                del self._queued[step]
+            elif (room := room - 1) >= 0:
+                self._record(step, record)
+            else:
+                break
+
+    def _begin(self, commands: list[Run | Abort]) -> list[Run | Abort]:
+        for step in (one.step for one in commands if isinstance(one, Run)):
+            step.move("run")
+            self.running[step] = None
+            if not step.cancellation:
+                self._replay.changed.pop(step.name, None)
+        return commands
+
+    def _stop(self, step: Step, intent: Intent) -> Abort | None:
+        if step.state == "running":
+            return Abort(step) if intent == "cancel" else None
+        if step.state != "ended":
+            record = step.record("cancelled")
+            if intent == "finish" and step.spec.kind == "task":
+                record.spares_begun = True
+            self._record(step, record)
+        return None
+
+    def _start(self, step: Step) -> Run | None:
+        if step.state != "ready":
+            return None
+        work, recorded = step.spec.work, self._history.of(step.name)
+        if isinstance(work, Request):
+            self._request(step, work)
+        elif recorded.state == "running" and step.spec.is_idempotent is False:
+            error = job_error("worker_lost", _WORKER_LOST)
+            lost = step.record("failed", attempts=recorded.attempts, error=error, is_in_doubt=True)
+            self._record(step, lost)
+        elif isinstance(work, Code) and (work.limits or recorded.has_queued):
+            # If a deployment has removed its limits, it still gives up its place in their lines.
+            record = permit_request(step, work.limits or "[]", self._history)
+            if not self._run.supports("step-limits"):
+                record.warning = "A step with a limit waits for a server that supports it."
+            # It has just left room among the waits, and must not lose that to a later step.
+            is_due = recorded.state == "due" and (recorded.attempts or recorded.has_queued)
+            (self._record if is_due else self._queue)(step, record)
+        else:
+            return Run(step, self._history.is_in_doubt(step.name))
+        return None
+
+    def _request(self, step: Step, work: Request) -> None:
+        kind = step.spec.kind
+        if kind in _MESSAGES and not self._run.supports("messages"):
+            self._replay.reject("The function uses messages, which its server lacks. Upgrade it.")
+        elif kind in _RECORDED_AT_ONCE:
+            self._record(step, step.record("succeeded", output=work.json or None))
+        else:
+            record = step.record("waiting")
+            record.request, record.fills_secrets = work
+            if kind == "task" or kind in OUTGOING:
+                record.idempotency_key = self._run.key_of(step)
+            self._queue(step, record)
+
+    def _announce(self, start: Run) -> bool:
+        """Records the start of an effect that must be accounted for, even if this worker dies."""
+        step, spec = start.step, start.step.spec
+        recorded = self._history.of(step.name)
+        attempts = recorded.attempts
+        is_first = (spec.undo or spec.compensates) and (
+            not attempts or recorded.is_in_doubt is False
+        )
+        if not (is_first or spec.is_recovery or spec.is_idempotent is False):
+            return False
+        if spec.is_recovery and attempts >= RECOVERIES_MAX:
+            error = job_error("lost_too_often", f"its worker was lost {attempts} times")
+            self._record(step, step.record("failed", attempts=attempts, error=error))
+        else:
+            self._record(step, step.record("running", attempts=attempts + 1), start)
+        return True
+
+    def _queue(self, step: Step, record: NewStepRecord) -> None:
+        step.move("queue")
+        self._queued[step] = record
+
+    def _record(self, step: Step, record: NewStepRecord, start: Run | None = None) -> None:
+        if record.limits:
+            start = Run(step, self._history.is_in_doubt(step.name), has_permits=True)
+        step.move("record")
+        self._queued.pop(step, None)
+        self._outbox.append(_Entry(record, step, start))
+
+
+def _batch_size(outbox: list[_Entry]) -> int:
+    count, size = min(len(outbox), _CHECKPOINT_RECORDS_MAX), 0
+    for index in range(count if count > 1 else 0):
+        size += outbox[index].new.ByteSize()
+        if size > _CHECKPOINT_BYTES_MAX:
+            return max(index, 1)
+    return count

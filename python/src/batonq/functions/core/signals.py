@@ -1,0 +1,96 @@
+"""Which signals a function has read: those that it has awaited, unless the wait was cancelled."""
+
+from ...gen.wire import ReturnedSignal
+from .history import History
+from .step import Step
+
+_RIGHT_FORMS = (
+    'To race, use ctx.race("name", {"key": ctx.wait_for(...), ...}). '
+    "To wait beside other steps, await the wait after them."
+)
+
+
+class Signals:
+    """Its methods are events of the lifecycle."""
+
+    _latest: Step | None = None
+    _moved_turn = 0
+
+    def __init__(self, history: History) -> None:
+        self._history = history
+        #: The waits whose signals, also those that are still to come, go back to the buffer.
+        self.unread: dict[str, None] = {}
+        #: Cancelled waits that have not ended, with the races that they have lost. A signal can
+        #: reach one before its cancellation does, and no later wait may start until it is back.
+        self.losing: dict[Step, Step] = {}
+        #: The latest turn in which the code has awaited each open wait.
+        self._awaited_turns: dict[Step, int] = {}
+        #: Waits that the function went past, and to whose signals it has not reacted.
+        self._doubtful: dict[str, Step] = {}
+
+    def doubt(self, given: str | None = None) -> str | None:
+        """Why a further wait of this name, or without one the end, could lose a signal."""
+        step = self._doubtful.get(given) if given else next(iter(self._doubtful.values()), None)
+        if step is None:
+            return None
+        return (
+            f"The function went on while {step.name} was open, and did not react when its signal "
+            f"came, so that may be lost. {_RIGHT_FORMS}"
+        )
+
+    def moved(self, turn: int, step: Step | None) -> None:
+        """The code has created a step, or has ended."""
+        self._moved_turn = turn
+        if self._latest:
+            self._doubtful.pop(self._latest.given, None)
+        if step and step.spec.kind == "signal":
+            self.unread[step.name] = None
+
+    def awaited(self, step: Step, turn: int) -> None:
+        """The code awaits a step, or reads its result."""
+        if step.spec.kind != "signal":
+            return
+        if step.state != "settled":
+            self._awaited_turns[step] = turn
+        elif not step.cancellation:
+            self._account_for(step)
+
+    def delivered(self, step: Step | None) -> None:
+        """None is a stop."""
+        self._latest = None
+        if step is None:
+            return
+        awaited_turn = self._awaited_turns.pop(step, None)
+        if race := self.losing.pop(step, None):
+            self._give_back(step, race)
+        elif awaited_turn is not None and not step.cancellation:
+            self.unread.pop(step.name, None)
+            if awaited_turn < self._moved_turn and self._history.of(step.name).state == "succeeded":
+                self._latest = self._doubtful[step.given] = step
+
+    def lost(self, step: Step, race: Step) -> None:
+        """A race has cancelled the step."""
+        if step.spec.kind not in ("signal", "approval"):
+            return
+        if step.state == "settled":
+            self._give_back(step, race)
+        else:
+            self.losing[step] = race
+
+    def _account_for(self, step: Step) -> None:
+        self.unread.pop(step.name, None)
+        if self._doubtful.get(step.given) is step:
+            del self._doubtful[step.given]
+
+    def _give_back(self, step: Step, race: Step) -> None:
+        self._account_for(step)
+        recorded = self._history.of(step.name)
+        if not (payload := recorded.last.output):
+            return
+        if step.spec.kind == "signal":
+            own = ReturnedSignal(name=step.spec.target, payload=payload, arrival=recorded.arrival)
+            race.attached = {**race.attached, "returned": [*race.attached.get("returned", ()), own]}
+        else:
+            # A later request may be about something else, so a decision cannot pass to it.
+            warning = f"{step.name} was approved just after it had lost the race {race.name}."
+            race.attached = {**race.attached, "warning": warning}

@@ -1,0 +1,179 @@
+"""One step of a running function, from its creation until its result is delivered."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from contextvars import copy_context
+from dataclasses import dataclass
+from typing import Any, Literal, NamedTuple
+
+from ...gen.wire import NewStepRecord, StepRecord
+from ..results import UNTYPED, ResultType
+from .history import Recorded
+
+State = Literal["ready", "queued", "recording", "waiting", "running", "ended", "settled"]
+Event = Literal["queue", "record", "run", "wait", "send", "resume", "abandon", "end", "deliver"]
+
+#: The state that each event leads to. An event that is not listed changes nothing.
+TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
+    # It must be started or cancelled.
+    "ready": {
+        "queue": "queued",
+        "record": "recording",
+        "run": "running",
+        "wait": "waiting",
+        "end": "ended",
+    },
+    # Its request needs room among the waits of the run.
+    "queued": {"record": "recording", "wait": "waiting", "end": "ended"},
+    # Its next record waits for a checkpoint.
+    "recording": {"send": "waiting", "end": "ended"},
+    # The server adds its next record.
+    "waiting": {"record": "recording", "resume": "ready", "end": "ended"},
+    # Its code runs in this worker.
+    "running": {"queue": "queued", "record": "recording", "abandon": "ready", "end": "ended"},
+    # Its final record waits for its turn.
+    "ended": {"deliver": "settled"},
+    "settled": {},
+}
+
+WAITS = frozenset({"sleep", "signal", "approval"})
+#: Steps that can have effects.
+ACTIONS = frozenset({"step", "task", "workflow", "send", "ask"})
+#: Steps that the function does not wait for.
+POSTS = frozenset({"reply", "publish"})
+OUTGOING = frozenset({"send", "ask", "join"})
+#: Their order does not matter, so concurrent ones can share a name.
+UNORDERED = POSTS | {"now", "random", "uuid"}
+
+
+class Code(NamedTuple):
+    """Work that runs in this worker. `retry` and `limits` are as on the wire."""
+
+    run: Callable[..., Any]
+    args: tuple[Any, ...] = ()
+    max_attempts: int = 3
+    retry: Mapping[str, Any] | None = None
+    timeout_ms: int = 3_600_000
+    limits: str | None = None
+    fatal: Sequence[Any] = ()
+
+
+class Request(NamedTuple):
+    """Work that the server does, or a value that it only records."""
+
+    json: bytes
+    fills_secrets: bool = False
+
+
+class Value(NamedTuple):
+    """An output that one attempt gives at once."""
+
+    json: bytes | None
+
+
+class UndoCode(NamedTuple):
+    """A compensation that gets the result of its step, or its idempotency key."""
+
+    code: Code
+    is_by_key: bool
+
+
+class UndoCall(NamedTuple):
+    """A compensation that makes a JSON input of the result, and a call of that."""
+
+    input: Callable[[Any], bytes]
+    call: Callable[[bytes], Spec]
+
+
+@dataclass(slots=True)
+class Spec:
+    """What the code says about a step. `StepRecord` explains the fields that they share."""
+
+    kind: str
+    work: Code | Request | Value
+    result: ResultType = UNTYPED
+    undo: UndoCode | UndoCall | None = None
+    target: str = ""
+    is_idempotent: bool | None = None
+    compensates: str = ""
+    #: It repeats the step that it compensates, under that step's key.
+    is_recovery: bool = False
+    #: Of a compensation: its step stays in doubt unless the result says that the key is settled.
+    must_settle: bool = False
+    arrival: int | None = None
+    losers: Sequence[str] = ()
+    due_ms: int | None = None
+    #: How long a wait can take.
+    for_ms: float = math.inf
+    #: The result of a signal at its timeout, if it has one.
+    fallback: tuple[Any, ...] = ()
+    #: Makes what the function gets from the record and its output.
+    wrap: Callable[[Recorded, Any], Any] | None = None
+
+    @property
+    def is_undone_by_key(self) -> bool:
+        """Whether its compensation needs no result."""
+        return isinstance(self.undo, UndoCode) and self.undo.is_by_key
+
+
+class Step:
+    """`given` is its name in the code, and `name` that in the history.
+
+    `after` is the number of the record that was delivered last, and `turn` counts those records.
+    """
+
+    state: State = "ready"
+    #: Why the function no longer wants it.
+    cancellation: str | None = None
+    #: A stop does not cancel it.
+    is_cleanup = False
+    #: The step whose end has made the function create it.
+    cause = "(start)"
+    #: Fields of `NewStepRecord` that are sent with its records.
+    attached: Mapping[str, Any] = {}
+
+    def __init__(self, given: str, name: str, spec: Spec, after: int, turn: int) -> None:
+        self.given = given
+        self.name = name
+        self.spec = spec
+        self.after = after
+        self.turn = turn
+        #: Its code and its compensation run in it.
+        self.context = copy_context()
+
+    @property
+    def is_work(self) -> bool:
+        """Whether a function that has returned waits for it."""
+        return self.spec.kind not in WAITS or self.is_cleanup
+
+    @property
+    def is_receive(self) -> bool:
+        """A function that receives is likely to be asked again soon."""
+        return self.spec.kind == "signal" and self.spec.wrap is not None
+
+    def move(self, event: Event) -> None:
+        """Follows `TRANSITIONS`."""
+        self.state = TRANSITIONS[self.state].get(event, self.state)
+
+    def record(self, state: str, **fields: Any) -> NewStepRecord:
+        """Its next record, with these fields of `StepRecord`."""
+        spec = self.spec
+        record = StepRecord(
+            name=self.name,
+            kind=spec.kind,
+            state=state,
+            after=self.after,
+            target=spec.target,
+            compensates=spec.compensates,
+            is_undoable=spec.undo is not None,
+            is_undone_by_key=spec.must_settle or spec.is_undone_by_key or None,
+            is_idempotent=spec.is_idempotent,
+            is_clean_up=self.is_cleanup or None,
+            arrival=spec.arrival,
+            losers=spec.losers or None,
+            due_ms=spec.due_ms,
+            **fields,
+        )
+        return NewStepRecord(record=record, **self.attached)

@@ -1,0 +1,114 @@
+"""What follows the code of a function: its failure's record, and the planned compensations."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Generic, NamedTuple
+
+from ...gen.wire import JobError, PlannedUndo, PlanRequest
+from ...job_error import job_error
+from .history import STOP, Recorded
+from .replay import Own, Replay
+from .step import Spec, Step
+
+#: The result of the job that has run a function, see docs/protocol.md; or the error of that job.
+End = dict[str, Any] | JobError
+
+
+class Plan(NamedTuple):
+    """Asks the server which steps to undo."""
+
+    request: PlanRequest
+
+
+class RecordFailure(NamedTuple):
+    """Like the two below, it asks for a step of the runtime, which `Replay.enter` gets."""
+
+    spec: Spec
+
+
+class Recover(NamedTuple):
+    """Runs a step in doubt again, to get its result."""
+
+    step: Step
+
+
+class Compensate(NamedTuple):
+    """Without a `result`, the step is undone by its key."""
+
+    step: Step
+    result: Recorded | None
+
+
+UndoCommand = Plan | RecordFailure | Recover | Compensate
+
+
+class Closing(NamedTuple):
+    """Without a `request`, nothing is to be undone."""
+
+    end: End
+    request: PlanRequest | None
+    failure: Spec | None = None
+
+
+class Undoing(Generic[Own]):
+    """One step at a time. A compensation that fails does not stop the others."""
+
+    end: End | None = None
+    _problem: Recorded | None = None
+
+    def __init__(self, replay: Replay[Own], undoable: Mapping[str, Own], closing: Closing) -> None:
+        self._replay = replay
+        self._undoable = undoable
+        self._closing = closing
+        self._failure = closing.failure
+        self._request = closing.request if undoable else None
+        #: The next is last.
+        self._plan: list[PlannedUndo] = []
+
+    def planned(self, plan: Iterable[PlannedUndo]) -> None:
+        """The server has answered `Plan`."""
+        self._request, self._plan = None, list(plan)[::-1]
+
+    def next(self) -> UndoCommand | None:
+        """None while a step is open, and at the `end`."""
+        replay = self._replay
+        while ended := replay.upcoming:
+            replay.take()
+            if ended.name.endswith(".compensate") and ended.state == "failed":
+                self._problem = self._problem or ended
+        if replay.open:
+            return None
+        if failure := self._failure:
+            self._failure = None
+            return RecordFailure(failure)
+        if self._request is not None:
+            return Plan(self._request)
+        while self._plan:
+            if command := self._command_of(self._plan.pop()):
+                return command
+        self.end = self._final_end()
+        return None
+
+    def _command_of(self, planned: PlannedUndo) -> UndoCommand | None:
+        step = self._undoable.get(planned.step)
+        if step is None:
+            return None
+        if planned.is_recovery:
+            return Recover(step)
+        if step.spec.is_undone_by_key:
+            return Compensate(step, None)
+        results = map(self._replay.history.of, (step.name, f"{step.name}.recover"))
+        return next((Compensate(step, one) for one in results if one.state == "succeeded"), None)
+
+    def _final_end(self) -> End:
+        end, request, _ = self._closing
+        if request is not None and request.undo and request.undo not in self._undoable:
+            warning = f"Cannot undo {request.undo}: the code does not reach that step."
+            return {"kind": "stopped", "warning": warning}
+        if self._problem is None or request is None or request.is_kept or request.undo:
+            return end
+        error = self._problem.last.error
+        cause = self._replay.history.of(STOP).last.error if isinstance(end, dict) else end
+        message = f"Step {self._problem.name} failed: {error.message}"
+        return job_error(
+            "compensation_failed", f"{message} The run ended because: {cause.message}", error.stack
+        )

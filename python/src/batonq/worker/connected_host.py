@@ -1,0 +1,30 @@
+"""What jobs know of their worker's connection."""
+
+import asyncio
+
+from ..pipe import now
+from ..values import PAYLOAD_BYTES_MAX_DEFAULT, ValueLimits
+from .host import Host
+from .settings import Settings
+from .threads import Threads
+
+
+class ConnectedHost(Host):
+    """`Runner` keeps it up to date."""
+
+    def __init__(self, settings: Settings) -> None:
+        super().__init__(Threads())
+        self.settings = settings
+        self.namespace = settings.endpoint.namespace
+        self.around = settings.around or self.around
+        self.fatal = settings.fatal
+        self.registered = asyncio.Event()
+        self.connection_count = 0
+        self.is_draining = False
+        self.features: list[str] = []
+        self.limits = ValueLimits(PAYLOAD_BYTES_MAX_DEFAULT, 0, False)
+        self._lease_ends_at = 0.0
+
+    @property
+    def has_lease(self) -> bool:
+        return now() < self._lease_ends_at
