@@ -14,7 +14,8 @@ import { PythonSimulator } from "./functions-simulator.ts";
 import { SAMPLES } from "./histories-functions.ts";
 import { activate, SampleWorld, type NewWorker } from "./histories-world.ts";
 
-const VARYING = new Set(["revision", "durationMs", "stack"]);
+/** The release that has stored the histories recorded no `rules` and `isUndoneByKey`. */
+const VARYING = new Set(["revision", "durationMs", "stack", "rules", "isUndoneByKey"]);
 const DRAWN: Readonly<Record<string, string>> = {
   random: "0.5",
   uuid: '"00000000-0000-4000-8000-000000000000"',
