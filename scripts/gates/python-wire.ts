@@ -13,6 +13,8 @@ const METHODS = [
   "WorkflowService.Put",
   "ScheduleService.Apply",
   "ValueService",
+  // For `batonq workflows check`.
+  "RunService.ListRecords",
   // For the relay of the outbox.
   ...["JobService.Recover", "JobService.ReleaseReceipts"],
   ...["RunService.StartUnique", "RunService.Signal", "RunService.Send"],

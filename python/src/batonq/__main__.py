@@ -1,4 +1,4 @@
-"""`batonq worker MODULE...`. Administration is in the `baton` command."""
+"""`batonq worker` and `batonq workflows check`. Administration is in the `baton` command."""
 
 import argparse
 import logging
@@ -14,9 +14,8 @@ from .errors import BatonError, refuse
 
 def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     """Each is the option of `Worker` with the same name."""
+    _add_server_arguments(parser)
     add = parser.add_argument
-    add("--address", help="host:port of the server's gRPC; default: BATON_ADDRESS, localhost:9000")
-    add("--namespace", help="default: BATON_NAMESPACE, default")
     add("--slots", type=int, help="jobs that run at the same time; default: 10")
     add("--prefetch", type=_prefetch, help="jobs to hold beyond the slots, or auto")
     add("--queues", type=_items, metavar="A,B", help="default: default, and those of the tasks")
@@ -27,6 +26,12 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--jobs-per-process", type=int, help="then an isolated process is replaced; default: 1000")
 
 
+def _add_server_arguments(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument
+    add("--address", help="host:port of the server's gRPC; default: BATON_ADDRESS, localhost:9000")
+    add("--namespace", help="default: BATON_NAMESPACE, default")
+
+
 def log_by_default() -> None:
     """Does nothing if the application has configured the root logger."""
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
@@ -35,22 +40,55 @@ def log_by_default() -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="batonq")
     parser.add_argument("--version", action="version", version=__version__)
-    about = "Runs the tasks and durable functions of these modules."
-    worker = parser.add_subparsers(required=True).add_parser(
-        "worker", help=about, description=about
-    )
-    worker.add_argument("modules", nargs="+", help="such as shop.tasks or tasks.py")
-    add_worker_arguments(worker)
+    commands = parser.add_subparsers(required=True)
+    add_worker_arguments(_add_command(commands, "worker", _work))
+    workflows = commands.add_parser("workflows", help="Checks durable functions.")
+    check = _add_command(workflows.add_subparsers(required=True), "check", _check)
+    _add_server_arguments(check)
+    check.add_argument("--url", help="of the server's REST API; default: BATON_URL")
     options: dict[str, Any] = vars(parser.parse_args())
     sys.path.insert(0, os.getcwd())
     try:
-        from .worker.worker import Worker
-
-        modules = [_load(name) for name in options.pop("modules")]
-        log_by_default()
-        Worker(modules, **options).run()
+        options.pop("command")([_load(name) for name in options.pop("modules")], options)
     except BatonError as error:
         sys.exit(f"batonq: {error} ({error.code})")
+
+
+def _add_command(commands: Any, name: str, command: Any) -> argparse.ArgumentParser:
+    parser: argparse.ArgumentParser = commands.add_parser(
+        name, help=command.__doc__, description=command.__doc__
+    )
+    parser.add_argument("modules", nargs="+", help="such as shop.tasks or tasks.py")
+    parser.set_defaults(command=command)
+    return parser
+
+
+def _work(modules: list[ModuleType], options: dict[str, Any]) -> None:
+    """Runs the tasks and durable functions of these modules."""
+    from .worker.worker import Worker
+
+    log_by_default()
+    Worker(modules, **options).run()
+
+
+def _check(modules: list[ModuleType], options: dict[str, Any]) -> None:
+    """Replays the functions of these modules over all unfinished runs. Fails if one would pause."""
+    from .check import check_runs
+    from .functions.workflow import Workflow
+
+    members = (one for module in modules for one in vars(module).values())
+    functions = {one.name: one for one in members if type(one) is Workflow}
+    if not functions:
+        refuse("the modules have no @durable function at their top level")
+    checks = check_runs(functions.values(), **options)
+    misfits = [one for one in checks if one.mismatch]
+    for workflow, run_id, mismatch in misfits:
+        text = f"mismatch: {workflow} {run_id}: {mismatch}"
+        print("".join(one if one.isprintable() or one == "\n" else "?" for one in text))
+    runs = f"{len(checks)} unfinished run{'' if len(checks) == 1 else 's'}"
+    if misfits:
+        sys.exit(f"The code does not fit {len(misfits)} of {runs}.")
+    print(f"The code fits {runs}.")
 
 
 def _prefetch(text: str) -> int | str:

@@ -83,12 +83,16 @@ class Api:
                 wait.note_contact()
                 return answer
 
+    async def open(self, text: bytes) -> bytes:
+        """Reads the stored and encrypted values in it."""
+        if not has_marker(text):
+            return text
+        return await self.transport.driver.offload(
+            lambda: open_payload(text, self._store, self.settings.codec)
+        )
+
     async def parse(self, text: bytes) -> Any:
-        opened = text
-        if has_marker(text):
-            opened = await self.transport.driver.offload(
-                lambda: open_payload(text, self._store, self.settings.codec)
-            )
+        opened = await self.open(text)
         try:
             return json.loads(opened)
         except ValueError as error:

@@ -92,6 +92,8 @@ class Unresolved(NamedTuple):
     reason: str
     idempotency_key: str | None
     message: str | None
+    advice: str | None = None
+    """Which declaration of a `@durable` function would have settled it."""
 
 
 class Run(NamedTuple):

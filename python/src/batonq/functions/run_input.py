@@ -108,7 +108,7 @@ def thaw(signature: Signature, value: Any) -> Any:
         return {key: thaw(signature, item) for key, item in value.items()}
     kind, content = _class_of(signature, value[_TAG]), value["of"]
     if hasattr(kind, "model_fields"):
-        return kind.model_construct(set(value["given"]), **thaw(signature, content))
+        return kind.model_construct(_fields_set=set(value["given"]), **thaw(signature, content))
     if dataclasses.is_dataclass(kind):
         made = object.__new__(kind)  # type: ignore[arg-type]
         for name, item in content.items():
@@ -131,7 +131,7 @@ def _class_of(signature: Signature, path: str) -> Any:
         return kind
     for node in signature.schema_nodes:
         kind = node.get("cls") or node.get("function")
-        if isinstance(kind, type) and kind.__name__ == name.rpartition(".")[2]:
+        if isinstance(kind, type) and kind.__qualname__.split(".")[-1] == name.split(".")[-1]:
             return kind
     raise LookupError(f"it has a {name}; keep that name in {module}, if only as an alias")
 

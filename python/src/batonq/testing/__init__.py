@@ -1,6 +1,7 @@
-"""Tests on a real server, with the pytest fixture `baton`. See docs/python-clients.md."""
+"""Tests of functions in memory, and on a real server with the pytest fixture `baton`."""
 
 from .baton import Baton
+from .memory_run import MemoryRun
 from .server import TemporaryServer
 
-__all__ = ["Baton", "TemporaryServer"]
+__all__ = ["Baton", "MemoryRun", "TemporaryServer"]

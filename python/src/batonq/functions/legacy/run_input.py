@@ -1,6 +1,7 @@
 """The input of a run of the older form. Each replay validates it, unless that would change it."""
 
 import json
+import logging
 from contextlib import suppress
 from typing import Any
 
@@ -9,6 +10,8 @@ from ...signature import Signature
 from ..core.history import INPUT, History
 from ..program import Steps
 from ..run_input import Reader, freeze, thaw
+
+_logger = logging.getLogger("batonq.worker")
 
 
 def legacy_input(history: History, signature: Signature, text: bytes) -> Reader:
@@ -30,11 +33,13 @@ def legacy_input(history: History, signature: Signature, text: bytes) -> Reader:
                 steps.replay.reject(f"The code no longer accepts the input of the run: {error}")
             raise
         is_new = not recorded and (not history.has_begun or INPUT in history.resets)
-        with suppress(BatonError):
+        try:
             if is_new and _is_unsteady(signature, text, value):
                 frozen = freeze(signature, value)
                 steps.replay.cursor.mark(INPUT, frozen)
                 return thaw(signature, json.loads(frozen))
+        except BatonError as error:
+            _logger.warning("computed defaults of the input may change in a replay: %s", error)
         return value
 
     return read

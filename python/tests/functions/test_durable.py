@@ -1,0 +1,346 @@
+"""The laws of `@durable`, in memory."""
+
+import asyncio
+import sys
+from contextlib import suppress
+
+import pytest
+
+from batonq import BatonError, Cancelled, Fatal, StepFailed, UndoByKey, durable, workflow
+from batonq.testing import MemoryRun
+
+needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
+
+
+class Declined(Exception):
+    pass
+
+
+def raising(error):
+    def code(*_):
+        raise error
+
+    return code
+
+
+def names(run, state="succeeded"):
+    return [step.name for step in run.steps if step.state == state]
+
+
+def test_an_added_step_pauses_the_run_until_it_is_declared():
+    effects = []
+
+    def version(checks):
+        @durable
+        async def order(ctx):
+            if checks(ctx):
+                await ctx.step("fraud", effects.append, "fraud")
+            await ctx.step("charge", effects.append, "charge")
+            return await ctx.wait_for("go")
+
+        return order
+
+    run = MemoryRun(version(lambda ctx: False).prepare())
+    run.deploy(version(lambda ctx: True))
+    assert run.state == "paused"
+    assert "charge    | fraud" in run.error.message and 'ctx.patched("fraud")' in run.error.message
+    run.deploy(version(lambda ctx: ctx.patched("fraud")))
+    run.signal("go", 7)
+
+    assert (run.result(), effects) == (7, ["charge"])
+
+
+def locking(form, effects, is_faulty):
+    @form
+    async def order(ctx):
+        await ctx.step("charge", int, compensate=lambda _: effects.append("refund"))
+        lock = await ctx.step("lock", dict)
+        try:
+            await ctx.wait_for("go")
+            if is_faulty:
+                print(lock["owner"])
+            await ctx.step("ship", effects.append, "ship")
+        finally:
+            await ctx.cleanup(lambda: ctx.step("unlock", effects.append, "unlock"))
+
+    return order
+
+
+@pytest.mark.parametrize("form", [durable, workflow])
+def test_a_faulty_deployment_pauses_before_its_cleanup(form):
+    effects = []
+    run = MemoryRun(locking(form, effects, False).prepare())
+    run.deploy(locking(form, effects, True))
+    run.signal("go")
+    assert (run.state, effects) == ("paused", [])
+    run.deploy(locking(form, effects, False))
+
+    assert (run.state, effects) == ("succeeded", ["ship", "unlock"])
+
+
+@needs_groups
+def test_a_faulty_task_pauses_before_its_group_cancels_the_others():
+    def version(fields):
+        @durable
+        async def order(ctx):
+            async def read():
+                return await ctx.wait_for("go"), fields["total"]
+
+            await ctx.step("charge", int, compensate=print)
+            async with asyncio.TaskGroup() as group:
+                group.create_task(read())
+                group.create_task(ctx.sleep("nap", "1h"))
+
+        return order
+
+    run = MemoryRun(version({"total": 1}).prepare())
+    run.deploy(version({}))
+    run.signal("go")
+
+    assert (run.state, names(run, "waiting")) == ("paused", ["nap"])
+
+
+@pytest.mark.parametrize(
+    ("first", "then", "state"), [(workflow, durable, "running"), (durable, workflow, "paused")]
+)
+def test_a_run_keeps_the_rules_under_which_it_began(first, then, state):
+    async def before(ctx):
+        await ctx.wait_for("go")
+
+    async def after(ctx):
+        await ctx.step("added", int)
+        await ctx.wait_for("go")
+
+    run = MemoryRun(first(before).prepare())
+    run.deploy(then(after))
+
+    assert run.state == state
+
+
+def lost(*_):
+    raise ConnectionError("no answer")
+
+
+@pytest.mark.parametrize(
+    ("error", "options", "attempts", "unresolved"),
+    [
+        (ConnectionError(), {}, 1, ["charge"]),
+        (ConnectionError(), {"idempotent": True}, 4, ["charge"]),
+        (Declined(), {"fatal": Declined}, 1, []),
+        (Declined(), {"fatal": [KeyError, Declined]}, 1, []),
+        (Declined(), {"fatal": lambda error: True}, 1, []),
+        (Declined(), {"fatal": lambda error: error.missing}, 1, ["charge"]),
+        (ConnectionError(), {"compensate": UndoByKey(lambda key: None)}, 1, ["charge"]),
+        (ConnectionError(), {"compensate": UndoByKey(lambda key: {"settled": True})}, 1, []),
+    ],
+)
+def test_declarations_settle_a_step_in_doubt(error, options, attempts, unresolved):
+    calls = []
+
+    @durable
+    async def order(ctx):
+        charge = lambda: calls.append(1) or raising(error)()  # noqa: E731
+        await ctx.step("charge", charge, **{"compensate": print, **options})
+
+    run = MemoryRun(order.prepare())
+
+    assert run.error.code == type(error).__name__
+    assert (len(calls), run.unresolved) == (attempts, unresolved)
+
+
+def test_an_idempotent_step_runs_once_more_for_its_compensation():
+    answers, refunds = [lost, lambda: "receipt"], []
+
+    @durable
+    async def order(ctx):
+        options = {"compensate": refunds.append, "idempotent": True, "max_attempts": 1}
+        await ctx.step("charge", lambda: answers.pop(0)(), **options)
+
+    run = MemoryRun(order.prepare())
+
+    assert (run.state, run.unresolved, refunds) == ("failed", [], ["receipt"])
+
+
+def test_after_a_cancel_only_cleanup_starts_also_in_tasks_that_wait_for_no_step():
+    effects = []
+
+    @durable
+    async def order(ctx):
+        async def consume(name):
+            try:
+                await asyncio.Queue().get()
+            finally:
+                await ctx.cleanup(lambda: ctx.step(name, effects.append, name))
+
+        _background = asyncio.create_task(consume("task"))  # noqa: RUF006
+        with suppress(Cancelled):
+            await ctx.wait_for("go")
+        with suppress(Cancelled):
+            await ctx.step("delete", effects.append, "delete")
+        await consume("main")
+
+    run = MemoryRun(order.prepare())
+    run.cancel()
+
+    assert (run.state, effects) == ("cancelled", ["main", "task"])
+
+
+def test_a_cancelled_step_that_takes_effect_is_awaited_and_undone():
+    effects = []
+
+    async def charge():
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+        effects.append("charge")
+        return "refund"
+
+    @durable
+    async def order(ctx):
+        step = ctx.step("charge", charge, compensate=effects.append)
+        await ctx.step("other", int)
+        step.cancel()
+        with suppress(asyncio.CancelledError):
+            return await step
+        await ctx.step("after", effects.append, "after")
+
+    run = MemoryRun(order.prepare())
+
+    assert (run.result(), effects) == (None, ["charge", "after", "refund"])
+    assert "cancel:charge" in names(run)
+
+
+async def by_race(ctx):
+    return (await ctx.race("poll", {"x": ctx.wait_for("x"), "nap": ctx.sleep("nap", 1)})).value
+
+
+async def by_cancel(ctx):
+    waits = [ctx.wait_for("x"), ctx.sleep("nap", 1)]
+    done, pending = await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+    for wait in pending:
+        wait.cancel()
+    return done.pop().result()
+
+
+async def by_cancelled_race(ctx):
+    async def listen():
+        return await ctx.wait_for("x")
+
+    race = asyncio.create_task(ctx.race("poll", {"x": listen()}))
+    race.add_done_callback(lambda _: nap.cancel())
+    nap = ctx.sleep("nap", 1)
+    nap.add_done_callback(lambda _: race.cancel())
+    with suppress(asyncio.CancelledError):
+        return (await race).value
+
+
+@pytest.mark.parametrize("poll", [by_race, by_cancel, by_cancelled_race])
+def test_a_wait_that_has_lost_takes_no_signal(poll):
+    @durable
+    async def order(ctx):
+        return [await poll(ctx) for _ in range(4)]
+
+    run = MemoryRun(order.prepare())
+    run.skip_time(1)
+    run.signal("x", 1)
+    run.skip_time(1)
+    run.signal("x", 2)
+
+    assert run.result() == [None, 1, None, 2]
+
+
+@pytest.mark.parametrize("act", [lambda run: run.signal("x"), lambda run: run.skip_time(1)])
+def test_asyncio_wait_that_can_leave_a_signal_behind_fails_whichever_step_wins(act):
+    @durable
+    async def order(ctx):
+        waits = [ctx.wait_for("x"), ctx.sleep("nap", 1)]
+        await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+        await ctx.step("next", int)
+
+    run = MemoryRun(order.prepare())
+    act(run)
+
+    assert (run.state, "next" in names(run)) == ("failed", False)
+    assert "signal:x would stay open" in run.error.message and "ctx.race" in run.error.message
+
+
+def test_a_task_may_handle_a_failure_after_the_function_has_returned():
+    @durable
+    async def order(ctx):
+        async def mail():
+            with suppress(StepFailed):
+                await ctx.step("mail", raising(Fatal("no")))
+
+        _task = asyncio.create_task(mail())  # noqa: RUF006
+
+    assert MemoryRun(order.prepare()).state == "succeeded"
+
+
+async def forget_a_task(ctx):
+    async def branch():
+        await ctx.step("a", int)
+        raise ValueError("forgotten")
+
+    _task = asyncio.create_task(branch())  # noqa: RUF006
+
+
+async def forget_a_gather(ctx):
+    asyncio.gather(ctx.step("a", raising(Fatal("no"))))
+
+
+async def spin(ctx):
+    while True:
+        await asyncio.sleep(0)
+
+
+async def use_a_loser(ctx):
+    steps = {"a": ctx.step("a", int), "b": ctx.uuid()}
+    await asyncio.wait(steps.values())
+    await ctx.race("race", steps)
+    await steps["a"]
+
+
+@pytest.mark.parametrize(
+    ("code", "advice"),
+    [
+        (forget_a_task, "forgotten"),
+        (forget_a_gather, "Step a failed"),
+        (lambda ctx: asyncio.wait([ctx.step("a", raising(Fatal("no")))]), "Step a failed"),
+        (lambda ctx: asyncio.sleep(1), "Use ctx.sleep"),
+        (lambda ctx: asyncio.Event().wait(), "none of its steps"),
+        (lambda ctx: asyncio.gather(*asyncio.as_completed([spin(ctx)])), "random order"),
+        (lambda ctx: asyncio.gather(ctx.step("a", int), ctx.step("a", int)), "its own name"),
+        (lambda ctx: ctx.step("a", ctx.now, returns=str, max_attempts=1), "outside of steps"),
+        (lambda ctx: ctx.race("r", {"a": asyncio.gather(ctx.now())}), "not a task"),
+        (lambda ctx: ctx.step("a", int, fatal="Declined"), "fatal must be"),
+        (lambda ctx: ctx.call("a", "task", idempotent=1), "idempotent must be"),
+        (use_a_loser, "has lost its race"),
+        (lambda ctx: sys.exit("exit"), "exit"),
+    ],
+)
+def test_what_cannot_work_fails_the_run_with_advice(code, advice):
+    @durable
+    async def order(ctx):
+        await code(ctx)
+
+    run = MemoryRun(order.prepare())
+
+    assert run.state == "failed" and advice in run.error.message
+
+
+def test_is_replaying_is_false_only_the_first_time():
+    seen = []
+
+    @durable
+    async def order(ctx):
+        await ctx.step("a", int)
+        seen.append(ctx.is_replaying)
+        await ctx.wait_for("go")
+
+    MemoryRun(order.prepare()).signal("go")
+
+    assert seen == [False, True, True, True]
+
+
+def test_strict_is_no_option():
+    with pytest.raises(BatonError, match="always strict"):
+        durable(strict=True)

@@ -1,0 +1,108 @@
+"""`@durable` on a real server: the options of workers, and `batonq workflows check`."""
+
+import base64
+import subprocess
+import sys
+from contextlib import asynccontextmanager, suppress
+from decimal import Decimal
+
+import pytest
+
+from batonq import Client, JobFailedError, Worker, durable, task, workflow
+
+CODEC = "k:" + base64.b64encode(bytes(32)).decode()
+SHOP = """
+from decimal import Decimal
+from batonq import durable
+
+@durable
+async def order(ctx, amount: Decimal):
+    await ctx.step(STEP, lambda: 1 / 0 if CHECKS else str(amount + 1), returns=Decimal)
+    await ctx.wait_for("go")
+"""
+
+
+def test_middleware_sees_each_attempt_and_cannot_hide_its_outcome(baton, runs):
+    seen = []
+
+    @asynccontextmanager
+    async def around(step):
+        seen.append((step.workflow, step.name, step.attempt))
+        with suppress(KeyError):
+            yield
+        if step.name == "hold":
+            raise OSError("the metrics are down")
+
+    @durable
+    async def order(ctx, amount: Decimal):
+        await ctx.step("hold", str, amount, compensate=print)
+        await ctx.step("charge", {}.pop, "card", compensate=print)
+
+    baton.worker([order], around_step=around, fatal=LookupError)
+    end = runs.end(order.start(Decimal(1)))
+
+    assert (end.error.code, end.unresolved) == ("KeyError", [])
+    assert seen == [("order", name, 1) for name in ("hold", "charge", "hold.compensate")]
+
+
+def test_an_unresolved_step_says_what_would_have_settled_it(baton, runs):
+    @durable
+    async def order(ctx):
+        await ctx.step("charge", {}.pop, "card", compensate=print)
+
+    baton.worker([order])
+
+    assert "declare it in fatal" in runs.end(order.start()).unresolved[0].advice
+
+
+@task(fatal=KeyError)
+def declared() -> None:
+    raise KeyError
+
+
+@task(isolate=True)
+def isolated() -> None:
+    raise OSError
+
+
+def test_a_fatal_error_of_a_task_or_worker_gets_no_retry(baton):
+    baton.worker([declared, isolated], fatal=OSError)
+
+    for job in [one.using(retry={"base": "1h"}).enqueue() for one in (declared, isolated)]:
+        with pytest.raises(JobFailedError):
+            job.result(120)
+
+
+def test_a_step_that_the_older_form_adds_to_the_past_gives_a_warning(baton, runs):
+    added = []
+
+    @workflow
+    async def order(ctx):
+        for name in added:
+            await ctx.step(name, int)
+        await ctx.wait_for("go")
+
+    baton.worker([order])
+    runs.suspended(run := order.start(), "signal:go")
+    added.append("note")
+    run.signal("go")
+
+    assert "has added the step note" in runs.end(run).warnings[0]
+
+
+def test_check_fails_for_code_that_would_pause_a_run_and_runs_no_step(runs, tmp_path, monkeypatch):
+    def check(step):
+        (tmp_path / "shop.py").write_text(f"{SHOP}\nSTEP, CHECKS = {step!r}, True")
+        command = [sys.executable, "-B", "-m", "batonq", "workflows", "check", "shop.py"]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120)
+        return done.returncode, done.stdout + done.stderr
+
+    monkeypatch.setenv("BATON_CODEC_KEYS", CODEC)
+    exec(SHOP, shop := {"__name__": __name__, "STEP": "charge", "CHECKS": False})
+    with Worker([shop["order"]]):
+        run = shop["order"].using(client=Client()).start(Decimal("31337.5"))
+        runs.suspended(run, "signal:go")
+
+    assert check("charge") == (0, "The code fits 1 unfinished run.\n")
+    code, text = check("payment")
+    assert code == 1 and f"order {run.id}: The code starts payment before" in text
