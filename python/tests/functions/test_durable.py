@@ -78,6 +78,23 @@ def test_a_faulty_deployment_pauses_before_its_cleanup(form):
     assert (run.state, effects) == ("succeeded", ["ship", "unlock"])
 
 
+def test_a_deployment_that_stalls_pauses_a_run_with_steps_to_undo():
+    def version(wait):
+        @durable
+        async def order(ctx):
+            await ctx.step("charge", int, compensate=print)
+            await ctx.wait_for("go")
+            await wait(ctx)
+
+        return order
+
+    run = MemoryRun(version(lambda ctx: ctx.now()).prepare())
+    run.deploy(version(lambda ctx: asyncio.Event().wait()))
+    run.signal("go")
+
+    assert run.state == "paused" and "none of its steps" in run.error.message
+
+
 @needs_groups
 def test_a_faulty_task_pauses_before_its_group_cancels_the_others():
     def version(fields):

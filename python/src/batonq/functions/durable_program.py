@@ -235,9 +235,11 @@ class DurableProgram(Program):
             if self._stall:
                 self._end(Ending("raised", None, failure_of(self._stall)))
             else:
-                self._stall = loop.unread_error() or stalled(self.stop_reason)
+                error = loop.unread_error()
+                self._stall = error or stalled(self.stop_reason)
+                failure = failure_of(self._stall)
                 if not self.stop_reason:
-                    lifecycle.misused(failure_of(self._stall))
+                    lifecycle.misused(failure if error else failure._replace(kind="bug"))
                 loop.run(self._main.cancel)
         ending = lifecycle.ending
         if ending is None:

@@ -197,8 +197,9 @@ class Execution:
 
     def _only_calls(self, records: list[NewStepRecord]) -> bool:
         """Whether nothing can happen until one of these calls ends, or a message comes."""
-        if not self.scheduler.is_idle or self.scheduler.has_records or self.replay.changed:
-            return False
         steps = [self.replay.open.get(one.record.name) for one in records if one.request]
+        scheduler = self.scheduler
+        if not steps or not scheduler.is_idle or scheduler.has_records or self.replay.changed:
+            return False
         calls = [step for step in steps if step and step.spec.kind == "task"]
         return 0 < len(calls) == len(records) or any(step and step.is_receive for step in steps)

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import zip_longest
 from typing import Any
 
@@ -34,7 +34,7 @@ class ClosedPast:
         if recorded and step.turn > self._closed_turn and self._history.is_certain(recorded):
             self._closed_turn, self._closing = step.turn, step.name
 
-    def departure(self, instead: str, is_code_changed: bool) -> str | None:
+    def departure(self, instead: str, is_code_changed: Callable[[], bool]) -> str | None:
         """Why the run must pause. `instead` is what the code does if it has no new step.
 
         Call it when no record is left to deliver.
@@ -51,7 +51,7 @@ class ClosedPast:
             if step.turn < self._closed_turn and not self._replaces(step):
                 return _explain([history.of(self._closing).first], [step], may_be_renamed=False)
         for step in added:
-            if step.spec.kind in ACTIONS and (old := self._displaced_by(step, is_code_changed)):
+            if step.spec.kind in ACTIONS and (old := self._displaced_by(step, is_code_changed())):
                 return _explain([old], [step])
         return None
 

@@ -193,7 +193,7 @@ class Lifecycle(Generic[Own]):
         instead = "(returns)" if self.ending else "(leaves it out)"
         if failure := self._failure():
             instead = f"(raises: {_text_of(failure)[:150]})"
-        self.departure = self._past.departure(instead, self._is_code_changed())
+        self.departure = self._past.departure(instead, self._is_code_changed)
         return None if self.departure else self._conclude()
 
     def intent_of(self, step: Step) -> Intent:

@@ -1,5 +1,6 @@
 """Starts and cancels the open steps of a function: which records to commit, which code to run."""
 
+from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
 
@@ -65,9 +66,10 @@ class Scheduler:
         self._history = replay.history
         self._run = run
         #: Records that make the server wait, until it has room for them.
-        self._queued: dict[Step, NewStepRecord] = {}
+        self._queued: OrderedDict[Step, NewStepRecord] = OrderedDict()
         self._outbox: list[_Entry] = []
-        self._sent: list[_Entry] = []
+        #: What may follow the answer to the checkpoint that is on its way.
+        self._starts: list[Run] = []
 
     @property
     def has_records(self) -> bool:
@@ -77,7 +79,7 @@ class Scheduler:
     @property
     def is_idle(self) -> bool:
         """Whether no code runs or is about to, and no request waits for room."""
-        return not (self.running or self._queued or any(one.start for one in self._sent))
+        return not (self.running or self._queued or self._starts)
 
     def schedule(self) -> list[Run | Abort]:
         """Call it when no record is left to deliver, so that a replay starts nothing."""
@@ -88,6 +90,8 @@ class Scheduler:
                 marker.after = replay.after
                 self.note(NewStepRecord(record=marker))
             replay.cursor.unsent.clear()
+            return []
+        if not replay.changed and not self._queued:
             return []
         commands: list[Run | Abort] = []
         for step in list(replay.changed.values()):
@@ -132,9 +136,9 @@ class Scheduler:
         count = _batch_size(self._outbox)
         notes = self._overtaken(self._outbox[:count]) if rules == "durable" else []
         count = count if len(notes) + count <= _CHECKPOINT_RECORDS_MAX else 0
-        self._sent = notes[:_CHECKPOINT_RECORDS_MAX] + self._outbox[:count]
+        sent = notes[:_CHECKPOINT_RECORDS_MAX] + self._outbox[:count]
         del self._outbox[:count]
-        for new, step, _ in self._sent:
+        for new, step, _ in sent:
             if step:
                 step.move("send")
             if version and version not in history.code_versions:
@@ -142,7 +146,8 @@ class Scheduler:
             # Markers can precede the input, which a run that has rules no longer validates.
             if history.rules != rules and (step or not is_marker(new.record.name)):
                 new.record.rules = rules
-        return [one.new for one in self._sent]
+        self._starts = [one.start for one in sent if one.start]
+        return [one.new for one in sent]
 
     def acknowledged(self, ack: CheckpointAck, may_start: bool) -> list[Run | Abort]:
         """Takes one page of the answer. `may_start`: the worker still has its lease."""
@@ -151,16 +156,18 @@ class Scheduler:
         history.revision = ack.revision
         if ack.has_more:
             return []
+        if self.is_idle:
+            return []
         skipped = (step for step in self.running if history.of(step.name).state == "skipped")
         commands: list[Run | Abort] = [Abort(step, "The step was skipped.") for step in skipped]
         # Even after a stop: a step that is recorded as running and does not run would be in doubt.
-        for start in (one.start for one in self._sent if one.start and may_start):
+        for start in self._starts if may_start else ():
             recorded = history.of(start.step.name)
             if start.step.state == "ready" and recorded.state == "running":
                 commands.append(start)
             elif start.has_permits and recorded.state == "skipped":
                 self.note(permit_release(start.step, recorded.attempts))
-        self._sent = []
+        self._starts = []
         return self._begin(commands)
 
     def _overtaken(self, batch: list[_Entry]) -> list[_Entry]:
@@ -168,6 +175,9 @@ class Scheduler:
 
         Recording them first lets a replay tell them from steps that new code has added.
         """
+        oldest = next(iter(self._replay.unrecorded.values()), None)
+        if oldest is None or oldest.turn == self._replay.turn:
+            return []
         latest = max((one.step.turn for one in batch if one.step), default=0)
         ending = {
             one.step for one in batch if one.new.record.state not in ("running", "waiting", "due")
@@ -194,11 +204,13 @@ class Scheduler:
                 break
 
     def _begin(self, commands: list[Run | Abort]) -> list[Run | Abort]:
-        for step in (one.step for one in commands if isinstance(one, Run)):
-            step.move("run")
-            self.running[step] = None
-            if not step.cancellation:
-                self._replay.changed.pop(step.name, None)
+        for command in commands:
+            if isinstance(command, Run):
+                step = command.step
+                step.move("run")
+                self.running[step] = None
+                if not step.cancellation:
+                    self._replay.changed.pop(step.name, None)
         return commands
 
     def _stop(self, step: Step, intent: Intent) -> Abort | None:

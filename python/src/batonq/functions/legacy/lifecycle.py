@@ -235,11 +235,12 @@ class LegacyProgram(Program):
             self._reviewed_version = replay.version
             if reason := review_retry(replay):
                 replay.reject(reason)
-        for step in replay.unrecorded.values():
+        while replay.reactions:
             # Before the clean-up that a faulty deployment would cause, such as an unlock.
-            error = step.error if step.spec.kind in ACTIONS else None
-            if error and self._may_stem_from_deployment(error):
+            step, error = replay.reactions.pop()
+            if step.name in replay.unrecorded and self._may_stem_from_deployment(error):
                 replay.reject(f"{_RAISES} {error!r}")
+        for step in replay.unrecorded.values() if replay.listeners else ():
             if step.previous and step.previous.name not in replay.open:
                 previous, step.previous = step.previous, None
                 pass_on_signal(replay, step, previous)

@@ -11,7 +11,7 @@ from ..core.failure import LEFTOVER_CODES
 from ..core.history import HALT, UNWIND, History, Recorded
 from ..core.lifecycle import REFUSALS_MAX
 from ..core.replay import STOPS, Replay
-from ..core.step import POSTS, UNORDERED, WAITS, Spec, Value
+from ..core.step import ACTIONS, POSTS, UNORDERED, WAITS, Spec, Value
 from ..failures import StepFailed, error_of_step, stalled
 from ..loop import BranchTask, ReplayLoop
 from ..program import Body, RaceResult
@@ -78,6 +78,8 @@ class LegacyReplay(Replay[LegacyStep]):
         self.is_fork = original is not None
         self.loop = ReplayLoop(body.code.seed, self.refuse)  # type: ignore[abstract]
         self.lost_tasks: set[BranchTask] = set()
+        #: New steps of clean-up, with the errors that were on their way.
+        self.reactions: list[tuple[LegacyStep, BaseException]] = []
         self.undoable: list[LegacyStep] = []
         #: The latest wait for each signal, and earlier ones that nothing had awaited by then.
         self.listeners: dict[str, LegacyStep] = {}
@@ -125,7 +127,8 @@ class LegacyReplay(Replay[LegacyStep]):
         if spec.kind == "publish":
             self.cursor.skip_before(given, self.after)
         step = self._new_step(given, self.cursor.name_of(given), spec)
-        step.error = error
+        if error and spec.kind in ACTIONS:
+            self.reactions.append((step, error))
         has_continued = self.ending and self.ending.kind == "continued"
         if self.is_closed or self.loop.is_dropped or (has_continued and not is_cleanup):
             return step

@@ -45,8 +45,6 @@ class LegacyStep(FutureStep):
     successor: LegacyStep | None = None
     #: Of a signal: a race has put it back into the buffer.
     is_returned = False
-    #: Of clean-up: the error that was on its way when that began.
-    error: BaseException | None = None
 
     @property
     def is_work(self) -> bool:
