@@ -4,7 +4,7 @@ from urllib.request import urlopen
 
 from tally import CONCURRENCY, mark
 
-from batonq import WorkflowContext, task, workflow
+from batonq import WorkflowContext, durable, task
 
 IMPORT = "from batonq import Client, task"
 WORKER = f"batonq worker on_baton --slots {CONCURRENCY}"
@@ -15,7 +15,7 @@ def noop(number: int) -> None:
     mark()
 
 
-@workflow
+@durable
 async def five(ctx: WorkflowContext, number: int) -> None:
     for name in "abcde":
         await ctx.step(name, mark)
