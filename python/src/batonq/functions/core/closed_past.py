@@ -66,7 +66,9 @@ class ClosedPast:
         """After a repair: a step whose effect may stay, and in whose place this one starts."""
         history, cursor = self._history, self._cursor
         # Other results can lead the same code there.
-        if not history.resets or (step.cause in history.resets and not is_code_changed):
+        if not (
+            is_code_changed if step.cause in history.resets else step.after < history.last_reset
+        ):
             return None
         kept = (one.first for one in history.steps.values() if one.kind in ACTIONS)
         for one in (

@@ -79,7 +79,8 @@ class History:
         #: The function has reacted to all records before this one.
         self.reacted_to = -1
         self._first_discarded = math.inf
-        self._last_reset = 0
+        #: The number of the latest record of a repair.
+        self.last_reset = 0
 
     def of(self, name: str) -> Recorded:
         """The step of this name. One without a record has the state "" and the number 0."""
@@ -97,7 +98,7 @@ class History:
             self.waiting_count -= 1
         if record.state == "reset":
             self.resets[name] = record
-            self._last_reset = record.number
+            self.last_reset = record.number
             if before:
                 del self.steps[name]
                 self._first_discarded = min(self._first_discarded, before.number)
@@ -140,5 +141,5 @@ class History:
     def is_certain(self, step: Recorded) -> bool:
         """Whether unchanged code must reach a step. After a repair, it can take another path."""
         return step.after < self._first_discarded or (
-            step.first.number > self._last_reset and step.state != "skipped"
+            step.first.number > self.last_reset and step.state != "skipped"
         )
