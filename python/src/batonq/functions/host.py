@@ -37,22 +37,23 @@ async def activate(
     A stop does not cancel this coroutine. Abandoning the attempt does.
     """
     hosts = _hosts.setdefault(activation.worker, {})
-    host = hosts[workflow.name] = hosts.get(workflow.name) or _Host(workflow)
-    return await host.activate(given, activation)
+    host = hosts[workflow.name] = hosts.get(workflow.name) or _Host()
+    return await host.activate(workflow, given, activation)
 
 
 class _Host:
     """All of it runs on the worker's loop."""
 
-    def __init__(self, workflow: Workflow[..., Any]) -> None:
-        self._workflow = workflow
+    def __init__(self) -> None:
         self._begun: set[str] = set()
         #: With their expiry, the oldest first.
         self._kept: dict[object, tuple[Execution, float]] = {}
         self._kept_bytes = 0
         self._sweeper: asyncio.Task[None] | None = None
 
-    async def activate(self, given: dict[str, Any], activation: Activation) -> dict[str, Any]:
+    async def activate(
+        self, workflow: Workflow[..., Any], given: dict[str, Any], activation: Activation
+    ) -> dict[str, Any]:
         run_id = activation.run_id
         # Behind a new connection, the database may have been restored to an earlier state.
         key = (run_id, given["epoch"], activation.connection)
@@ -63,7 +64,7 @@ class _Host:
             self._take(key).program.loop.drop()
         kept = self._take(key) if key in self._kept else None
         execution = kept or await new_execution(
-            self._workflow, {**given, "revision": revision}, activation, is_original
+            workflow, {**given, "revision": revision}, activation, is_original
         )
         execution.activation = activation
         kind, rules = None, execution.program.rules
