@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import math
 
-from ..gen.wire import StepRecord
+from ...gen.wire import StepRecord
 
+INPUT = "(input)"
 STOP = "(stop)"
 SECOND_STOP = "(stop)~2"
 UNWIND = "(unwind)"
@@ -39,6 +40,7 @@ class Recorded:
         self.failures: int = int(has("error"))
         self.is_in_doubt: bool | None = record.is_in_doubt if has("is_in_doubt") else None
         self.has_queued: bool = has("waits_for")
+        self.due_ms: int = (before.due_ms if before else 0) or record.due_ms
         #: Attempts of a limited step that got their permits and have no outcome.
         self.losses: int = 0
         if before:
@@ -47,7 +49,8 @@ class Recorded:
             self.attempts = max(self.attempts, before.attempts)
             self.failures += before.failures
             self.has_queued |= before.has_queued
-            if self.is_in_doubt is None:
+            # A statement that it had no effect holds until it runs again.
+            if self.is_in_doubt is None and (before.is_in_doubt or self.state != "running"):
                 self.is_in_doubt = before.is_in_doubt
 
     @property
@@ -68,13 +71,16 @@ class History:
         self.resets: dict[str, StepRecord] = {}
         #: Of the code that has made the records. Workers of earlier releases report none.
         self.code_versions: set[str] = set()
+        #: The latest that a worker has recorded.
+        self.rules = ""
         self.revision = 0
         self.memory_bytes = 0
         self.waiting_count = 0
         #: The function has reacted to all records before this one.
         self.reacted_to = -1
         self._first_discarded = math.inf
-        self._last_reset = 0
+        #: The number of the latest record of a repair.
+        self.last_reset = 0
 
     def of(self, name: str) -> Recorded:
         """The step of this name. One without a record has the state "" and the number 0."""
@@ -87,11 +93,12 @@ class History:
         self.memory_bytes += _RECORD_BYTES + len(record.output)
         if record.code_version:
             self.code_versions.add(record.code_version)
+        self.rules = record.rules or self.rules
         if before and before.state == "waiting":
             self.waiting_count -= 1
         if record.state == "reset":
             self.resets[name] = record
-            self._last_reset = record.number
+            self.last_reset = record.number
             if before:
                 del self.steps[name]
                 self._first_discarded = min(self._first_discarded, before.number)
@@ -103,6 +110,22 @@ class History:
         if step.after > self.reacted_to and (name == FAILURE or not is_marker(name)):
             self.reacted_to = step.after
         return True
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether a worker has recorded a step."""
+        return bool(self.rules) or self.reacted_to >= 0
+
+    def has_other_code(self, version: str | None, is_original: bool) -> bool | None:
+        """Whether other code has made some of the records; None if they have no version.
+
+        `is_original`: this process has begun the run.
+        """
+        if version is None:
+            return not is_original
+        if not self.code_versions:
+            return False if is_original else None
+        return self.code_versions != {version}
 
     def is_in_doubt(self, name: str) -> bool:
         """Whether a step may have had its effect, although it has not succeeded."""
@@ -118,5 +141,5 @@ class History:
     def is_certain(self, step: Recorded) -> bool:
         """Whether unchanged code must reach a step. After a repair, it can take another path."""
         return step.after < self._first_discarded or (
-            step.first.number > self._last_reset and step.state != "skipped"
+            step.first.number > self.last_reset and step.state != "skipped"
         )
