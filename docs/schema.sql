@@ -886,6 +886,7 @@ create table baton.run (
   limit_count integer,
   tags text[],
   is_ending boolean default false not null,
+  pinned_version text,
   constraint run_pkey PRIMARY KEY (id),
   constraint children_name_their_step CHECK ((parent_id IS NULL) = (parent_step IS NULL)),
   constraint keys_have_a_limit CHECK ((limit_key IS NULL) = (limit_count IS NULL))
@@ -895,6 +896,7 @@ CREATE INDEX run_limit ON baton.run USING btree (namespace_id, limit_key, is_wai
 CREATE INDEX run_list ON baton.run USING btree (namespace_id, id);
 CREATE INDEX run_parent ON baton.run USING btree (parent_id) WHERE (parent_id IS NOT NULL);
 CREATE INDEX run_paused ON baton.run USING btree (namespace_id) WHERE (paused_at IS NOT NULL);
+CREATE INDEX run_pinned ON baton.run USING btree (namespace_id, workflow, pinned_version) WHERE (pinned_version IS NOT NULL);
 alter table baton.run alter column state set statistics 0;
 alter table baton.run alter column input set statistics 0;
 
@@ -1136,6 +1138,7 @@ create table baton.server (
   renewal_count bigint default 0 not null,
   has_messages boolean default false not null,
   lease_ms integer default 5000 not null,
+  has_pins boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);

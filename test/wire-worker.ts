@@ -35,6 +35,7 @@ export function aHello(different: Partial<Hello> = {}): Hello {
     slots: 1,
     prefetch: 0,
     labels: {},
+    codeVersions: {},
     host: "localhost",
     pid: process.pid,
     sdk: "test/1",

@@ -183,6 +183,22 @@ tests:
               summary: The certificate of one expires in 10d 0h 0m 0s.
               runbook: docs/monitoring.md#batoncertificateexpires
 
+  - name: a code version with runs and no worker
+    interval: 1m
+    input_series:
+      - series: baton_pinned_runs_without_worker{instance="one"}
+        values: 3x10
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: BatonCodeVersionMissing
+      - eval_time: 6m
+        alertname: BatonCodeVersionMissing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 3 runs are pinned to a code version that no worker has.
+              runbook: docs/monitoring.md#batoncodeversionmissing
+
   - name: steps that stay unresolved
     interval: 1m
     input_series:

@@ -47,6 +47,14 @@ groups:
           summary: "{{ $value | humanize }} steps are unresolved: their effects may remain."
           runbook: docs/monitoring.md#batonunresolvedsteps
 
+      - alert: BatonCodeVersionMissing
+        expr: max(baton_pinned_runs_without_worker) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanize }} runs are pinned to a code version that no worker has."
+          runbook: docs/monitoring.md#batoncodeversionmissing
+
       - alert: BatonScheduleLate
         expr: max(baton_schedule_lateness_seconds) > 30
         for: 1m

@@ -146,6 +146,8 @@ SAGA=runId runs start saga.json
 ~ runs watch $SAGA
 runs status $SAGA
 runs list --unresolved
+runs dismiss --unresolved
+runs move --workflow refund --from 1 --to 2
 runs undo $SAGA book
 ~ runs watch $SAGA
 runs dismiss $SAGA book

@@ -93,7 +93,7 @@ export const SUITES: readonly Suite[] = [
     name: "workflows and functions",
     tests: [
       `${SERVER_TESTS}/{workflows,triage}/*.slow.test.ts`,
-      `${SERVER_TESTS}/functions/{function-commands,step-limits,unread-messages}.slow.test.ts`,
+      `${SERVER_TESTS}/functions/{code-versions,function-commands,step-limits,unread-messages}.slow.test.ts`,
       "test/torture/workflows.test.ts",
     ],
     inputs: [

@@ -9,11 +9,16 @@ import type { Job } from "./gen/api.ts";
 import type { JobFilter } from "./job-filter.ts";
 import type { RunFilter } from "./run/run-address.ts";
 
-export type BulkQuestion = JobsQuestion | RunsQuestion;
+export type BulkQuestion = JobsQuestion | RunsQuestion | DismissQuestion;
 
 export interface RunsQuestion {
   readonly kind: "retry" | "cancel" | "pause" | "resume";
   readonly runs: RunFilter;
+}
+
+interface DismissQuestion {
+  /** The runs whose unresolved steps are offered. */
+  readonly unresolvedOf: RunFilter;
 }
 
 interface JobsQuestion {

@@ -124,6 +124,65 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await baton.client.runs.cancel(id);
   });
 
+  it("dismisses the chosen unresolved steps, and none that came after the question", async (test) => {
+    const { runs } = baton.client;
+    const abandoned = async (): Promise<string> => {
+      const booking = { pass: 1, compensate: { task: "echo" } };
+      const go = { needs: ["hotel", "flight"], approval: {} };
+      const id = await start({ hotel: booking, flight: booking, go }, null, "tour");
+      await runs.cancel(id, { force: true });
+      return id;
+    };
+    const [first, second] = [await abandoned(), await abandoned()];
+    const page = await visit(test, "/ui/runs?hasUnresolved=true&workflow=tour");
+    await page.getByRole("button", { name: "Dismiss unresolved steps" }).click();
+    await page.getByLabel("2 × hotel of tour: not compensated").check();
+    assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
+    const later = await abandoned();
+
+    await page.getByRole("button", { name: "Dismiss 2 steps" }).click();
+
+    await page.getByText("2 changed, 0 refused.").waitFor();
+    const left = await Array.fromAsync(runs.unresolved({ workflow: "tour" }));
+    assert.deepEqual(
+      [first, second, later].map((id) => left.filter(({ runId }) => runId === id).length),
+      [1, 1, 2],
+    );
+    await runs.dismissMany(left);
+  });
+
+  it("shows the code versions of a worker and of a pinned run, which misses that worker", async (test) => {
+    const pinned = workflow({
+      name: "pinned",
+      pin: true,
+      run: (_input, ctx) => ctx.approval("go"),
+    });
+    const worker = createWorker({
+      address: baton.address,
+      workflows: [pinned],
+      codeVersion: "4f2a9c1",
+      name: "old",
+    });
+    test.after(() => worker.stop());
+    await worker.start();
+    const { id } = await baton.client.runs.start(pinned, null);
+    const page = await visit(test, "/ui/cluster");
+    await page.getByText("code 4f2a9c1").waitFor();
+    await page.getByRole("link", { name: "old", exact: true }).click();
+    await page.getByText("4f2a9c1", { exact: true }).waitFor();
+    await page.goto(`${baton.url}/ui/runs/${id}`);
+    await page.getByRole("link", { name: "pinned to code 4f2a9c1" }).waitFor();
+
+    await worker.drain();
+    await baton.client.runs.approve(id, "go");
+    await page.reload();
+
+    await page.getByText("The run is pinned.").waitFor();
+    await page.getByRole("link", { name: "pinned to code 4f2a9c1" }).click();
+    await page.getByText("1 run in all").waitFor();
+    await baton.client.runs.cancel(id, { force: true });
+  });
+
   it("shows a failed step in all three views, and runs it again with another input", async (test) => {
     const id = await start({
       check: { task: "echo" },

@@ -887,6 +887,7 @@ describe("client", () => {
       slots: 2,
       runningCount: 1,
       busySlots: 2,
+      codeVersions: {},
       tasks: ["t"],
       queues: ["q"],
       labels: { a: "b" },

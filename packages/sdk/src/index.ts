@@ -239,6 +239,10 @@ export type {
   RunChange,
   RunCounts,
   RunHistory,
+  Dismissal,
+  ListedStep,
+  UnresolvedFilter,
+  MoveOptions,
   RunTriage,
   WaitingApproval,
 } from "./workflows/run-triage.ts";

@@ -110,6 +110,28 @@ def test_a_bug_after_a_deployment_pauses_the_run_until_the_next(baton, deployed)
     assert (run.result(120), refunds) == (7, [])
 
 
+def test_a_pinned_run_waits_for_its_code_version(runs):
+    def deployment(version):
+        @workflow(pin=True)
+        async def pinned(ctx):
+            first = await ctx.step("charge", lambda: version)
+            await ctx.wait_for("go")
+            return [first, await ctx.step("ship", lambda: version)]
+
+        return pinned
+
+    old = deployment("1")
+    with Worker([old], code_version="1"):
+        run = old.start()
+        runs.suspended(run, "signal:go")
+    with Worker([deployment("2")], code_version="2"):
+        run.signal("go")
+        view = runs.until(run, lambda it: it.warnings)
+        assert (view.pinned_version, view.code_versions) == ("1", ["1"])
+        with Worker([old], code_version="1"):
+            assert run.result(120) == ["1", "1"]
+
+
 @pytest.mark.parametrize(("strict", "sent"), [(False, ["call", "step"]), (True, [])])
 def test_a_raise_lets_open_work_finish_unless_the_function_is_strict(runs, strict, sent):
     done, begun, released = [], threading.Semaphore(0), threading.Event()

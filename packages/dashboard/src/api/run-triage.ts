@@ -4,6 +4,7 @@ import { queryOptions } from "@tanstack/react-query";
 import type { RunsQuestion } from "../bulk-question.ts";
 import type {
   ApprovalList,
+  Dismissals,
   RetryPlan,
   RunChanges,
   RunCounts,
@@ -11,6 +12,7 @@ import type {
   RunStep,
   StepDetails,
   StepExecutionPage,
+  UnresolvedPage,
 } from "../gen/api.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { call, get, parse } from "./client.ts";
@@ -82,4 +84,35 @@ export interface RunsChange {
 /** Changes one page of runs. */
 export async function changeRuns(change: RunsChange): Promise<RunChanges> {
   return parse<RunChanges>(await call("POST", "runs/changes", { body: JSON.stringify(change) }));
+}
+
+export type ListedStep = UnresolvedPage["items"][number];
+
+/** A dialog reads no further page once it has this number of steps. */
+const LISTED_STEPS_MAX = 1_000;
+
+/** Read once for each dialog, which dismisses nothing else. */
+export const unresolvedSteps = (filter: RunFilter) =>
+  queryOptions({
+    queryKey: ["unresolved steps", filter],
+    queryFn: async ({ signal }) => {
+      const steps: ListedStep[] = [];
+      let cursor: string | undefined;
+      do {
+        const query = { ...filter, cursor };
+        const page = await get<UnresolvedPage>("runs/unresolved", { query, signal });
+        steps.push(...page.items);
+        cursor = page.nextCursor ?? undefined;
+      } while (cursor !== undefined && steps.length < LISTED_STEPS_MAX);
+      return { steps, hasMore: cursor !== undefined };
+    },
+    staleTime: Infinity,
+    gcTime: 0,
+  });
+
+/** @param steps at most 100 */
+export async function dismissSteps(steps: readonly ListedStep[]): Promise<Dismissals> {
+  return parse<Dismissals>(
+    await call("POST", "runs/dismissals", { body: JSON.stringify({ steps }) }),
+  );
 }

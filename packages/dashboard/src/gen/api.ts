@@ -246,6 +246,16 @@ export type Diagnosis = {
   })[];
 };
 
+export type Dismissals = {
+  /** In the order of the request. */
+  readonly items: readonly ({
+    readonly runId: string;
+    readonly step: string;
+    /** Why it was not dismissed. */
+    readonly refusal: string | null;
+  })[];
+};
+
 /** Dead jobs by task, error code and normalised message. */
 export type ErrorGroups = {
   readonly items: readonly ({
@@ -314,7 +324,7 @@ export type Finding = {
 
 /** A wait reason. */
 export type Hold = {
-  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "slots_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
+  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
   /** The cause and how to resolve it. */
   readonly message: string;
   readonly since: string | null;
@@ -769,6 +779,8 @@ export type Run = {
   readonly generation: number;
   /** How many steps are unresolved. */
   readonly unresolvedCount: number;
+  /** The code version that it is pinned to. Lists have it only for unfinished runs. */
+  readonly pinnedVersion: string | null;
   readonly pause: {
     readonly at: string;
     readonly by: string;
@@ -797,6 +809,8 @@ export type Run = {
     readonly canUndo: boolean;
   })[];
   readonly warnings: readonly (string)[];
+  /** Of a function: the code versions that have added to its history, oldest first. */
+  readonly codeVersions: readonly (string)[];
   /** The key by which messages can address it. */
   readonly uniqueKey: string | null;
   /** Its unread messages, if it has any. */
@@ -879,6 +893,8 @@ export type RunEntry = {
   readonly generation: number;
   /** How many steps are unresolved. */
   readonly unresolvedCount: number;
+  /** The code version that it is pinned to. Lists have it only for unfinished runs. */
+  readonly pinnedVersion: string | null;
   readonly pause: {
     readonly at: string;
     readonly by: string;
@@ -891,8 +907,8 @@ export type RunHistory = {
   /** Oldest first. */
   readonly items: readonly ({
     readonly at: string;
-    /** commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. undone, dismissed: a caller asked for that for an unresolved step. */
-    readonly kind: "paused" | "resumed" | "cancelled" | "retried" | "restarted" | "rerun" | "redriven" | "skipped" | "commanded" | "superseded" | "force_cancelled" | "undone" | "dismissed" | "approved" | "rejected" | "failed";
+    /** commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. undone, dismissed: a caller asked for that for an unresolved step. moved: it was pinned to another code version. */
+    readonly kind: "paused" | "resumed" | "cancelled" | "retried" | "restarted" | "rerun" | "redriven" | "skipped" | "commanded" | "superseded" | "force_cancelled" | "undone" | "dismissed" | "moved" | "approved" | "rejected" | "failed";
     /** null: a failure, or a command of its parent run. */
     readonly by: string | null;
     readonly step: string | null;
@@ -1517,6 +1533,18 @@ export type Tick = {
   readonly reason: string | null;
 };
 
+export type UnresolvedPage = {
+  /** Those of the newest runs first. A page can be empty although another follows. */
+  readonly items: readonly ({
+    readonly runId: string;
+    readonly step: string;
+    readonly reason: "in_doubt" | "compensation_failed" | "not_compensated";
+    readonly idempotencyKey: string | null;
+    readonly workflow: string;
+  })[];
+  readonly nextCursor: string | null;
+};
+
 /** Turns signed HTTP requests into jobs, runs or signals. */
 export type Webhook = {
   readonly name: string;
@@ -1589,6 +1617,8 @@ export type Worker = {
   readonly tasks: readonly (string)[];
   readonly queues: readonly (string)[];
   readonly labels: Readonly<Record<string, string>>;
+  /** Of its functions, by workflow. */
+  readonly codeVersions: Readonly<Record<string, string>>;
   readonly connectedAt: string;
   readonly seenAt: string;
 };

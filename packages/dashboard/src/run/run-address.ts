@@ -12,6 +12,7 @@ const FILTER_NAMES = [
   "parentId",
   "errorCode",
   "hasUnresolved",
+  "pinnedVersion",
   "createdAfter",
   "finishedAfter",
 ] as const;

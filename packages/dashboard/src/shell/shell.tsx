@@ -19,6 +19,9 @@ const Palette = lazy(async () => ({ default: (await import("./palette.tsx")).Pal
 const BulkDialog = lazy(async () => ({
   default: (await import("../screens/errors/bulk-dialog.tsx")).BulkDialog,
 }));
+const DismissDialog = lazy(async () => ({
+  default: (await import("../screens/workflows/dismiss-dialog.tsx")).DismissDialog,
+}));
 const RunsDialog = lazy(async () => ({
   default: (await import("../screens/workflows/runs-dialog.tsx")).RunsDialog,
 }));
@@ -74,7 +77,9 @@ export function Shell() {
           <Palette onClose={() => setPaletteOpen(false)} onShortcuts={() => setSheetOpen(true)} />
         )}
         {bulk !== undefined &&
-          ("runs" in bulk ? (
+          ("unresolvedOf" in bulk ? (
+            <DismissDialog runs={bulk.unresolvedOf} onClose={() => askBulk(undefined)} />
+          ) : "runs" in bulk ? (
             <RunsDialog {...bulk} onClose={() => askBulk(undefined)} />
           ) : (
             <BulkDialog {...bulk} onClose={() => askBulk(undefined)} />

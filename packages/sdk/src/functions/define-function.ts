@@ -20,7 +20,7 @@ export interface FunctionSettings
   extends
     Pick<
       WorkflowDefinition,
-      "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure"
+      "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure" | "pin"
     >,
     OptionsAt<"function"> {
   /** After a stop, only steps inside `ctx.cleanup` start, and all others reject with `Cancelled`. Recommended. @default false */
@@ -60,6 +60,7 @@ const DEFINITION_FIELDS = {
   limit: true,
   notify: true,
   onFailure: true,
+  pin: true,
 } as const;
 const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...{ name: true, input: true, run: true },

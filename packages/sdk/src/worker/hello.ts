@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import { status as Rpc } from "@grpc/grpc-js";
 
 import { SDK } from "../base/version.ts";
+import { codeOf } from "../functions/function-task.ts";
 import type { Hello } from "../gen/baton/v1/worker.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isServiceError } from "../transport/rpc-error.ts";
@@ -24,6 +25,7 @@ export function helloOf(
     prefetch: settings.prefetch,
     automaticPrefetch: settings.isPrefetchAutomatic ? { lost: attempts.lost() } : undefined,
     labels: labelsOf(settings),
+    codeVersions: codeVersionsOf(settings),
     host: hostname().slice(0, 128),
     pid: process.pid,
     sdk: SDK,
@@ -48,4 +50,10 @@ export function isRefusal(error: unknown): boolean {
 /** With its version, by which jobs can ask for it. */
 function labelsOf({ labels, version }: WorkerSettings): Record<string, string> {
   return version === "" ? { ...labels } : { version, ...labels };
+}
+
+function codeVersionsOf({ tasks, codeVersionOf }: WorkerSettings): Record<string, string> {
+  if (codeVersionOf === undefined) return {};
+  const functions = [...tasks.values()].flatMap((task) => codeOf(task) ?? []);
+  return Object.fromEntries(functions.map(({ name, run }) => [name, codeVersionOf(run)]));
 }

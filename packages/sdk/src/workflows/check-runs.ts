@@ -23,7 +23,9 @@ export async function* checkRuns(
   const filter = toWireRunFilter({ workflow: workflow.name, states: ["running"] });
   const pages = pagesOf((cursor) => ask(runs.list, { ...filter, cursor }));
   for await (const page of pages) {
-    for (const { id: runId, generation } of page.runs) {
+    for (const { id: runId, generation, pinnedVersion } of page.runs) {
+      // A deployment does not reach it.
+      if (pinnedVersion !== undefined) continue;
       const records: StepRecord[] = [];
       for (let revision = 0, hasMore = true; hasMore;) {
         const part = await ask(runs.listRecords, { runId, revision });

@@ -17,6 +17,8 @@ export interface RunFilter {
   readonly errorCode?: string | undefined;
   /** Runs with unresolved steps, or without. */
   readonly hasUnresolved?: boolean | undefined;
+  /** Unfinished runs that are pinned to this code version. */
+  readonly pinnedVersion?: string | undefined;
   readonly createdAfter?: Date | string | undefined;
   readonly createdBefore?: Date | string | undefined;
   readonly finishedAfter?: Date | string | undefined;
@@ -42,6 +44,7 @@ export function toWireRunFilter(filter: RunFilter): wire.RunFilter {
     runIds: [],
     activity: filter.activity,
     hasUnresolved: filter.hasUnresolved,
+    pinnedVersion: filter.pinnedVersion,
     errorCode: shared.errorCode,
     createdAfter: shared.createdAfter,
     createdBefore: shared.createdBefore,

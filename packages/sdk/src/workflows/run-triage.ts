@@ -1,5 +1,7 @@
 /** The part of the client that is about approvals, histories, unresolved steps, and changes of many runs. */
+import { BatonError, refuse } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
+import { shown } from "../base/shown.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
 import { refuseEmpty } from "../jobs/filter.ts";
@@ -15,6 +17,25 @@ export interface RunChange extends View<wire.RunChange> {}
 export interface RunCounts extends View<wire.RunCounts> {}
 export interface RetryPlan extends View<wire.RetryPlan> {}
 export interface PlannedStep extends View<wire.PlannedStep> {}
+
+export interface ListedStep extends View<wire.ListedStep> {}
+export interface Dismissal extends View<wire.Dismissal> {}
+
+export interface UnresolvedFilter extends RunFilter {
+  /** The name of the step. */
+  readonly step?: string | undefined;
+  readonly reason?: "in_doubt" | "compensation_failed" | "not_compensated" | undefined;
+}
+
+/** What a server takes in one call. */
+const DISMISSED_MAX = 100;
+
+export interface MoveOptions {
+  /** A code version that a connected worker has. */
+  readonly to: string;
+  /** Checks, and moves nothing. */
+  readonly isDryRun?: boolean | undefined;
+}
 
 export interface RunTriage {
   /** How many runs match, by state, activity and workflow. */
@@ -35,6 +56,10 @@ export interface RunTriage {
   undo(id: string, step: string): Promise<void>;
   /** Takes a step off the unresolved ones, and leaves its effect as it is. @throws BatonError run_not_found, step_not_found, change_refused */
   dismiss(id: string, step: string): Promise<void>;
+  /** The unresolved steps of the runs that match, those of the newest runs first. */
+  unresolved(filter?: UnresolvedFilter): AsyncIterable<ListedStep>;
+  /** Dismisses steps that `unresolved` has listed. One that has changed since has a `refusal`, and does not stop the others. */
+  dismissMany(steps: readonly ListedStep[]): Promise<readonly Dismissal[]>;
   /**
    * Changes all runs that match, newest first. A run that refuses has a `refusal`, and does not stop the others.
    * Without `states`, a retry applies to failed runs.
@@ -44,6 +69,14 @@ export interface RunTriage {
     filter: RunFilter,
     options?: { readonly reason?: string | undefined; readonly isDryRun?: boolean | undefined },
   ): Promise<readonly RunChange[]>;
+  /** Pins a run to another code version, if that fits its history. @throws BatonError run_not_found, change_refused */
+  move(id: string, options: MoveOptions): Promise<void>;
+  /**
+   * Moves all runs that match, each if the code fits. A run that stays has a `refusal`, and does not stop the others.
+   *
+   * @param filter must have `workflow` and `pinnedVersion`
+   */
+  moveMany(filter: RunFilter, options: MoveOptions): Promise<readonly RunChange[]>;
 }
 
 export function makeRunTriage({
@@ -51,6 +84,12 @@ export function makeRunTriage({
   ask,
   once,
 }: Pick<Calls, "services" | "ask" | "once">): RunTriage {
+  const moveAll = (filter: wire.RunFilter, options: MoveOptions): Promise<readonly RunChange[]> => {
+    checkOptionNames(options, ["to", "isDryRun"]);
+    const { to, isDryRun = false } = options;
+    if (typeof to !== "string") refuse(`to must be a code version, got ${shown(to)}`);
+    return allChanges((cursor) => once(runs.moveMany, { filter, to, isDryRun, cursor }));
+  };
   return {
     count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),
     approvals: async function* () {
@@ -62,16 +101,52 @@ export function makeRunTriage({
     planRetry: async (runId) => toView(await ask(runs.planRetry, { runId })),
     undo: async (runId, step) => void (await once(runs.undo, { runId, step })),
     dismiss: async (runId, step) => void (await once(runs.dismiss, { runId, step })),
+    unresolved: async function* ({ step, reason, ...filter } = {}) {
+      const request = { filter: strictFilter(filter), step, reason };
+      const pages = pagesOf((cursor) => ask(runs.listUnresolved, { ...request, cursor }));
+      for await (const page of pages) yield* page.items.map((one) => toView(one));
+    },
+    dismissMany: async (steps) => {
+      if (!Array.isArray(steps) || !steps.every(isListedStep))
+        refuse(`steps must be a list of what runs.unresolved() returns, got ${shown(steps)}`);
+      const dismissals: Dismissal[] = [];
+      // The last first: a dismissal can rename the later steps of its run.
+      for (let end = steps.length; end > 0; end -= DISMISSED_MAX) {
+        const some = steps.slice(Math.max(0, end - DISMISSED_MAX), end);
+        const { items } = await once(runs.dismissMany, { steps: some });
+        dismissals.unshift(...items.map((one) => toView(one)));
+      }
+      return dismissals;
+    },
     changeMany: async (kind, given, options = {}) => {
       checkOptionNames(options, ["reason", "isDryRun"]);
       const { reason = "", isDryRun = false } = options;
       const request = { kind, filter: strictFilter(given), reason, isDryRun, limit: undefined };
-      const changes: RunChange[] = [];
-      const pages = pagesOf((cursor) => once(runs.changeMany, { ...request, cursor }));
-      for await (const page of pages) changes.push(...page.items.map((change) => toView(change)));
-      return changes;
+      const method = given.pinnedVersion === undefined ? runs.changeMany : runs.changePinned;
+      return allChanges((cursor) => once(method, { ...request, cursor }));
     },
+    move: async (runId, options) => {
+      const [move] = await moveAll({ ...toWireRunFilter({}), runIds: [runId] }, options);
+      if (move === undefined)
+        throw new BatonError("run_not_found", `Run ${runId} not found.`, { runId });
+      if (move.refusal !== undefined)
+        throw new BatonError("change_refused", move.refusal, { runId });
+    },
+    moveMany: async (filter, options) => moveAll(strictFilter(filter), options),
   };
+}
+
+function isListedStep(given: Partial<ListedStep> | undefined): boolean {
+  const { runId, workflow, step, reason } = given ?? {};
+  return [runId, workflow, step, reason].every((text) => typeof text === "string");
+}
+
+async function allChanges(
+  pageAt: (cursor: string) => Promise<wire.RunChanges>,
+): Promise<readonly RunChange[]> {
+  const changes: RunChange[] = [];
+  for await (const { items } of pagesOf(pageAt)) changes.push(...items.map((one) => toView(one)));
+  return changes;
 }
 
 /** Refuses misspelt and empty conditions, as filters of jobs do: they would match more runs than were meant. */

@@ -27,6 +27,8 @@ export interface WorkflowDefinition extends Durations<"timeout"> {
   readonly notify?: readonly string[] | undefined;
   /** A workflow that is started when a run fails. */
   readonly onFailure?: string | undefined;
+  /** Of a function: a run stays on the code version that began it, until it is moved. @default false */
+  readonly pin?: boolean | undefined;
 }
 
 export interface WorkflowLimit {

@@ -62,6 +62,7 @@ export function toRunSummary(run: wire.Run): RunSummary {
     isWaiting: run.isWaiting,
     generation: run.generation,
     unresolvedCount: run.unresolvedCount,
+    pinnedVersion: run.pinnedVersion,
     pause: pause && { ...toView(pause, "reason"), at: pause.at ?? new Date(0) },
   };
 }
@@ -81,6 +82,7 @@ export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
     warnings: run.warnings,
     uniqueKey: run.uniqueKey,
     unreadCount: run.unreadCount,
+    codeVersions: run.codeVersions,
   };
 }
 

@@ -47,6 +47,8 @@ export interface RunSummary {
   readonly generation: number;
   /** How many steps are unresolved. */
   readonly unresolvedCount: number;
+  /** The code version that it is pinned to. Lists have it only for unfinished runs. */
+  readonly pinnedVersion?: string | undefined;
   /** Absent: it is not paused. */
   readonly pause:
     | { readonly at: Date; readonly by: string; readonly reason: string | undefined }
@@ -71,6 +73,8 @@ export interface Run<Output = unknown> extends RunSummary {
   readonly uniqueKey?: string | undefined;
   /** Its unread messages, if it has any. */
   readonly unreadCount?: number | undefined;
+  /** Of a function: the code versions that have added to its history, oldest first. */
+  readonly codeVersions: readonly string[];
 }
 
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */

@@ -13,6 +13,7 @@ import {
   QUEUES_COUNTED_MAX,
 } from "../base/limits.ts";
 import type { SetAsideCount } from "../engine/domain/findings.ts";
+import { codeVersionsMissing } from "../engine/store/code-version.ts";
 import { setAsideCounts } from "../engine/store/set-aside.ts";
 import type { Database } from "../db/db.ts";
 import { LineClock } from "../engine/dispatch/loops/line-clock.ts";
@@ -29,6 +30,7 @@ import { unresolvedStepCount } from "../workflows/store/run-unresolved.ts";
 /** Jobs counted of one queue and task, and of each state. */
 const JOBS_COUNTED_MAX = 100_000;
 const QUEUES_READ_MAX = 10_000;
+const VERSIONS_COUNTED_MAX = 100;
 
 /** Queues that come when there are too many have the same name. */
 export interface QueueReading extends QueueFigures {
@@ -42,6 +44,7 @@ export interface ClusterReading {
   readonly database: DatabaseHealth;
   readonly setAside: readonly SetAsideCount[];
   readonly unresolvedCount: number;
+  readonly pinnedWithoutWorkerCount: number;
   /** When it was read, by the clock of this process. */
   readonly atMs: number;
 }
@@ -83,12 +86,13 @@ export class ClusterFigures {
     const { reads, now, onError } = this.#options;
     const startMs = now();
     try {
-      const [[counts], queues, [database], setAside, unresolvedCount] = await Promise.all([
+      const [[counts], queues, [database], setAside, unresolvedCount, missing] = await Promise.all([
         clusterCounts(reads, JOBS_COUNTED_MAX),
         queueFigures(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
         databaseHealth(reads),
         setAsideCounts(reads),
         unresolvedStepCount(reads, JOBS_COUNTED_MAX),
+        codeVersionsMissing(reads, VERSIONS_COUNTED_MAX),
       ]);
       if (counts === undefined || database === undefined) return;
       const atMs = now();
@@ -97,6 +101,7 @@ export class ClusterFigures {
         database,
         setAside,
         unresolvedCount,
+        pinnedWithoutWorkerCount: missing.reduce((sum, { runCount }) => sum + runCount, 0),
         atMs,
         queues: queues.map((row) => ({
           ...row,

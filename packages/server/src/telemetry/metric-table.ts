@@ -176,6 +176,12 @@ export const METRICS: readonly Metric[] = [
     "Steps whose effects may remain, until they are undone or dismissed. Counts up to 100,000 runs.",
     ({ unresolvedCount }) => unresolvedCount,
   ),
+  cluster(
+    "pinned_runs_without_worker",
+    [],
+    "Unfinished runs that are pinned to a code version which no connected worker has. Counts up to 100 versions.",
+    ({ pinnedWithoutWorkerCount }) => pinnedWithoutWorkerCount,
+  ),
 
   // Workers
   cluster(

@@ -13,6 +13,7 @@ import { RUN_HISTORIES } from "./operations/run-histories.ts";
 import { STEP_READS } from "./operations/step-reads.ts";
 import { RUN_JOURNALS } from "./operations/run-journals.ts";
 import { RUN_LISTS } from "./operations/run-lists.ts";
+import { RUN_MOVES } from "./operations/run-moves.ts";
 import {
   orphanPrune,
   recordPrune,
@@ -35,6 +36,7 @@ import { RUN_CHANGES } from "./operations/run-changes.ts";
 import { RUN_READS } from "./operations/run-reads.ts";
 import { RUN_STARTS } from "./operations/run-starts.ts";
 import { RUN_TOKENS } from "./operations/run-tokens.ts";
+import { UNRESOLVED_STEPS } from "./operations/unresolved-steps.ts";
 import { WORKFLOWS } from "./operations/workflows.ts";
 import { linkKey } from "./store/link-key.ts";
 import { runTreePrune } from "./store/run-tree.ts";
@@ -65,6 +67,8 @@ export const WORKFLOW_OPERATIONS = {
   ...RUN_HISTORIES,
   ...STEP_READS,
   ...RUN_CHANGES,
+  ...RUN_MOVES,
+  ...UNRESOLVED_STEPS,
   ...RUN_JOURNALS,
   ...APPROVALS,
   ...FUNCTIONS,
@@ -104,6 +108,7 @@ export async function workflowModule(
     feed: new HistoryFeed(),
     awaitedReplies: new Map(),
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
+    ensureLane: (...name) => engine.lanes.ensure(...name),
     readEnvironment,
     untidy: engine.untidy,
     checkInputs: runInputs.checkRuns.bind(runInputs),

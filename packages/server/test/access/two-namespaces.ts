@@ -32,6 +32,8 @@ export interface BusyTenant extends Tenant {
   readonly runIds: Readonly<
     Record<"waiting" | "paused" | "failed" | "approving" | "unresolved", string>
   >;
+  /** Of the step of the run `unresolved`. */
+  readonly unresolvedKey: string;
   /** Of an execution of Conductor whose first task is a WAIT with a line of log. */
   readonly executionId: string;
   /** Of the run that waits for approval. */
@@ -127,6 +129,7 @@ async function aBusyTenant(engine: App, namespace: string, hookUrl: string): Pro
     ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
     valueId,
     fingerprint: present((await operations.errorList({})).groups[0]).fingerprint,
+    unresolvedKey: await unresolvedKeyOf(operations, runIds.unresolved),
     executionId: await anExecutionId(operations),
     approvalToken: await approvalTokenOf(operations, runIds.approving),
   };
@@ -185,6 +188,10 @@ export async function aRun(
   if (which === "unresolved") await operations.runCancel(runId, SECRET, true);
   if (which === "paused") await operations.runPause(runId, SECRET);
   return runId;
+}
+
+export async function unresolvedKeyOf(operations: Operations, runId: string): Promise<string> {
+  return present((await operations.runGet(runId)).unresolved[0]?.idempotencyKey);
 }
 
 /** The token in the link of a run's step `approve`. */

@@ -82,6 +82,7 @@ export const WORKFLOWS = [
     steps: {},
     function: { task: "t", queue: "q", priority: 1, cancelGraceMs: 1, ...placement },
     timeoutMs: 1,
+    pin: true,
   },
 ];
 

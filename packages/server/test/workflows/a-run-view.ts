@@ -36,6 +36,7 @@ export function aRunView(different: Partial<RunView> = {}): RunView {
     unresolved: [],
     unresolvedCount: 0,
     warnings: [],
+    codeVersions: [],
     pause: { at: AT, by: "b", reason: "r" },
     input: "1",
     output: "2",

@@ -19,6 +19,7 @@ export const NO_PARTS: RunParts = {
   feed: new HistoryFeed(),
   awaitedReplies: new Map(),
   knownTask: () => undefined,
+  ensureLane: () => Promise.resolve({ id: 0 }),
   readEnvironment: () => Promise.resolve([]),
   deciderOf,
   ...CONDUCTOR_TRANSLATIONS,

@@ -151,6 +151,49 @@ for (const [kind, target] of Object.entries(WORKFLOWS)) {
       await baton.client.runs.dismiss(later, "charge");
     });
 
+    it("are dismissed in bulk, but only as they were listed", async () => {
+      const { runs } = baton.client;
+      const tagged = { tags: ["bulk"] };
+      const [id, changed] = [await unresolved(tagged), await unresolved(tagged)];
+      const steps = await Array.fromAsync(runs.unresolved({ tag: "bulk", step: "charge" }));
+      assert.deepEqual(
+        await Array.fromAsync(runs.unresolved({ tag: "bulk", reason: "in_doubt" })),
+        [],
+      );
+      const later = await unresolved(tagged);
+      await runs.undo(changed, "charge");
+      await runs.wait(changed);
+      await runs.retry(changed);
+      await until(
+        async () => books.at(-1) === "charge" && (await runs.get(changed)).activity === "waiting",
+      );
+      await runs.cancel(changed, { force: true });
+      await runs.wait(changed);
+
+      const dismissals = await runs.dismissMany(steps);
+
+      assert.deepEqual(
+        dismissals.map(({ runId, refusal }) => [runId, refusal]),
+        [
+          [changed, "Step charge has changed since it was listed."],
+          [id, undefined],
+        ],
+      );
+      const { items }: { items: { runId: string }[] } = Object(
+        await (await http("v1/runs/unresolved?tag=bulk")).json(),
+      );
+      assert.deepEqual(
+        items.map(({ runId }) => runId),
+        [later, changed],
+      );
+      await fetch(`http://127.0.0.1:${baton.server.httpPort}/api/v1/runs/dismissals`, {
+        method: "POST",
+        headers: { "content-type": "application/json" },
+        body: JSON.stringify({ steps: items }),
+      });
+      assert.deepEqual(await Array.fromAsync(runs.unresolved({ tag: "bulk" })), []);
+    });
+
     it("outlast the retention, and can still be undone", async (t) => {
       const { runs } = baton.client;
       const [id, dismissed] = [await unresolved(), await unresolved()];

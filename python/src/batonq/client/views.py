@@ -112,6 +112,8 @@ class Run(NamedTuple):
     steps: list[RunStep]
     unresolved: list[Unresolved]
     warnings: list[str]
+    pinned_version: str | None = None
+    code_versions: list[str] = []  # noqa: RUF012
 
 
 class LogLine(NamedTuple):

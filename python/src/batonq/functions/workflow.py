@@ -45,6 +45,8 @@ class _DefinitionOptions(TypedDict, total=False):
     limit: WorkflowLimit
     notify: Sequence[str]
     on_failure: str
+    pin: bool
+    """A run stays on the code version that began it, until it is moved."""
 
 
 class WorkflowOptions(_DefinitionOptions, FunctionJobOptions, total=False):

@@ -126,6 +126,7 @@ class Settings:
             prefetch=plain.get("prefetch"),
             automatic_prefetch=None if "prefetch" in plain else wire.AutomaticPrefetch(),
             labels={**version, **plain.get("labels", {})},
+            code_versions={one.name: self.code_versions[n] for n, one in self.functions.items()},
             host=host,
             sdk=f"batonq/{__version__}",
             lease_ms=plain.get("leaseMs", 0),

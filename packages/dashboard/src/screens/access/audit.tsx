@@ -104,6 +104,8 @@ const ACTIONS = new Map([
   ["bulkRedrive", "redrive many jobs"],
   ["runApprovalLink", "get approval link"],
   ["runChangeMany", "change many runs"],
+  ["runMoveMany", "move runs"],
+  ["runDismissMany", "dismiss many steps"],
   ["runStartMany", "start many runs"],
   ["runRerun", "rerun step"],
   ["runSkip", "skip step"],

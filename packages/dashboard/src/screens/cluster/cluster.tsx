@@ -11,6 +11,7 @@ import { Page, Section } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import { PauseButton } from "../queues/pause-button.tsx";
+import { codeVersionsText } from "./code-versions.ts";
 import { Presence } from "./presence.tsx";
 import { Refused } from "./refused.tsx";
 import { Mismatches, Servers } from "./servers.tsx";
@@ -103,6 +104,9 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
           </td>
           <td className={`${table.soft} ${styles.tasks}`}>
             {worker.tasks.join(", ")}
+            {codeVersionsText(worker) !== "" && (
+              <div className={table.faint}>code {codeVersionsText(worker)}</div>
+            )}
             {worker.queues.length > 0 && (
               <div className={table.faint}>only from {worker.queues.join(", ")}</div>
             )}

@@ -8,6 +8,7 @@ import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
 import { PauseButton } from "../queues/pause-button.tsx";
+import { codeVersionsText } from "./code-versions.ts";
 import { Presence } from "./presence.tsx";
 import filters from "../jobs/jobs.module.css";
 
@@ -36,6 +37,7 @@ export function WorkerScreen() {
     Health: health,
     Process: `${visibleText(worker.host)}, pid ${worker.pid}`,
     SDK: visibleText(worker.sdk),
+    "Code version": codeVersionsText(worker) || "none",
     Server: worker.server,
     Connected: <Time at={worker.connectedAt} />,
     Seen: <Time at={worker.seenAt} />,

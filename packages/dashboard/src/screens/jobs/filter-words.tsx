@@ -16,6 +16,7 @@ const FILTER_WORDS: Readonly<Record<string, string>> = {
   jobId: "jobs",
   correlationId: "correlation id",
   hasUnresolved: "has unresolved steps",
+  pinnedVersion: "pinned to",
   parentId: "started by",
   finishedAfter: "finished after",
   finishedBefore: "finished before",

@@ -119,6 +119,7 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   no_worker: "No worker has its task",
   queue_not_served: "No worker takes its queue",
   labels_missing: "No worker has its labels",
+  code_version_missing: "No worker has its code version",
   slots_missing: "No worker has enough slots",
   slots_busy: "All slots are busy",
   crash_suspected: "It runs apart after worker crashes",

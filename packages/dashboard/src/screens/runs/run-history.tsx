@@ -20,6 +20,7 @@ const WORDS: Readonly<Record<Entry["kind"], string>> = {
   force_cancelled: "Cancelled with force",
   undone: "Asked to undo",
   dismissed: "Dismissed",
+  moved: "Moved to another code version",
   retried: "Retried",
   restarted: "Restarted",
   rerun: "Ran again from",

@@ -72,6 +72,9 @@ export function RunScreen() {
 function Facts({ run }: { readonly run: Run }) {
   const { workflow, workflowVersion: version, parentId, correlationId, uniqueKey } = run;
   const unreadCount = run.unreadCount ?? 0;
+  // An older server sends neither.
+  const [pinnedVersion, codeVersions] = [run.pinnedVersion ?? null, run.codeVersions ?? []];
+  const isOnlyPin = codeVersions.every((one) => one === pinnedVersion);
   return (
     <p className={facts.id}>
       <code>{run.id}</code>
@@ -81,6 +84,12 @@ function Facts({ run }: { readonly run: Run }) {
           version {version}
         </Link>
       )}
+      {pinnedVersion !== null && (
+        <Link to="/runs" search={{ workflow, pinnedVersion }}>
+          pinned to code {visibleText(pinnedVersion)}
+        </Link>
+      )}
+      {!isOnlyPin && <span>ran on code {visibleText(codeVersions.join(", "))}</span>}
       {uniqueKey && <span>key {visibleText(uniqueKey)}</span>}
       {unreadCount > 0 && (
         <span>

@@ -18,7 +18,7 @@ import { nameOf } from "./run-list.tsx";
 import dialog from "../../parts/dialog.module.css";
 
 /** Above this the number must be typed. */
-const UNASKED_RUNS_MAX = 100;
+export const UNASKED_RUNS_MAX = 100;
 const SAMPLE_RUNS = 4;
 const REFUSALS_SHOWN = 20;
 
@@ -153,11 +153,11 @@ function Question({ kind, preview: { items, matchedCount }, onClose, onConfirm }
   );
 }
 
-function Outcome({
+export function Outcome({
   done,
   isRunning,
 }: {
-  readonly done: RunChanges["items"];
+  readonly done: readonly Pick<RunChanges["items"][number], "runId" | "refusal">[];
   readonly isRunning: boolean;
 }) {
   const refused = done.filter(({ refusal }) => refusal !== null);
@@ -169,7 +169,7 @@ function Outcome({
       </p>
       <ul className={table.small}>
         {refused.slice(0, REFUSALS_SHOWN).map(({ runId, refusal }) => (
-          <li key={runId}>
+          <li key={`${runId} ${refusal}`}>
             <ShortId id={runId} /> {visibleText(refusal ?? "")}
           </li>
         ))}

@@ -50,6 +50,7 @@ const PARTS = [
   ["correlationId", "correlation"],
   ["parentId", "started by"],
   ["errorCode", "error"],
+  ["pinnedVersion", "pinned to"],
   ["finishedAfter", "ended within"],
 ] as const;
 
@@ -137,6 +138,15 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
           <span className={table.faint}>Counts are of the newest 100,000 runs.</span>
         )}
         {found !== undefined && <BulkButtons filter={filter} found={found} />}
+        {hasUnresolved === "true" && (
+          <Button
+            needs="runs:change"
+            look="quiet"
+            onClick={() => askBulk({ unresolvedOf: filter })}
+          >
+            Dismiss unresolved steps
+          </Button>
+        )}
         <CopyAs
           path="runs"
           query={filter}

@@ -239,6 +239,7 @@ describe("WorkerService", () => {
       slots: 10,
       runningCount: 2,
       busySlots: 5,
+      codeVersions: {},
       tasks: ["a"],
       queues: ["q"],
       labels: { zone: "x" },

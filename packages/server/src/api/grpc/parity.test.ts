@@ -37,6 +37,7 @@ import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.
 import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
 import { WaitingApproval } from "../../workflows/domain/approvals/approval-view.ts";
+import { Dismissals, UnresolvedPage } from "../../workflows/domain/repairs/dismissal.ts";
 import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
 import { RunHistory, StepDetails } from "../../workflows/domain/run-history.ts";
 import { RetryPlan, Run, Workflow } from "../../workflows/domain/run-schemas.ts";
@@ -68,6 +69,8 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Run,
   RunChanges,
   RunCounts,
+  UnresolvedPage,
+  Dismissals,
   RunFilter: RunFilterSchema,
   RunHistory,
   SearchResponse: SearchPage,

@@ -1,6 +1,7 @@
 /** baton.v1.WorkflowService and baton.v1.RunService. */
 import {
   type Run,
+  type ChangeRunsRequest,
   RunServiceDefinition,
   RunServiceService,
   StartRunRequest,
@@ -17,7 +18,13 @@ import { asData } from "../../base/json/opaque-json.ts";
 import { checkJsonText } from "../../base/json/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
-import { RUN_CHANGE_KINDS, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
+import { ListedStep } from "../../workflows/domain/repairs/dismissal.ts";
+import { UNRESOLVED_REASONS } from "../../workflows/domain/repairs/unresolved.ts";
+import {
+  RUN_CHANGE_KINDS,
+  RunFilterSchema,
+  type RunChangesView,
+} from "../../workflows/domain/run-filter.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import { readEach } from "../read-each.ts";
 import { readOptions } from "../read-options.ts";
@@ -153,23 +160,42 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         return { ...page, records: page.records.map(recordMessage) };
       },
       getHistory: ({ runId }, operations) => operations.runHistoryGet(runId),
-      changeMany: ({ kind, filter, reason, ...options }, operations) => {
-        if (filter === undefined) {
-          const message = "filter is required. An empty filter matches every run.";
-          throw new AppError("invalid_argument", message, { field: "filter" });
-        }
-        return operations.runChangeMany({
+      changeMany,
+      changePinned: changeMany,
+      moveMany: ({ filter = {}, ...options }, operations) =>
+        operations.runMoveMany({
           ...options,
-          kind: memberOf(RUN_CHANGE_KINDS, kind),
           filter: fromMessage(RunFilterSchema, filter, "filter."),
-          reason: presentText(reason),
-        });
-      },
+        }),
+      listUnresolved: ({ filter = {}, reason, ...options }, operations) =>
+        operations.unresolvedStepList({
+          ...options,
+          filter: fromMessage(RunFilterSchema, filter, "filter."),
+          reason: reason === undefined ? undefined : memberOf(UNRESOLVED_REASONS, reason),
+        }),
+      dismissMany: ({ steps }, operations) =>
+        operations.runDismissMany(steps.map((step) => fromMessage(ListedStep, step, "steps."))),
       createToken: (request, operations) => operations.runTokenCreate(request),
       getApprovalLink: ({ runId, step }, operations) => operations.runApprovalLink(runId, step),
     },
     custom,
   );
+}
+
+function changeMany(
+  { kind, filter, reason, ...options }: ChangeRunsRequest,
+  operations: Operations,
+): Promise<RunChangesView> {
+  if (filter === undefined) {
+    const message = "filter is required. An empty filter matches every run.";
+    throw new AppError("invalid_argument", message, { field: "filter" });
+  }
+  return operations.runChangeMany({
+    ...options,
+    kind: memberOf(RUN_CHANGE_KINDS, kind),
+    filter: fromMessage(RunFilterSchema, filter, "filter."),
+    reason: presentText(reason),
+  });
 }
 
 /** @throws AppError malformed_json, payload_too_large */

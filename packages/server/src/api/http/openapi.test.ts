@@ -245,6 +245,7 @@ function fullOperations(): Operations {
         slots: 1,
         runningCount: 0,
         busySlots: 0,
+        codeVersions: {},
         tasks: ["t"],
         queues: ["q"],
         labels: { a: "b" },
@@ -288,6 +289,9 @@ function fullOperations(): Operations {
       activities: NO_ACTIVITIES,
       workflows: [{ workflow: "w", counts: NO_RUNS, activities: NO_ACTIVITIES }],
       isPartial: false,
+    }),
+    unresolvedStepList: async () => ({
+      items: [{ runId: JOB_ID, workflow: "w", step: "s", reason: "in_doubt" }],
     }),
     runHistoryGet: async () => ({
       items: [{ at: AT, kind: "retried", isEdited: false }],

@@ -3,6 +3,12 @@ import { Type } from "@fastify/type-provider-typebox";
 
 import { optional } from "../../base/schema.ts";
 import {
+  Dismissals,
+  ListedStep,
+  UnresolvedPage,
+  UnresolvedReason,
+} from "../../workflows/domain/repairs/dismissal.ts";
+import {
   RUN_CHANGE_KINDS,
   RunChanges,
   RunCounts,
@@ -39,6 +45,9 @@ const filterQuery = {
   ),
   hasUnresolved: Type.Optional(
     Type.Boolean({ description: "Runs with unresolved steps, or without." }),
+  ),
+  pinnedVersion: Type.Optional(
+    Type.String({ description: "Unfinished runs that are pinned to this code version." }),
   ),
   ...times,
 };
@@ -86,6 +95,54 @@ export function runListRoutes(app: HttpApp): void {
     handler: ({ body, operations }) => {
       const { filter, ...options } = withoutNulls(body);
       return operations.runChangeMany({ ...options, filter: { ...filter, ...instantsOf(filter) } });
+    },
+  });
+
+  route("GET /runs/unresolved", {
+    operationId: "listUnresolvedSteps",
+    summary: "The unresolved steps of the runs that match a filter",
+    description: "limit counts runs. Send the items to dismissSteps as they are.",
+    query: {
+      ...filterQuery,
+      step: Type.Optional(Type.String()),
+      reason: Type.Optional(UnresolvedReason),
+      ...paging(20, 20),
+    },
+    response: { 200: viewOf(UnresolvedPage), ...refusals(400) },
+    handler: ({ query: { limit, cursor, state, step, reason: why, ...filter }, operations }) =>
+      operations.unresolvedStepList({
+        filter: { ...filter, states: state, ...instantsOf(filter) },
+        ...{ step, reason: why, limit, cursor },
+      }),
+  });
+
+  route("POST /runs/dismissals", {
+    operationId: "dismissSteps",
+    summary: "Dismisses many unresolved steps",
+    description:
+      "Takes 1 to 100 items of listUnresolvedSteps. A step that has changed since is refused, and does not stop the others.",
+    calls: ["runDismissMany"],
+    body: closed({ steps: Type.Array(ListedStep) }),
+    response: { 200: viewOf(Dismissals), ...refusals(400, 415) },
+    handler: ({ body, operations }) => operations.runDismissMany(body.steps.map(withoutNulls)),
+  });
+
+  route("POST /runs/moves", {
+    operationId: "moveRuns",
+    summary: "Moves pinned runs to another code version",
+    description:
+      "A worker of that version checks each run first. Takes up to 100 runs, newest first; repeat it with nextCursor. The filter must have runIds, or workflow and pinnedVersion.",
+    calls: ["runMoveMany"],
+    body: closed({
+      filter: closed({ ...RunFilterSchema.properties, ...times }),
+      to: Type.String({ description: "A code version that a connected worker has." }),
+      isDryRun: optional(Type.Boolean({ description: "Checks the runs, and moves none." })),
+      ...paging(100, 100),
+    }),
+    response: { 200: viewOf(RunChanges), ...refusals(400, 415) },
+    handler: ({ body, operations }) => {
+      const { filter, ...options } = withoutNulls(body);
+      return operations.runMoveMany({ ...options, filter: { ...filter, ...instantsOf(filter) } });
     },
   });
 }

@@ -31,6 +31,7 @@ import { Task } from "../../engine/domain/views/task-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";
 import { ApprovalList } from "../../workflows/domain/approvals/approval-view.ts";
+import { Dismissals, UnresolvedPage } from "../../workflows/domain/repairs/dismissal.ts";
 import { RunChanges, RunCounts } from "../../workflows/domain/run-filter.ts";
 import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import {
@@ -114,6 +115,8 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   ApprovalList,
   RunChanges,
   RunCounts,
+  UnresolvedPage,
+  Dismissals,
   RetryPlan,
   RunHistory,
   StepDetails,

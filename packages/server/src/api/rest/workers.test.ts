@@ -19,6 +19,7 @@ describe("GET /api/v1/workers", () => {
       slots: 10,
       runningCount: 2,
       busySlots: 5,
+      codeVersions: {},
       tasks: ["echo"],
       queues: ["default"],
       labels: { zone: "a" },

@@ -22,6 +22,9 @@ export const WorkflowBody = closed({
   output: Type.Optional(Type.Unknown({ description: "Default: the output of the last step." })),
   timeoutMs: optional(Type.Integer({ description: "Run timeout in milliseconds." })),
   notify: NotifyNames,
+  pin: optional(
+    Type.Boolean({ description: "Of a function: a run stays on the code version that began it." }),
+  ),
   failFast: optional(Type.Boolean({ description: "The first failure stops all other steps." })),
   limit: Type.Optional(
     Type.Unknown({

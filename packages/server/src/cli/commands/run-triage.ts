@@ -141,7 +141,7 @@ export function changeCommand(): Command {
   );
 }
 
-const CHANGE_COLUMNS: readonly Column<RunChange>[] = [
+export const CHANGE_COLUMNS: readonly Column<RunChange>[] = [
   { head: "RUN", cell: ({ runId }) => runId },
   { head: "WORKFLOW", cell: ({ workflow }) => workflow },
   { head: "CORRELATION ID", cell: ({ correlationId }) => correlationId ?? "" },

@@ -25,7 +25,9 @@ import {
   historyCommand,
   stepCommand,
 } from "./run-triage.ts";
+import { dismissCommand } from "./run-dismiss.ts";
 import { askCommand, sendCommand, stateCommand } from "./run-messages.ts";
+import { moveCommand } from "./run-move.ts";
 
 const SHOWN_DEFAULT = 20;
 
@@ -56,11 +58,10 @@ export function createCommand(): Command {
     .addCommand(tokenCommand())
     .addCommand(rerunCommand())
     .addCommand(skipCommand())
-    .addCommand(resolveCommand("undo", "Compensates an unresolved step."))
-    .addCommand(
-      resolveCommand("dismiss", "Dismisses an unresolved step, and leaves its effect as it is."),
-    )
-    .addCommand(changeCommand());
+    .addCommand(undoCommand())
+    .addCommand(dismissCommand())
+    .addCommand(changeCommand())
+    .addCommand(moveCommand());
 }
 
 interface ListFlags extends ClientFlags, RunFilterFlags {
@@ -260,14 +261,12 @@ function retryCommand(): Command {
     });
 }
 
-/** A command that resolves an unresolved step. */
-function resolveCommand(verb: "undo" | "dismiss", description: string): Command {
-  const done = verb === "undo" ? "is undoing" : "has dismissed";
-  return withRun(verb, description)
+function undoCommand(): Command {
+  return withRun("undo", "Compensates an unresolved step.")
     .argument("<step>", "name of the step")
     .action((run: string, step: string, flags: ClientFlags) =>
-      change(run, flags, `${done} step ${printable(step)}`, (client) =>
-        verb === "undo" ? client.runs.undo(run, step) : client.runs.dismiss(run, step),
+      change(run, flags, `is undoing step ${printable(step)}`, (client) =>
+        client.runs.undo(run, step),
       ),
     );
 }

@@ -39,6 +39,10 @@ export function withRunFilter(command: Command): Command {
     .option("--error <code>", "only runs with a dead step that has this error code or fingerprint")
     .option("--unresolved", "only runs with unresolved steps")
     .option(
+      "--pinned-version <version>",
+      "only unfinished runs that are pinned to this code version",
+    )
+    .option(
       "--created-after <time>",
       "only runs started after this time, or within this age",
       parseInstantOrAge,
@@ -58,5 +62,6 @@ export function runFilterOf(flags: RunFilterFlags): RunFilter {
   return {
     ...{ workflow, states, correlationId, tag, errorCode, hasUnresolved: flags.unresolved },
     ...{ activity, createdAfter, createdBefore, finishedAfter, finishedBefore },
+    pinnedVersion: flags.pinnedVersion,
   };
 }

@@ -54,6 +54,7 @@ const BY_ATTENTION: readonly StepState[] = [
 const RUN_COLUMNS: readonly Column<RunSummary>[] = [
   { head: "RUN", cell: ({ id }) => id },
   { head: "WORKFLOW", cell: workflowText },
+  { head: "PINNED TO", cell: ({ pinnedVersion }) => pinnedVersion ?? "" },
   { head: "STATE", cell: runStateText, style: ({ state }) => STATE_STYLES[state] },
   {
     head: "UNRESOLVED",
@@ -69,7 +70,7 @@ const RUN_COLUMNS: readonly Column<RunSummary>[] = [
 export function runsText(runs: readonly RunSummary[]): string {
   const columns = RUN_COLUMNS.filter(
     ({ head, cell }) =>
-      !["UNRESOLVED", "ID OF YOURS", "ERROR"].includes(head) ||
+      !["PINNED TO", "UNRESOLVED", "ID OF YOURS", "ERROR"].includes(head) ||
       runs.some((run) => cell(run) !== ""),
   );
   return tableText(columns, runs);
@@ -86,6 +87,8 @@ export function runText(run: Run, now = new Date()): string {
   const sheet = sheetText([
     ["run", run.id],
     ["workflow", workflowText(run)],
+    ["code versions", printable(run.codeVersions.join(", ")) || undefined],
+    ["pinned to", run.pinnedVersion && printable(run.pinnedVersion)],
     ["state", runStateText(run), STATE_STYLES[run.state]],
     ["started", agoText(run.startedAt, now)],
     [

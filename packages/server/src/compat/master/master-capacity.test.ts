@@ -30,6 +30,7 @@ function aCapacity(options: {
           slots: 1,
           runningCount: 0,
           busySlots: 0,
+          codeVersions: {},
           tasks: [],
           queues: [],
           labels: {},

@@ -33,6 +33,7 @@ function aWorker(different: Partial<WorkerView> = {}): WorkerView {
     slots: 10,
     runningCount: 2,
     busySlots: 2,
+    codeVersions: {},
     tasks: ["image_processing"],
     queues: ["default"],
     labels: { zone: "x" },

@@ -230,6 +230,7 @@ const WITHOUT_WORKER: ReadonlySet<Hold["kind"]> = new Set([
   "no_worker",
   "queue_not_served",
   "labels_missing",
+  "code_version_missing",
   "slots_missing",
 ]);
 

@@ -1,5 +1,6 @@
 /** What `baton doctor` says about the state of the engine. */
 import type { Finding } from "../../base/finding.ts";
+import { MISSING_VERSION_REMEDY, type MissingVersion } from "./workers/code-versions.ts";
 import type { LoopView } from "./views/health-view.ts";
 
 /** A loop, with the error of its latest pass. */
@@ -59,6 +60,17 @@ export function workerFindings(tasks: readonly UnservedTask[]): readonly Finding
     check: "workers",
     message: `Jobs of the task ${task} wait in the queue ${queue} of the namespace ${namespace}, and no connected worker takes them.`,
     remedy: "Start a worker with this task and queue, or cancel the jobs.",
+  }));
+}
+
+export function codeVersionFindings(versions: readonly MissingVersion[]): readonly Finding[] {
+  return versions.map(({ namespace, workflow, version, runCount }) => ({
+    severity: "warning",
+    check: "code versions",
+    message:
+      `${runCount === 1 ? "1 run" : `${runCount} runs`} of the workflow ${workflow} in the namespace ${namespace} ` +
+      `${runCount === 1 ? "is" : "are"} pinned to the code version ${JSON.stringify(version)}, which no connected worker has.`,
+    remedy: MISSING_VERSION_REMEDY,
   }));
 }
 

@@ -9,6 +9,11 @@ import { instant, optional, resource, type View } from "../../base/schema.ts";
 import type { JobError, JobState } from "./job.ts";
 import type { Pausable, Pause } from "./pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
+import {
+  MISSING_VERSION_REMEDY,
+  missingVersionText,
+  splitCodeVersions,
+} from "./workers/code-versions.ts";
 import { VALUES_LABEL, labelsText, type Labels } from "./wants.ts";
 
 export const HOLD_KINDS = [
@@ -22,6 +27,7 @@ export const HOLD_KINDS = [
   "no_worker",
   "queue_not_served",
   "labels_missing",
+  "code_version_missing",
   "slots_missing",
   "slots_busy",
   "crash_suspected",
@@ -223,6 +229,17 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
         ? `The worker "${paused}" for this task is`
         : `All ${lane.pausedWorkers.length} workers for this task are`;
     return { kind: "workers_paused", message: `${workers} paused. Resume: ${command}`, command };
+  }
+  const { codeVersions, labels: others } = splitCodeVersions(lane.requires);
+  const [version] = Object.values(codeVersions);
+  if (lane.workerCount === 0 && version !== undefined) {
+    const labels = labelsText(others);
+    const needs = `${labels && ` and the labels ${labels}`}${slots === 1 ? "" : ` and ${slots} slots`}`;
+    return {
+      kind: "code_version_missing",
+      message: `The run is pinned. ${missingVersionText(version)}${needs} for the queue "${queue}". ${MISSING_VERSION_REMEDY}`,
+      since,
+    };
   }
   if (lane.taskQueues.length === 0) {
     return {

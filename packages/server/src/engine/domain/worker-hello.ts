@@ -11,6 +11,7 @@ import {
 } from "../../base/limits.ts";
 import { show, checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
 import { checkDefinition } from "./check-spec.ts";
+import { checkCodeVersion } from "./workers/code-versions.ts";
 import type { AttemptRef } from "./job.ts";
 import type { TaskDefinition } from "./views/task-view.ts";
 
@@ -39,6 +40,8 @@ export interface WorkerHello {
   /** It can read stored and encoded values. */
   readonly knowsValues?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
+  /** Of its functions, by workflow. */
+  readonly codeVersions?: Readonly<Record<string, string>> | undefined;
   readonly host: string;
   readonly pid: number;
   readonly sdk: string;
@@ -84,12 +87,23 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
       .at(0) ??
     hello.queues.map((queue) => checkName("queue", queue)).find(Boolean) ??
     hello.held.map(checkHeld).find(Boolean) ??
+    checkCodeVersions(Object.entries(hello.codeVersions ?? {})) ??
     checkDistinct(
       "tasks",
       hello.tasks.map((task) => task.name),
     ) ??
     hello.tasks
       .map((task) => checkWorkName("task", task.name) ?? checkDefinition(task))
+      .find(Boolean)
+  );
+}
+
+function checkCodeVersions(versions: readonly [string, string][]): SpecProblem | undefined {
+  const field = "code_versions";
+  return (
+    checkRange(field, versions.length, 0, WORKER_TASKS_MAX) ??
+    versions
+      .map(([name, version]) => checkWorkName(field, name) ?? checkCodeVersion(field, version))
       .find(Boolean)
   );
 }

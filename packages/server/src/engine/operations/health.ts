@@ -3,6 +3,7 @@ import { GLOBAL, operation } from "../../base/operation.ts";
 import { checkDatabase } from "../../db/check-database.ts";
 import { read } from "../../db/read.ts";
 import {
+  codeVersionFindings,
   loopFindings,
   lostValueFindings,
   restoreFindings,
@@ -10,6 +11,7 @@ import {
   workerFindings,
 } from "../domain/findings.ts";
 import type { DiagnosisView, LoopView } from "../domain/views/health-view.ts";
+import { codeVersionsMissing } from "../store/code-version.ts";
 import { laneUnserved } from "../store/hold.ts";
 import { jobsPolledBeforeRestore } from "../store/lineage.ts";
 import { lostValueList } from "../store/lost-value.ts";
@@ -49,6 +51,7 @@ export const HEALTH = {
           ...restoreFindings(await jobsPolledBeforeRestore(reads, TASKS_MAX)),
           ...lostValueFindings(await lostValueList(reads, TASKS_MAX)),
           ...workerFindings(await laneUnserved(reads, TASKS_MAX)),
+          ...codeVersionFindings(await codeVersionsMissing(reads, TASKS_MAX)),
         ];
         return {
           findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),

@@ -18,7 +18,7 @@ export interface LaneFactsRow extends LaneName {
 }
 
 /** The condition that a worker is connected and wants jobs. */
-const isOpen = sql`(worker.gone_at is null and worker.detached_at is null and not worker.is_draining)`;
+export const isOpen = sql`(worker.gone_at is null and worker.detached_at is null and not worker.is_draining)`;
 /** The condition that a worker is given jobs. */
 const takesJobs = sql`(${isOpen} and not ${isWorkerPaused})`;
 

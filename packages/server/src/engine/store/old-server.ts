@@ -14,3 +14,9 @@ export async function hasServerWithoutMessages(db: Db): Promise<boolean> {
   const old = sql`select from baton.server where stopped_at is null and not has_messages`;
   return (await db.query(old, "server_without_messages")).length > 0;
 }
+
+/** They give the jobs of a pinned run to any worker. */
+export async function hasServerWithoutPins(db: Db): Promise<boolean> {
+  const old = sql`select from baton.server where stopped_at is null and not has_pins`;
+  return (await db.query(old)).length > 0;
+}

@@ -5,6 +5,7 @@ import { bigintArray, integerArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views/worker-view.ts";
+import { splitCodeVersions } from "../domain/workers/code-versions.ts";
 import { VALUES_LABEL } from "../domain/wants.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
 import { runsWith } from "./jobs/lease-batch.ts";
@@ -376,7 +377,7 @@ export async function workerList(db: Db, namespaceId: number): Promise<readonly 
     busySlots: row.busy_slots,
     tasks: row.tasks,
     queues: row.queues,
-    labels: row.labels,
+    ...splitCodeVersions(row.labels),
     connectedAt: row.connected_at,
     seenAt: row.seen_at,
   }));

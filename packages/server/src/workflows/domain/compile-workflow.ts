@@ -107,6 +107,7 @@ class Compiler {
         ...program,
         steps: program.steps.map((step) => ({ ...step, name: FUNCTION_NAME })),
         isFunction: true,
+        ...(definition.pin === true && { isPinned: true }),
       };
     }
     this.#isSaga = isInSaga || hasCompensation(definition.steps);

@@ -233,6 +233,7 @@ export const WORKFLOW_FIELDS = {
   onFailureCompute: translated(oneOf(COMPUTATION_NAMES)),
   /** The definition that this one was translated from, as it was sent. Runs show it, and failure workflows of Conductor are read from it. */
   origin: translated(anything),
+  pin: flag.describe("Of a function: a run stays on the code version that began it."),
 };
 
 /** Marks a field that people do not write. */

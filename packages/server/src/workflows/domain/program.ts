@@ -54,6 +54,8 @@ export interface Program {
   readonly isPart?: boolean | undefined;
   /** It is a durable function, and its only step describes the job that runs it. */
   readonly isFunction?: boolean | undefined;
+  /** Of a function: a run stays on the code version that began it. */
+  readonly isPinned?: boolean | undefined;
   /** It is a part of a workflow that has compensations anywhere. */
   readonly isInSaga?: boolean | undefined;
 }

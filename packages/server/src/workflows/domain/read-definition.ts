@@ -159,6 +159,8 @@ function checkBody(workflow: Partial<WorkflowDefinition>, context: z.RefinementC
     const others = GRAPH_FIELDS.filter((field) => field in workflow);
     for (const field of Object.keys(steps).length > 0 ? ["steps", ...others] : others)
       refuseAt(context, [field], "is not for a workflow with function");
+  } else if ("pin" in workflow) {
+    refuseAt(context, ["pin"], "is only for a workflow with function");
   } else if (steps === NO_STEPS) {
     context.addIssue({ code: "custom", path: ["steps"], input: undefined, message: "is missing" });
   }

@@ -26,6 +26,9 @@ export const RunFilterSchema = Type.Object(
     hasUnresolved: optional(
       Type.Boolean({ description: "Runs with unresolved steps, or without." }),
     ),
+    pinnedVersion: optional(
+      Type.String({ description: "Unfinished runs that are pinned to this code version." }),
+    ),
     createdAfter: optional(instant()),
     createdBefore: optional(instant()),
     finishedAfter: optional(instant()),
@@ -60,6 +63,13 @@ export function checkRunFilter({
     runIds.map((id) => checkId("runIds", id)).find((problem) => problem !== undefined) ??
     checkFilter({ errorCode })
   );
+}
+
+/** For changes: an empty condition is probably a mistake. @param path before the name of its field */
+export function checkNoneEmpty(filter: object, path: string): SpecProblem | undefined {
+  const [name] = Object.entries(filter).find(([, value]) => value === "") ?? [];
+  if (name === undefined) return undefined;
+  return { field: path + name, message: `${path}${name} must not be empty` };
 }
 
 const counts = resource({

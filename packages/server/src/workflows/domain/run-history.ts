@@ -21,6 +21,7 @@ export const RUN_COMMAND_KINDS = [
   "force_cancelled",
   "undone",
   "dismissed",
+  "moved",
 ] as const;
 
 export const RunHistoryEntry = resource({
@@ -28,7 +29,7 @@ export const RunHistoryEntry = resource({
   kind: Type.Enum([...RUN_COMMAND_KINDS, "approved", "rejected", "failed"], {
     type: "string",
     description:
-      "commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. undone, dismissed: a caller asked for that for an unresolved step.",
+      "commanded: a change through Conductor's API. superseded: a run above it has repeated or skipped its work. failed: a step failed. undone, dismissed: a caller asked for that for an unresolved step. moved: it was pinned to another code version.",
   }),
   by: optional(Type.String({ description: "null: a failure, or a command of its parent run." })),
   step: optional(Type.String()),

@@ -65,6 +65,11 @@ const summary = {
   isWaiting: Type.Boolean({ description: "Whether the run is blocked by its concurrency limit." }),
   generation: Type.Integer({ description: "Starts at 1 and increases with each restart." }),
   unresolvedCount: Type.Integer({ description: "How many steps are unresolved." }),
+  pinnedVersion: optional(
+    Type.String({
+      description: "The code version that it is pinned to. Lists have it only for unfinished runs.",
+    }),
+  ),
   pause: optional(resource({ at: instant(), by: Type.String(), reason: optional(Type.String()) })),
 };
 export const RunEntry = resource(summary, { $id: "RunEntry" });
@@ -216,6 +221,9 @@ export const Run = resource(
       { description: "The first 1,000 steps whose effects may remain. Undo or dismiss each." },
     ),
     warnings: Type.Array(Type.String()),
+    codeVersions: Type.Array(Type.String(), {
+      description: "Of a function: the code versions that have added to its history, oldest first.",
+    }),
     uniqueKey: optional(Type.String({ description: "The key by which messages can address it." })),
     unreadCount: optional(Type.Integer({ description: "Its unread messages, if it has any." })),
   },

@@ -16,6 +16,7 @@ import type { Database, Db } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
 import {
+  checkNoneEmpty,
   checkRunFilter,
   type RunChangeKind,
   type RunChangesView,
@@ -34,7 +35,7 @@ import { SUMMARY_PAYLOADS } from "./run-reads.ts";
 /** Of live runs, and of finished ones. */
 const COUNTED_MAX = 100_000;
 /** Runs that one call changes, each in a transaction of its own. */
-const CHANGED_MAX = 100;
+export const CHANGED_MAX = 100;
 
 export interface RunListOptions extends PageOptions {
   readonly filter?: RunFilter | undefined;
@@ -93,7 +94,7 @@ export const RUN_LISTS = {
   }),
 };
 
-async function listRuns(
+export async function listRuns(
   { reads, namespaceId }: WorkflowContext,
   options: RunListOptions,
 ): Promise<Page<RunSummary>> {
@@ -143,12 +144,7 @@ function sumsOf(rows: readonly RunCountRow[]): Pick<RunCountsView, "counts" | "a
 
 /** A change of a root reaches the runs below it, so these match only when the filter names them. @throws AppError invalid_argument */
 function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
-  const [field] = Object.entries(filter).find(([, value]) => value === "") ?? [];
-  refuse(
-    field === undefined
-      ? undefined
-      : { field: `filter.${field}`, message: `filter.${field} must not be empty` },
-  );
+  refuse(checkNoneEmpty(filter, "filter."));
   const isRoot = (filter.workflow ?? filter.parentId ?? filter.runIds) === undefined;
   return { ...filter, isRoot, states: statesOf(kind, filter) };
 }
@@ -191,7 +187,7 @@ function change(
 }
 
 /** @throws what is not the fault of one run */
-function refusalText(error: unknown): string {
+export function refusalText(error: unknown): string {
   if (error instanceof AppError && error.code === "unavailable") throw error;
   return reasonOf(error);
 }

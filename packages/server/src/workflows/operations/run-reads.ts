@@ -7,7 +7,12 @@ import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../ba
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
+import {
+  MISSING_VERSION_REMEDY,
+  missingVersionText,
+} from "../../engine/domain/workers/code-versions.ts";
 import { OF_WORKER, withoutOutput } from "../../engine/operations/job-policy.ts";
+import { codeVersionQueues } from "../../engine/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
@@ -212,9 +217,16 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
   const startMs = startsAtMs(state, row.created_at.getTime());
   const summary = runs.toSummary(row);
   const isGiven = summary.parentId !== undefined && summary.workflowVersion === undefined;
-  const steps = await stepsOfRun(context, run);
+  const { db } = context;
+  const { stepsWithVersions } = run.decider;
+  const { steps, codeVersions } =
+    stepsWithVersions === undefined
+      ? { steps: await stepsOfRun(context, run), codeVersions: [] }
+      : await withRetry(db, () => stepsWithVersions(db, run));
   return {
     ...summary,
+    pinnedVersion: state.function?.pin?.version,
+    codeVersions,
     input: row.input,
     output: row.output ?? undefined,
     variables: state.variables,
@@ -225,10 +237,21 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
     steps,
     stepCount: steps.length,
     unresolved: state.unresolved ?? [],
-    warnings: state.warnings ?? [],
+    warnings: [...(state.warnings ?? []), ...(await pinWarnings(context, summary))],
     uniqueKey: state.uniqueKey,
     unreadCount: state.mailbox?.count || undefined,
   };
+}
+
+/** Also for a run that only sleeps, and has no job that could say why it waits. */
+async function pinWarnings(
+  { db, namespaceId }: WorkflowContext,
+  { workflow, pinnedVersion: version }: RunSummary,
+): Promise<readonly string[]> {
+  if (version === undefined) return [];
+  const queues = await withRetry(db, () => codeVersionQueues(db, namespaceId, workflow, version));
+  if (queues.length > 0) return [];
+  return [`${missingVersionText(version)}, to which the run is pinned. ${MISSING_VERSION_REMEDY}`];
 }
 
 async function placedRuns(

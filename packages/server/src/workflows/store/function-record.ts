@@ -128,7 +128,7 @@ function fenced(
                    ${column.integer(({ revision }) => revision)} as revision,
                    ${column.integer((_checkpoint, index) => index)} as index) as told
      cross join lateral (
-             select id, namespace_id, revision, workflow, paused_at, is_ending from baton.run
+             select id, namespace_id, revision, workflow, paused_at, is_ending, state from baton.run
               where id = told.run_id and ${readableJson(sql`state`)} #>> '{function,job,id}' = told.job_id::text
               ${locks.run}) as run
      cross join lateral (
@@ -140,9 +140,12 @@ function fenced(
 
 const isHeld = sql`(job.cancel_requested_at is not null or not run.is_ending and ${isRunPaused})`;
 
+/** A search is far cheaper than parsing the state again, and a false match only costs a transaction. */
+const mayAwaitPin = sql`(strpos(run.state::text, '"awaitsPin":true') > 0)`;
+
 /**
  * Commits plain checkpoints of different runs by one statement. It leaves out a run that has changed since the checkpoint's
- * revision, is held, or is locked: so it never waits, and a repeat after a lost answer appends nothing. The lock of the job keeps it
+ * revision, is held, awaits its pin, or is locked: so it never waits, and a repeat after a lost answer appends nothing. The lock of the job keeps it
  * from passing to another worker before the commit.
  *
  * @returns by run, the size of its history before, and the time of the new records
@@ -161,7 +164,7 @@ export function checkpointAppend(
     with free as materialized (
       select run.id, size.count, size.bytes
         from ${fenced(checkpoints, { run: sql`for no key update skip locked`, job: sql`for share skip locked` })}
-       where run.revision = told.revision and not ${isHeld} and not ${isFull}
+       where run.revision = told.revision and not ${isHeld} and not ${isFull} and not ${mayAwaitPin}
     ), advanced as (
       update baton.run set revision = revision + 1 where id = any(array(select id from free))
     ), appended as (

@@ -68,15 +68,19 @@ export function runCount(
 }
 
 function liveConditions(namespaceId: number, filter: RunSelection): Statement {
-  const { states = ["running"], activity, finishedAfter, finishedBefore } = filter;
+  const { states = ["running"], activity, pinnedVersion, finishedAfter, finishedBefore } = filter;
   const isWanted = states.includes("running") && (finishedAfter ?? finishedBefore) === undefined;
   if (!isWanted) return sql`false`;
-  return sql`${conditions(namespaceId, filter)} ${given(activity, sql`${activityOfRun} = ${activity}`)}`;
+  return sql`${conditions(namespaceId, filter)} ${given(activity, sql`${activityOfRun} = ${activity}`)}
+    ${given(pinnedVersion, sql`pinned_version = ${pinnedVersion}`)}`;
 }
 
 function finishedConditions(namespaceId: number, filter: RunSelection): Statement {
-  const { states, activity, finishedAfter, finishedBefore } = filter;
-  if (activity !== undefined || states?.every((state) => state === "running") === true)
+  const { states, activity, pinnedVersion, finishedAfter, finishedBefore } = filter;
+  if (
+    (activity ?? pinnedVersion) !== undefined ||
+    states?.every((state) => state === "running") === true
+  )
     return sql`false`;
   return sql`${conditions(namespaceId, filter)}
     ${given(states, sql`outcome = any(${states}::baton.run_state[])`)}

@@ -30,6 +30,8 @@ export interface RunListRow {
   readonly generation: number;
   readonly limit_key: string | null;
   readonly unresolved_count: number | null;
+  /** Null for finished runs. */
+  readonly pinned_version: string | null;
   /** Absent where payloads were not asked for. */
   readonly input?: string;
   readonly output?: string | null;
@@ -68,10 +70,10 @@ export const activityOfRun = sql`case
 
 export const liveColumns = sql`id, program_id, workflow, workflow_version, 'running'::baton.run_state as outcome, created_at,
          null::timestamptz as finished_at, null::json as error, parent_id, correlation_id, tags,
-         paused_at, paused_by, pause_reason, is_waiting, generation, limit_key, ${unresolvedCount}`;
+         paused_at, paused_by, pause_reason, is_waiting, generation, limit_key, ${unresolvedCount}, pinned_version`;
 export const finishedColumns = sql`id, program_id, workflow, workflow_version, outcome, created_at, finished_at, error, parent_id, correlation_id,
          tags, null::timestamptz as paused_at, null::text as paused_by, null::text as pause_reason, false as is_waiting, generation, limit_key,
-         ${unresolvedCount}, null::text as activity`;
+         ${unresolvedCount}, null::text as pinned_version, null::text as activity`;
 
 /** @param hasActivity it costs index lookups, and only views need it */
 export async function runFull(
@@ -251,6 +253,7 @@ export function toSummary(row: RunListRow): RunSummary {
     isWaiting: row.is_waiting,
     generation: row.generation,
     unresolvedCount: row.unresolved_count ?? 0,
+    pinnedVersion: row.pinned_version ?? undefined,
     input: row.input,
     output: row.output ?? undefined,
     jobDefaults: row.job_defaults ?? undefined,

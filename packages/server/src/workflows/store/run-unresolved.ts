@@ -1,6 +1,7 @@
 /** The index of the runs that have unresolved steps. It changes together with their states. */
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
+import type { RunNotices } from "../domain/repairs/unresolved.ts";
 
 /** Writes the counts of locked live runs, and an event for each count that rises. */
 export async function unresolvedPut(tx: Db, counts: ReadonlyMap<string, number>): Promise<void> {
@@ -38,4 +39,15 @@ export async function unresolvedStepCount(db: Db, most: number): Promise<number>
   const [row] = await db.query<{ readonly count: number }>(sql`
     select coalesce(sum(step_count), 0) as count from (select step_count from baton.run_unresolved limit ${most}) as run`);
   return row?.count ?? 0;
+}
+
+/** The states of these runs, live or finished, with their unresolved steps. */
+export function unresolvedRead(
+  db: Db,
+  ids: readonly string[],
+): Promise<readonly { readonly id: string; readonly state: RunNotices }[]> {
+  return db.query(sql`
+    select id, state from baton.run where id = any(${uuidArray(ids)}::uuid[])
+    union all
+    select id, state from baton.run_finished where id = any(${uuidArray(ids)}::uuid[])`);
 }

@@ -21,6 +21,7 @@ export interface RunRow {
   readonly generation: number;
   readonly state: Partial<RunState>;
   readonly has_streams?: true | null;
+  readonly pinned_version?: string | null;
   /** Null: it is large, see {@link runInput}. */
   readonly input: string | null;
   readonly workflow: string;
@@ -57,7 +58,7 @@ export const hasStreams = sql`(select true from baton.stream_writer where owner_
 /** A run decides at each end of a job, and mostly needs little of a large input. */
 const INPUT_BYTES_MAX = sql`4096`;
 
-const columns = sql`id, namespace_id, program_id, revision, generation, state, ${hasStreams},
+const columns = sql`id, namespace_id, program_id, revision, generation, state, ${hasStreams}, pinned_version,
          case when octet_length(input) <= ${INPUT_BYTES_MAX} then input end as input, workflow, workflow_version, parent_id, parent_step, parent_branch, depth,
          ${isRunPaused} as is_paused, is_waiting, is_parent_told, limit_key, limit_count, schedule_id, correlation_id, ${ms(sql`created_at`)} as started_ms, ${ms(sql`baton.clock()`)} as now_ms`;
 

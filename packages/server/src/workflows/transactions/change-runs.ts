@@ -38,6 +38,7 @@ import {
   writeState,
   type Repair,
 } from "../domain/run-state.ts";
+import { isAsListed, type ListedStep } from "../domain/repairs/dismissal.ts";
 import { setUnresolved } from "../domain/repairs/unresolved.ts";
 import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
 import * as store from "../store/run.ts";
@@ -209,12 +210,14 @@ export async function planRetry(run: ChangedRun, by: Approver): Promise<DecidedR
  * Undoes or dismisses an unresolved step. A run that has ended is revived for it. It does no new work, so it needs no room in its
  * limit, and its parent stays as it is.
  *
+ * @param listed the step as the caller has seen it
  * @throws AppError run_not_found, step_not_found, change_refused
  */
 export function resolveStep(
   run: ChangedRun,
   resolved: Extract<Happening, { readonly kind: "resolved" }>,
   by: string,
+  listed?: ListedStep,
 ): Promise<Effects> {
   const { parts, namespaceId, runId } = run;
   const { name, action } = resolved;
@@ -224,12 +227,15 @@ export function resolveStep(
       endedAt = (await runFull(tx, namespaceId, runId))?.finished_at ?? undefined;
       await store.runReopen(tx, namespaceId, runId);
     });
-    if (row.state.unresolved?.some(({ step }) => step === name) !== true)
+    const found = row.state.unresolved?.find(({ step }) => step === name);
+    if (found === undefined)
       throw new AppError(
         "step_not_found",
         `Run ${runId} lists no unresolved step ${JSON.stringify(name)}.`,
         { name },
       );
+    if (listed !== undefined && !isAsListed(found, listed))
+      throw new RefusedChange(`Step ${name} has changed since it was listed.`);
     const kind = action === "undo" ? "undone" : "dismissed";
     await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
     return advanceRuns(tx, parts, [row], () => [resolved]);
@@ -494,7 +500,7 @@ export function runNotFound(runId: string): AppError {
 }
 
 /** @throws AppError run_not_found, run_finished */
-function lockLive(tx: Db, run: ChangedRun): Promise<store.RunRow> {
+export function lockLive(tx: Db, run: ChangedRun): Promise<store.RunRow> {
   const { runId } = run;
   return lockRun(tx, run, (state) => {
     throw runFinished(runId, state);

@@ -1,7 +1,7 @@
 /** Programs of definitions: compiled once, and never changed. */
 import { AppError, invalidWorkflow } from "../../base/errors.ts";
 import type { Db } from "../../db/db.ts";
-import { hasServerOf010 } from "../../engine/store/old-server.ts";
+import { hasServerOf010, hasServerWithoutPins } from "../../engine/store/old-server.ts";
 import { compileWorkflow, hashOf } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { isOutline } from "../domain/interpreter.ts";
@@ -16,6 +16,11 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
         ? "Conductor's definitions cannot change"
         : "Functions cannot be defined";
     const message = `${what} until the last server of schema 0075 has stopped.`;
+    throw new AppError("unavailable", message);
+  }
+  if (definition.pin === true && (await hasServerWithoutPins(db))) {
+    const message =
+      "Cannot use pin while a server of an older release is running. Finish the upgrade.";
     throw new AppError("unavailable", message);
   }
   return keepProgram(db, definition);

@@ -57,7 +57,14 @@ export function putWorkflow(
     if (latest !== undefined && JSON.stringify(latest.definition) === text) {
       return { workflow: latest, isNew: false };
     }
-    if (latest !== undefined && isNewOnly && (await workflowHad(tx, namespaceId, name, text))) {
+    // Otherwise a pin that was turned off once could never be turned on again.
+    const isPinChange = definition.pin === (latest?.definition.pin !== true);
+    if (
+      latest !== undefined &&
+      isNewOnly &&
+      !isPinChange &&
+      (await workflowHad(tx, namespaceId, name, text))
+    ) {
       return { workflow: latest, isNew: false };
     }
     const programId = await keepNewProgram(tx, definition);

@@ -44,6 +44,14 @@ export interface RunParts extends Translations {
   readonly awaitedReplies: Map<string, string | undefined>;
   /** A task's definition, as far as this server knows it. */
   readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
+  /** Finds or makes a lane, outside of the caller's transaction. @throws AppError resource_exhausted, unavailable */
+  readonly ensureLane: (
+    namespaceId: number,
+    queue: string,
+    task: string,
+    isLimited: boolean,
+    wants: string,
+  ) => Promise<{ readonly id: number }>;
   /** See `RunHost`. */
   readonly epoch?: number | undefined;
   readonly readEnvironment: ReadEnvironment;

@@ -5,6 +5,7 @@ import {
   ChangeRunsRequest,
   HoldServiceService,
   ListRunsRequest,
+  MoveRunsRequest,
   RunServiceService,
   StartRunRequest,
   StartRunsRequest,
@@ -12,7 +13,13 @@ import {
 } from "@baton/sdk/contract";
 
 import { marker, markerJson } from "../markers.ts";
-import { approvalTokenOf, aRun, haveWorkflow, type BusyTenant } from "../two-namespaces.ts";
+import {
+  approvalTokenOf,
+  aRun,
+  haveWorkflow,
+  unresolvedKeyOf,
+  type BusyTenant,
+} from "../two-namespaces.ts";
 import {
   again,
   events,
@@ -32,6 +39,11 @@ const inRun = (which: keyof BusyTenant["runIds"]) => ({
 const ofRun =
   <Fields extends object>(which: keyof BusyTenant["runIds"], fields: Fields) =>
   ({ runIds }: BusyTenant): Fields & { runId: string } => ({ ...fields, runId: runIds[which] });
+
+const listedSteps = ({ runIds: { unresolved: runId }, unresolvedKey }: BusyTenant) => {
+  const step = { runId, workflow: "", step: "book", reason: "not_compensated" };
+  return { steps: [{ ...step, idempotencyKey: unresolvedKey }] };
+};
 
 const byLink = { param: ({ approvalToken }: BusyTenant): string => approvalToken };
 
@@ -107,7 +119,37 @@ export const WORKFLOW_CASES = {
       rpc(RunServiceService.changeMany, () =>
         ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
       ),
+      rpc(RunServiceService.changePinned, () =>
+        ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
+      ),
     ],
+  },
+  runMoveMany: {
+    shows: [
+      rest("POST /api/v1/runs/moves", {
+        bodyOf: ({ runIds }) => ({ filter: { runIds: [runIds.waiting] }, to: "2" }),
+      }),
+      rpc(RunServiceService.moveMany, ({ runIds }) =>
+        MoveRunsRequest.fromPartial({ filter: { runIds: [runIds.waiting] }, to: "2" }),
+      ),
+    ],
+  },
+  unresolvedStepList: {
+    shows: [
+      rest("GET /api/v1/runs/unresolved"),
+      rpc(RunServiceService.listUnresolved, () => ({ filter: undefined, cursor: "" })),
+    ].map((call) => ({ ...call, sign: () => "book" })),
+  },
+  runDismissMany: {
+    changes: [
+      rest("POST /api/v1/runs/dismissals", { bodyOf: listedSteps }),
+      rpc(RunServiceService.dismissMany, listedSteps),
+    ],
+    renew: async ({ operations, runIds }) => {
+      const unresolved = await aRun(operations, "unresolved");
+      const unresolvedKey = await unresolvedKeyOf(operations, unresolved);
+      return { runIds: { ...runIds, unresolved }, unresolvedKey };
+    },
   },
   stepRecordList: {
     shows: [

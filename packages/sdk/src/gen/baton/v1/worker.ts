@@ -102,10 +102,19 @@ export interface Hello {
    */
   connection: number;
   /** The server may lease jobs in advance. It keeps them, and sends each when a slot is free. */
-  automaticPrefetch?: AutomaticPrefetch | undefined;
+  automaticPrefetch?:
+    | AutomaticPrefetch
+    | undefined;
+  /** The code version of each function, by the name of its workflow. 1 to 128 printable characters. */
+  codeVersions: { [key: string]: string };
 }
 
 export interface Hello_LabelsEntry {
+  key: string;
+  value: string;
+}
+
+export interface Hello_CodeVersionsEntry {
   key: string;
   value: string;
 }
@@ -357,9 +366,16 @@ export interface Worker {
   health: string;
   /** Slots that its jobs take. */
   busySlots: number;
+  /** Of its functions, by workflow. */
+  codeVersions: { [key: string]: string };
 }
 
 export interface Worker_LabelsEntry {
+  key: string;
+  value: string;
+}
+
+export interface Worker_CodeVersionsEntry {
   key: string;
   value: string;
 }
@@ -921,6 +937,7 @@ function createBaseHello(): Hello {
     held: [],
     connection: 0,
     automaticPrefetch: undefined,
+    codeVersions: {},
   };
 }
 
@@ -968,6 +985,9 @@ export const Hello: MessageFns<Hello> = {
     if (message.automaticPrefetch !== undefined) {
       AutomaticPrefetch.encode(message.automaticPrefetch, writer.uint32(114).fork()).join();
     }
+    globalThis.Object.entries(message.codeVersions).forEach(([key, value]: [string, string]) => {
+      Hello_CodeVersionsEntry.encode({ key: key as any, value }, writer.uint32(122).fork()).join();
+    });
     return writer;
   },
 
@@ -1099,6 +1119,17 @@ export const Hello: MessageFns<Hello> = {
             message.automaticPrefetch = AutomaticPrefetch.decode(reader, reader.uint32());
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            const entry15 = Hello_CodeVersionsEntry.decode(reader, reader.uint32());
+            if (entry15.value !== undefined) {
+              message.codeVersions[entry15.key] = entry15.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1140,6 +1171,15 @@ export const Hello: MessageFns<Hello> = {
     message.automaticPrefetch = (object.automaticPrefetch !== undefined && object.automaticPrefetch !== null)
       ? AutomaticPrefetch.fromPartial(object.automaticPrefetch)
       : undefined;
+    message.codeVersions = (globalThis.Object.entries(object.codeVersions ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
     return message;
   },
 };
@@ -1205,6 +1245,73 @@ export const Hello_LabelsEntry: MessageFns<Hello_LabelsEntry> = {
   },
   fromPartial<I extends Exact<DeepPartial<Hello_LabelsEntry>, I>>(object: I): Hello_LabelsEntry {
     const message = createBaseHello_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseHello_CodeVersionsEntry(): Hello_CodeVersionsEntry {
+  return { key: "", value: "" };
+}
+
+export const Hello_CodeVersionsEntry: MessageFns<Hello_CodeVersionsEntry> = {
+  encode(message: Hello_CodeVersionsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Hello_CodeVersionsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHello_CodeVersionsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Hello_CodeVersionsEntry>, I>>(base?: I): Hello_CodeVersionsEntry {
+    return Hello_CodeVersionsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Hello_CodeVersionsEntry>, I>>(object: I): Hello_CodeVersionsEntry {
+    const message = createBaseHello_CodeVersionsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
     return message;
@@ -3257,6 +3364,7 @@ function createBaseWorker(): Worker {
     seenAt: undefined,
     health: "",
     busySlots: 0,
+    codeVersions: {},
   };
 }
 
@@ -3310,6 +3418,9 @@ export const Worker: MessageFns<Worker> = {
     if (message.busySlots !== 0) {
       writer.uint32(128).int32(message.busySlots);
     }
+    globalThis.Object.entries(message.codeVersions).forEach(([key, value]: [string, string]) => {
+      Worker_CodeVersionsEntry.encode({ key: key as any, value }, writer.uint32(138).fork()).join();
+    });
     return writer;
   },
 
@@ -3457,6 +3568,17 @@ export const Worker: MessageFns<Worker> = {
             message.busySlots = reader.int32();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            const entry17 = Worker_CodeVersionsEntry.decode(reader, reader.uint32());
+            if (entry17.value !== undefined) {
+              message.codeVersions[entry17.key] = entry17.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3498,6 +3620,15 @@ export const Worker: MessageFns<Worker> = {
     message.seenAt = object.seenAt ?? undefined;
     message.health = object.health ?? "";
     message.busySlots = object.busySlots ?? 0;
+    message.codeVersions = (globalThis.Object.entries(object.codeVersions ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
     return message;
   },
 };
@@ -3563,6 +3694,73 @@ export const Worker_LabelsEntry: MessageFns<Worker_LabelsEntry> = {
   },
   fromPartial<I extends Exact<DeepPartial<Worker_LabelsEntry>, I>>(object: I): Worker_LabelsEntry {
     const message = createBaseWorker_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseWorker_CodeVersionsEntry(): Worker_CodeVersionsEntry {
+  return { key: "", value: "" };
+}
+
+export const Worker_CodeVersionsEntry: MessageFns<Worker_CodeVersionsEntry> = {
+  encode(message: Worker_CodeVersionsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Worker_CodeVersionsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWorker_CodeVersionsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Worker_CodeVersionsEntry>, I>>(base?: I): Worker_CodeVersionsEntry {
+    return Worker_CodeVersionsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Worker_CodeVersionsEntry>, I>>(object: I): Worker_CodeVersionsEntry {
+    const message = createBaseWorker_CodeVersionsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
     return message;

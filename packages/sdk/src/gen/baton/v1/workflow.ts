@@ -231,6 +231,7 @@ export interface ListRunsRequest {
   finishedBefore: Date | undefined;
   hasUnresolved?: boolean | undefined;
   activity?: string | undefined;
+  pinnedVersion?: string | undefined;
 }
 
 export interface ListRunsResponse {
@@ -296,7 +297,15 @@ export interface Run {
     | string
     | undefined;
   /** Its unread messages, if it has any. Absent in lists. */
-  unreadCount?: number | undefined;
+  unreadCount?:
+    | number
+    | undefined;
+  /** The code version that it is pinned to. Lists have it only for unfinished runs. */
+  pinnedVersion?:
+    | string
+    | undefined;
+  /** Of a function: the code versions that have added to its history, oldest first. Absent in lists. */
+  codeVersions: string[];
 }
 
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
@@ -526,6 +535,55 @@ export interface DismissStepRequest {
 export interface DismissStepResponse {
 }
 
+export interface ListUnresolvedRequest {
+  filter:
+    | RunFilter
+    | undefined;
+  /** Only steps of this name. */
+  step?:
+    | string
+    | undefined;
+  /** Only steps with this reason, see UnresolvedStep. */
+  reason?:
+    | string
+    | undefined;
+  /** Of runs: 1 to 20, default 20. */
+  limit?: number | undefined;
+  cursor: string;
+}
+
+export interface UnresolvedPage {
+  /** A page can be empty although another follows. */
+  items: ListedStep[];
+  /** Empty on the last page. */
+  nextCursor: string;
+}
+
+/** An unresolved step with its run. */
+export interface ListedStep {
+  runId: string;
+  workflow: string;
+  step: string;
+  reason: string;
+  idempotencyKey?: string | undefined;
+}
+
+export interface DismissStepsRequest {
+  steps: ListedStep[];
+}
+
+export interface Dismissals {
+  /** In the order of the request. */
+  items: Dismissal[];
+}
+
+export interface Dismissal {
+  runId: string;
+  step: string;
+  /** Why it was not dismissed. */
+  refusal?: string | undefined;
+}
+
 export interface RestartRunRequest {
   runId: string;
   /** JSON. Empty: its own. */
@@ -657,7 +715,7 @@ export interface RunHistoryEntry {
   /**
    * paused, resumed, cancelled, retried, restarted, rerun, redriven, skipped, commanded (through Conductor's API), approved,
    * rejected, failed (a step), superseded (a run above it has repeated or skipped its work), force_cancelled, undone and
-   * dismissed (an unresolved step).
+   * dismissed (an unresolved step), moved (to another code version).
    */
   kind: string;
   /** Absent: a failure, or a command of its parent run. */
@@ -701,6 +759,20 @@ export interface ChangeRunsRequest {
   cursor: string;
 }
 
+export interface MoveRunsRequest {
+  /** It must have run_ids, or workflow and pinned_version. */
+  filter:
+    | RunFilter
+    | undefined;
+  /** A code version that a connected worker has. */
+  to: string;
+  /** Checks the runs, and moves none. */
+  isDryRun: boolean;
+  /** 1 to 100, default 100. */
+  limit?: number | undefined;
+  cursor: string;
+}
+
 /** All given conditions must match. */
 export interface RunFilter {
   workflow: string;
@@ -722,7 +794,11 @@ export interface RunFilter {
     | boolean
     | undefined;
   /** Unfinished runs that are active, waiting, paused or stopping. */
-  activity?: string | undefined;
+  activity?:
+    | string
+    | undefined;
+  /** Unfinished runs that are pinned to this code version. */
+  pinnedVersion?: string | undefined;
 }
 
 export interface CountRunsRequest {
@@ -2616,6 +2692,7 @@ function createBaseListRunsRequest(): ListRunsRequest {
     finishedBefore: undefined,
     hasUnresolved: undefined,
     activity: undefined,
+    pinnedVersion: undefined,
   };
 }
 
@@ -2662,6 +2739,9 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     }
     if (message.activity !== undefined) {
       writer.uint32(114).string(message.activity);
+    }
+    if (message.pinnedVersion !== undefined) {
+      writer.uint32(122).string(message.pinnedVersion);
     }
     return writer;
   },
@@ -2791,6 +2871,14 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
             message.activity = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.pinnedVersion = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2822,6 +2910,7 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     message.finishedBefore = object.finishedBefore ?? undefined;
     message.hasUnresolved = object.hasUnresolved ?? undefined;
     message.activity = object.activity ?? undefined;
+    message.pinnedVersion = object.pinnedVersion ?? undefined;
     return message;
   },
 };
@@ -2921,6 +3010,8 @@ function createBaseRun(): Run {
     activity: undefined,
     uniqueKey: undefined,
     unreadCount: undefined,
+    pinnedVersion: undefined,
+    codeVersions: [],
   };
 }
 
@@ -3003,6 +3094,12 @@ export const Run: MessageFns<Run> = {
     }
     if (message.unreadCount !== undefined) {
       writer.uint32(208).int32(message.unreadCount);
+    }
+    if (message.pinnedVersion !== undefined) {
+      writer.uint32(218).string(message.pinnedVersion);
+    }
+    for (const v of message.codeVersions) {
+      writer.uint32(226).string(v!);
     }
     return writer;
   },
@@ -3228,6 +3325,22 @@ export const Run: MessageFns<Run> = {
             message.unreadCount = reader.int32();
             continue;
           }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.pinnedVersion = reader.string();
+            continue;
+          }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.codeVersions.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3275,6 +3388,8 @@ export const Run: MessageFns<Run> = {
     message.activity = object.activity ?? undefined;
     message.uniqueKey = object.uniqueKey ?? undefined;
     message.unreadCount = object.unreadCount ?? undefined;
+    message.pinnedVersion = object.pinnedVersion ?? undefined;
+    message.codeVersions = object.codeVersions?.map((e) => e) || [];
     return message;
   },
 };
@@ -5249,6 +5364,470 @@ export const DismissStepResponse: MessageFns<DismissStepResponse> = {
   },
 };
 
+function createBaseListUnresolvedRequest(): ListUnresolvedRequest {
+  return { filter: undefined, step: undefined, reason: undefined, limit: undefined, cursor: "" };
+}
+
+export const ListUnresolvedRequest: MessageFns<ListUnresolvedRequest> = {
+  encode(message: ListUnresolvedRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.filter !== undefined) {
+      RunFilter.encode(message.filter, writer.uint32(10).fork()).join();
+    }
+    if (message.step !== undefined) {
+      writer.uint32(18).string(message.step);
+    }
+    if (message.reason !== undefined) {
+      writer.uint32(26).string(message.reason);
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(32).int32(message.limit);
+    }
+    if (message.cursor !== "") {
+      writer.uint32(42).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListUnresolvedRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListUnresolvedRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.filter = RunFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.limit = reader.int32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListUnresolvedRequest>, I>>(base?: I): ListUnresolvedRequest {
+    return ListUnresolvedRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListUnresolvedRequest>, I>>(object: I): ListUnresolvedRequest {
+    const message = createBaseListUnresolvedRequest();
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? RunFilter.fromPartial(object.filter)
+      : undefined;
+    message.step = object.step ?? undefined;
+    message.reason = object.reason ?? undefined;
+    message.limit = object.limit ?? undefined;
+    message.cursor = object.cursor ?? "";
+    return message;
+  },
+};
+
+function createBaseUnresolvedPage(): UnresolvedPage {
+  return { items: [], nextCursor: "" };
+}
+
+export const UnresolvedPage: MessageFns<UnresolvedPage> = {
+  encode(message: UnresolvedPage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      ListedStep.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextCursor !== "") {
+      writer.uint32(18).string(message.nextCursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnresolvedPage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnresolvedPage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(ListedStep.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextCursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UnresolvedPage>, I>>(base?: I): UnresolvedPage {
+    return UnresolvedPage.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnresolvedPage>, I>>(object: I): UnresolvedPage {
+    const message = createBaseUnresolvedPage();
+    message.items = object.items?.map((e) => ListedStep.fromPartial(e)) || [];
+    message.nextCursor = object.nextCursor ?? "";
+    return message;
+  },
+};
+
+function createBaseListedStep(): ListedStep {
+  return { runId: "", workflow: "", step: "", reason: "", idempotencyKey: undefined };
+}
+
+export const ListedStep: MessageFns<ListedStep> = {
+  encode(message: ListedStep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.workflow !== "") {
+      writer.uint32(18).string(message.workflow);
+    }
+    if (message.step !== "") {
+      writer.uint32(26).string(message.step);
+    }
+    if (message.reason !== "") {
+      writer.uint32(34).string(message.reason);
+    }
+    if (message.idempotencyKey !== undefined) {
+      writer.uint32(42).string(message.idempotencyKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListedStep {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListedStep();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListedStep>, I>>(base?: I): ListedStep {
+    return ListedStep.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListedStep>, I>>(object: I): ListedStep {
+    const message = createBaseListedStep();
+    message.runId = object.runId ?? "";
+    message.workflow = object.workflow ?? "";
+    message.step = object.step ?? "";
+    message.reason = object.reason ?? "";
+    message.idempotencyKey = object.idempotencyKey ?? undefined;
+    return message;
+  },
+};
+
+function createBaseDismissStepsRequest(): DismissStepsRequest {
+  return { steps: [] };
+}
+
+export const DismissStepsRequest: MessageFns<DismissStepsRequest> = {
+  encode(message: DismissStepsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.steps) {
+      ListedStep.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DismissStepsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDismissStepsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.steps.push(ListedStep.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DismissStepsRequest>, I>>(base?: I): DismissStepsRequest {
+    return DismissStepsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DismissStepsRequest>, I>>(object: I): DismissStepsRequest {
+    const message = createBaseDismissStepsRequest();
+    message.steps = object.steps?.map((e) => ListedStep.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDismissals(): Dismissals {
+  return { items: [] };
+}
+
+export const Dismissals: MessageFns<Dismissals> = {
+  encode(message: Dismissals, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      Dismissal.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Dismissals {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDismissals();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(Dismissal.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Dismissals>, I>>(base?: I): Dismissals {
+    return Dismissals.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Dismissals>, I>>(object: I): Dismissals {
+    const message = createBaseDismissals();
+    message.items = object.items?.map((e) => Dismissal.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDismissal(): Dismissal {
+  return { runId: "", step: "", refusal: undefined };
+}
+
+export const Dismissal: MessageFns<Dismissal> = {
+  encode(message: Dismissal, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.step !== "") {
+      writer.uint32(18).string(message.step);
+    }
+    if (message.refusal !== undefined) {
+      writer.uint32(26).string(message.refusal);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Dismissal {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDismissal();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.refusal = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Dismissal>, I>>(base?: I): Dismissal {
+    return Dismissal.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Dismissal>, I>>(object: I): Dismissal {
+    const message = createBaseDismissal();
+    message.runId = object.runId ?? "";
+    message.step = object.step ?? "";
+    message.refusal = object.refusal ?? undefined;
+    return message;
+  },
+};
+
 function createBaseRestartRunRequest(): RestartRunRequest {
   return { runId: "", input: "" };
 }
@@ -6912,6 +7491,111 @@ export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
   },
 };
 
+function createBaseMoveRunsRequest(): MoveRunsRequest {
+  return { filter: undefined, to: "", isDryRun: false, limit: undefined, cursor: "" };
+}
+
+export const MoveRunsRequest: MessageFns<MoveRunsRequest> = {
+  encode(message: MoveRunsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.filter !== undefined) {
+      RunFilter.encode(message.filter, writer.uint32(10).fork()).join();
+    }
+    if (message.to !== "") {
+      writer.uint32(18).string(message.to);
+    }
+    if (message.isDryRun !== false) {
+      writer.uint32(24).bool(message.isDryRun);
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(32).int32(message.limit);
+    }
+    if (message.cursor !== "") {
+      writer.uint32(42).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MoveRunsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMoveRunsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.filter = RunFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.to = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isDryRun = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.limit = reader.int32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MoveRunsRequest>, I>>(base?: I): MoveRunsRequest {
+    return MoveRunsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MoveRunsRequest>, I>>(object: I): MoveRunsRequest {
+    const message = createBaseMoveRunsRequest();
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? RunFilter.fromPartial(object.filter)
+      : undefined;
+    message.to = object.to ?? "";
+    message.isDryRun = object.isDryRun ?? false;
+    message.limit = object.limit ?? undefined;
+    message.cursor = object.cursor ?? "";
+    return message;
+  },
+};
+
 function createBaseRunFilter(): RunFilter {
   return {
     workflow: "",
@@ -6927,6 +7611,7 @@ function createBaseRunFilter(): RunFilter {
     finishedBefore: undefined,
     hasUnresolved: undefined,
     activity: undefined,
+    pinnedVersion: undefined,
   };
 }
 
@@ -6970,6 +7655,9 @@ export const RunFilter: MessageFns<RunFilter> = {
     }
     if (message.activity !== undefined) {
       writer.uint32(106).string(message.activity);
+    }
+    if (message.pinnedVersion !== undefined) {
+      writer.uint32(114).string(message.pinnedVersion);
     }
     return writer;
   },
@@ -7091,6 +7779,14 @@ export const RunFilter: MessageFns<RunFilter> = {
             message.activity = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.pinnedVersion = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7121,6 +7817,7 @@ export const RunFilter: MessageFns<RunFilter> = {
     message.finishedBefore = object.finishedBefore ?? undefined;
     message.hasUnresolved = object.hasUnresolved ?? undefined;
     message.activity = object.activity ?? undefined;
+    message.pinnedVersion = object.pinnedVersion ?? undefined;
     return message;
   },
 };
@@ -8709,6 +9406,42 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
+    changePinned: {
+      name: "ChangePinned",
+      requestType: ChangeRunsRequest as typeof ChangeRunsRequest,
+      requestStream: false,
+      responseType: RunChanges as typeof RunChanges,
+      responseStream: false,
+      options: {},
+    },
+    /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
+    moveMany: {
+      name: "MoveMany",
+      requestType: MoveRunsRequest as typeof MoveRunsRequest,
+      requestStream: false,
+      responseType: RunChanges as typeof RunChanges,
+      responseStream: false,
+      options: {},
+    },
+    /** The unresolved steps of up to 20 runs that match a filter, newest first. */
+    listUnresolved: {
+      name: "ListUnresolved",
+      requestType: ListUnresolvedRequest as typeof ListUnresolvedRequest,
+      requestStream: false,
+      responseType: UnresolvedPage as typeof UnresolvedPage,
+      responseStream: false,
+      options: {},
+    },
+    /** Dismisses 1 to 100 steps, each if it is still as ListUnresolved returned it. */
+    dismissMany: {
+      name: "DismissMany",
+      requestType: DismissStepsRequest as typeof DismissStepsRequest,
+      requestStream: false,
+      responseType: Dismissals as typeof Dismissals,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -9029,6 +9762,47 @@ export const RunServiceService = {
     responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
     responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
   },
+  /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
+  changePinned: {
+    path: "/baton.v1.RunService/ChangePinned" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeRunsRequest): Buffer => Buffer.from(ChangeRunsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeRunsRequest => ChangeRunsRequest.decode(value),
+    responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
+  },
+  /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
+  moveMany: {
+    path: "/baton.v1.RunService/MoveMany" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: MoveRunsRequest): Buffer => Buffer.from(MoveRunsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): MoveRunsRequest => MoveRunsRequest.decode(value),
+    responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
+  },
+  /** The unresolved steps of up to 20 runs that match a filter, newest first. */
+  listUnresolved: {
+    path: "/baton.v1.RunService/ListUnresolved" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListUnresolvedRequest): Buffer =>
+      Buffer.from(ListUnresolvedRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListUnresolvedRequest => ListUnresolvedRequest.decode(value),
+    responseSerialize: (value: UnresolvedPage): Buffer => Buffer.from(UnresolvedPage.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UnresolvedPage => UnresolvedPage.decode(value),
+  },
+  /** Dismisses 1 to 100 steps, each if it is still as ListUnresolved returned it. */
+  dismissMany: {
+    path: "/baton.v1.RunService/DismissMany" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DismissStepsRequest): Buffer => Buffer.from(DismissStepsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DismissStepsRequest => DismissStepsRequest.decode(value),
+    responseSerialize: (value: Dismissals): Buffer => Buffer.from(Dismissals.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Dismissals => Dismissals.decode(value),
+  },
 } as const;
 
 export interface RunServiceServer extends UntypedServiceImplementation {
@@ -9093,6 +9867,14 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   listRecords: handleUnaryCall<ListStepRecordsRequest, ListStepRecordsResponse>;
   /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
   changeMany: handleUnaryCall<ChangeRunsRequest, RunChanges>;
+  /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
+  changePinned: handleUnaryCall<ChangeRunsRequest, RunChanges>;
+  /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
+  moveMany: handleUnaryCall<MoveRunsRequest, RunChanges>;
+  /** The unresolved steps of up to 20 runs that match a filter, newest first. */
+  listUnresolved: handleUnaryCall<ListUnresolvedRequest, UnresolvedPage>;
+  /** Dismisses 1 to 100 steps, each if it is still as ListUnresolved returned it. */
+  dismissMany: handleUnaryCall<DismissStepsRequest, Dismissals>;
 }
 
 export interface RunServiceClient extends Client {
@@ -9574,6 +10356,70 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
+  changePinned(
+    request: ChangeRunsRequest,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  changePinned(
+    request: ChangeRunsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  changePinned(
+    request: ChangeRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
+  moveMany(
+    request: MoveRunsRequest,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  moveMany(
+    request: MoveRunsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  moveMany(
+    request: MoveRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  /** The unresolved steps of up to 20 runs that match a filter, newest first. */
+  listUnresolved(
+    request: ListUnresolvedRequest,
+    callback: (error: ServiceError | null, response: UnresolvedPage) => void,
+  ): ClientUnaryCall;
+  listUnresolved(
+    request: ListUnresolvedRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UnresolvedPage) => void,
+  ): ClientUnaryCall;
+  listUnresolved(
+    request: ListUnresolvedRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UnresolvedPage) => void,
+  ): ClientUnaryCall;
+  /** Dismisses 1 to 100 steps, each if it is still as ListUnresolved returned it. */
+  dismissMany(
+    request: DismissStepsRequest,
+    callback: (error: ServiceError | null, response: Dismissals) => void,
+  ): ClientUnaryCall;
+  dismissMany(
+    request: DismissStepsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Dismissals) => void,
+  ): ClientUnaryCall;
+  dismissMany(
+    request: DismissStepsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Dismissals) => void,
   ): ClientUnaryCall;
 }
 

@@ -52,6 +52,7 @@ export function helloFromMessage(hello: Hello): WorkerHello {
     slots: hello.slots,
     prefetch: hello.prefetch,
     labels: hello.labels,
+    codeVersions: hello.codeVersions,
     host: hello.host,
     pid: hello.pid,
     sdk: hello.sdk,

@@ -112,6 +112,7 @@ const COLUMNS: readonly Column<WorkerView>[] = [
   },
   { head: "QUEUES", cell: ({ queues }) => queues.join(", "), isElastic: true },
   { head: "TASKS", cell: ({ tasks }) => tasks.join(", "), isElastic: true },
+  { head: "CODE", cell: ({ codeVersions }) => codeVersionsText(codeVersions), isElastic: true },
   { head: "LABELS", cell: ({ labels }) => pairsText(labels), isElastic: true },
   { head: "PID", cell: ({ pid }) => String(pid), align: "right" },
   { head: "HOST", cell: ({ host }) => host },
@@ -130,6 +131,12 @@ const STYLE_OF_STATE: Readonly<Record<WorkerView["state"], Style>> = {
   detached: "red",
   gone: "dim",
 };
+
+/** A declared version is the same for all functions of a worker. */
+function codeVersionsText(versions: WorkerView["codeVersions"]): string {
+  const distinct = new Set(Object.values(versions));
+  return distinct.size > 1 ? pairsText(versions) : [...distinct].join("");
+}
 
 function pairsText(labels: Readonly<Record<string, string>>): string {
   return Object.entries(labels)

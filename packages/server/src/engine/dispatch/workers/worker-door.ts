@@ -12,7 +12,8 @@ import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
-import { surplusWorkers } from "../../domain/surplus-workers.ts";
+import { surplusWorkers } from "../../domain/workers/surplus-workers.ts";
+import { withCodeVersions } from "../../domain/workers/code-versions.ts";
 import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
 import {
   checkHello,
@@ -164,7 +165,7 @@ export class WorkerDoor {
       );
     }
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
-    const { [VALUES_LABEL]: _claimed, ...own } = hello.labels;
+    const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
     const labels = hello.knowsValues === true ? { ...own, [VALUES_LABEL]: "true" } : own;
     const { serverId } = this.#options;
     const bookedAt = serverId();

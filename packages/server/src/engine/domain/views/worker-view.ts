@@ -29,6 +29,9 @@ export const Worker = resource(
     tasks: Type.Array(Type.String()),
     queues: Type.Array(Type.String()),
     labels: Type.Record(Type.String(), Type.String()),
+    codeVersions: Type.Record(Type.String(), Type.String(), {
+      description: "Of its functions, by workflow.",
+    }),
     connectedAt: instant(),
     seenAt: instant(),
   },

@@ -8,6 +8,7 @@ import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } fro
 import type { FunctionDraft } from "./function-draft.ts";
 import { waitsOf, type Activation } from "./function-state.ts";
 import { FAILURE, TOO_LARGE } from "./history.ts";
+import { moveChecked } from "./pins.ts";
 
 /** A worker that connects checks at once. These find a fitting one after a rollout in which others were still connected. */
 const PROBE_MS = { min: 1_000, max: 600_000 };
@@ -19,12 +20,10 @@ const BLOCKED = {
     "A step blocked the event loop for longer than its worker's lease. Move that work into a task with the option isolate, and run it with ctx.call.",
 };
 
-export function activationEnded(
-  run: FunctionDraft,
-  job: Activation,
-  { state, attempt, result, error }: Ended,
-): void {
+export function activationEnded(run: FunctionDraft, job: Activation, ended: Ended): void {
+  const { state, attempt, result, error } = ended;
   run.own.job = undefined;
+  if (run.own.move?.jobId === job.id) return moveChecked(run, run.own.move, ended);
   if (job.isStopping !== true && state === "cancelled")
     cancel(run, { kind: "cancelled", reason: "The job of its function was cancelled." });
   else if (job.isStopping !== true && job.isProbe === true)

@@ -57,6 +57,29 @@ export interface FunctionState {
   probe?: { readonly dueMs: number; readonly intervalMs: number } | undefined;
   /** How long the function may await something that is no step before it is suspended. */
   lingerMs?: number | undefined;
+  pin?: Pin | undefined;
+  /** The next records pin the run. `checkpointAppend` looks for this name in the text of the state. */
+  awaitsPin?: true | undefined;
+  /** The latest one. */
+  move?: Move | undefined;
+}
+
+/** Where the jobs of a pinned run go. It has a queue because a later deployment can give the task another one. */
+export interface Pin {
+  readonly version: string;
+  readonly queue: string;
+}
+
+/** A request to pin a run to another version, if that fits its history. */
+export interface Move {
+  readonly id: string;
+  readonly to: Pin;
+  readonly by: string;
+  readonly isDryRun: boolean;
+  /** The job that checks it. */
+  jobId?: string | undefined;
+  /** Absent: it is under way. */
+  end?: { readonly refusal?: string | undefined } | undefined;
 }
 
 interface Outcome {

@@ -58,6 +58,8 @@ export interface Decider extends StepReader {
 
 /** What views, guards and approvals ask about the steps of a run. */
 export interface StepReader {
+  /** Where workers run the code of a run: its steps and its code versions, from one read of its history. */
+  readonly stepsWithVersions?: (db: Db, run: StoredRun) => Promise<VersionedSteps>;
   steps(db: Db, run: StoredRun): Promise<readonly StepView[]>;
   /** @param index of the step among `steps` */
   stepDetails(db: Db, row: RunFullRow, step: StepView, index: number): Promise<OwnDetails>;
@@ -124,3 +126,8 @@ export function requireStep(number: number | undefined, name: string): number {
 
 /** What each run gets when the budget of its batch is used up, so that small runs never wait for large ones. */
 export const RUN_BUDGET_MIN = { characters: 256 * 1024, changes: 100, ms: 10 };
+
+export interface VersionedSteps {
+  readonly steps: readonly StepView[];
+  readonly codeVersions: readonly string[];
+}

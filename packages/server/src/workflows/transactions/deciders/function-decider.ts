@@ -20,6 +20,7 @@ import { FunctionDraft, type FunctionFacts } from "../../domain/functions/functi
 import { WAITS_MAX } from "../../domain/functions/function-state.ts";
 import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
 import { account } from "../../domain/functions/ledger.ts";
+import { routeJob, startCheck, updatePin } from "../../domain/functions/pins.ts";
 import { turnsCame } from "../../domain/functions/waits.ts";
 import { breakOff, copyState, readState } from "../../domain/run-state.ts";
 import {
@@ -49,6 +50,7 @@ import type { Children, RunParts } from "../run-parts.ts";
 import { leaveLines } from "../step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
+import { pinToWorker, writePin } from "./pin-runs.ts";
 
 export const FUNCTION_DECIDER: Decider = {
   ...FUNCTION_STEPS,
@@ -79,21 +81,25 @@ export const FUNCTION_DECIDER: Decider = {
     for (const happening of happenings) {
       if (run.state.mailbox?.count && happening.kind === "checkpointed")
         await offerMessages(tx, row, run, happening.records);
+      if (run.own.awaitsPin && happening.kind === "checkpointed" && happening.records.length > 0)
+        await pinToWorker(tx, parts, row, run);
       takeHappening(run, happening);
     }
     if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
     if (run.own.hasLimits === true && happenings.some(({ kind }) => kind === "woken"))
       turnsCame(run, await claimTakeDue(tx, row.id, row.now_ms));
-    if (isDue(run)) {
-      const input = run.anew?.input;
-      activate(
-        run,
-        input ?? (await runInput(tx, row)),
-        row.generation + (input === undefined ? 0 : 1),
-      );
+    const mustRun = isDue(run);
+    const mustCheck = updatePin(run);
+    if (mustRun || mustCheck) {
+      const input = run.anew?.input ?? (await runInput(tx, row));
+      const generation = row.generation + (run.anew?.input === undefined ? 0 : 1);
+      if (mustCheck) startCheck(run, () => activate(run, input, generation));
+      else activate(run, input, generation);
+      routeJob(run, row.workflow);
     }
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
+    await writePin(tx, row, run);
     let effects = run.state.mailbox && (await settleMessages(tx, parts, row, run));
     for (const [id, request] of run.outgoing) {
       await outgoingInsert(tx.unawaited(), row, id, request);

@@ -1,5 +1,6 @@
 /** The steps of a durable function. They have no numbers, and only its history knows them. */
 import { RUN_HISTORY_MAX } from "../../../base/limits.ts";
+import type { Db } from "../../../db/db.ts";
 import {
   CLEAN_UP_STEP,
   FUNCTION_NAME,
@@ -12,7 +13,13 @@ import { readState } from "../../domain/run-state.ts";
 import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
 import { recordList, recordsOfStep } from "../../store/function-record.ts";
 import { runStepJobs, runStepProgress, toSummary } from "../../store/run-read.ts";
-import { requireStep, SHOWN_ATTEMPTS_MAX, type StepReader } from "./decider.ts";
+import {
+  requireStep,
+  SHOWN_ATTEMPTS_MAX,
+  type StepReader,
+  type StoredRun,
+  type VersionedSteps,
+} from "./decider.ts";
 
 /** Of a step. */
 const SHOWN_OUTPUT_BYTES_MAX = 2_048;
@@ -20,16 +27,8 @@ const SHOWN_OUTPUT_BYTES_MAX = 2_048;
 const RECORDS_MAX = 3 * SHOWN_ATTEMPTS_MAX;
 
 export const FUNCTION_STEPS: StepReader = {
-  async steps(db, { row, program }) {
-    const [whole] = viewSteps(program, readState(row.state, program), NO_HISTORY);
-    const [records, jobs, progress] = await Promise.all([
-      recordList(db, row.id, 0, SHOWN_OUTPUT_BYTES_MAX),
-      runStepJobs(db, row.id, RUN_HISTORY_MAX),
-      row.has_streams === true ? runStepProgress(db, row) : undefined,
-    ]);
-    const steps = viewFunction(toSummary(row), whole?.task, row.state.function, { records, jobs });
-    return progress ? steps.map((step) => ({ ...step, progress: progress.get(step.name) })) : steps;
-  },
+  steps: async (db, run) => (await readHistory(db, run)).steps,
+  stepsWithVersions: readHistory,
 
   async stepDetails(db, row, { name, kind, state }) {
     const records = await recordsOfStep(db, row.id, name, RECORDS_MAX);
@@ -97,3 +96,17 @@ export const FUNCTION_STEPS: StepReader = {
     };
   },
 };
+
+async function readHistory(db: Db, { row, program }: StoredRun): Promise<VersionedSteps> {
+  const [whole] = viewSteps(program, readState(row.state, program), NO_HISTORY);
+  const [records, jobs, progress] = await Promise.all([
+    recordList(db, row.id, 0, SHOWN_OUTPUT_BYTES_MAX),
+    runStepJobs(db, row.id, RUN_HISTORY_MAX),
+    row.has_streams === true ? runStepProgress(db, row) : undefined,
+  ]);
+  const steps = viewFunction(toSummary(row), whole?.task, row.state.function, { records, jobs });
+  return {
+    steps: progress ? steps.map((step) => ({ ...step, progress: progress.get(step.name) })) : steps,
+    codeVersions: [...new Set(records.flatMap(({ codeVersion }) => codeVersion ?? []))],
+  };
+}

@@ -1,0 +1,90 @@
+/**
+ * Keeps the run of a function on one code version, and moves it to another.
+ *
+ * A move is checked by a probe on a worker of the target version. The probe is the run's only job, and the pin changes in the
+ * transaction that ends it. So the old version cannot add records between the check and the move.
+ */
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { withCodeVersions } from "../../../engine/domain/workers/code-versions.ts";
+import type { JobTarget } from "../../../engine/domain/job-target.ts";
+import type { Ended } from "../decision.ts";
+import type { FunctionDraft } from "./function-draft.ts";
+import type { Move } from "./function-state.ts";
+
+/** The run waits for the check, so it must not wait for ever. Below the default timeout of a client's call. */
+export const CHECK_MS_MAX = 20_000;
+const CHECK_OPTIONS = { maxAttempts: 1, deadlineMs: CHECK_MS_MAX, cancelGraceMs: 1_000 };
+
+/** Follows the happenings of a decision. @returns whether the check of a move must start */
+export function updatePin(run: FunctionDraft): boolean {
+  const { own, state, program } = run;
+  if (run.anew !== undefined) own.pin = undefined;
+  own.awaitsPin = (program.isPinned === true && own.pin === undefined) || undefined;
+  const { move, job } = own;
+  if (move === undefined || move.end !== undefined) return false;
+  const isInterrupted = move.jobId !== undefined && move.jobId !== job?.id;
+  if (isInterrupted || own.pin === undefined || (state.isClosed ?? state.isForced) === true) {
+    move.end = { refusal: "The run was stopped or restarted during the check." };
+    return false;
+  }
+  // A job that waits for the old version gives way. Another one follows the check.
+  if (job !== undefined && move.jobId === undefined && job.isStopping !== true) {
+    job.isStopping = true;
+    run.stopped.push(job.step);
+  }
+  return job === undefined;
+}
+
+/** Starts the check of a move as a probe, which leaves what the function has seen, and its timeout, as they are. */
+export function startCheck(run: FunctionDraft, activate: () => void): void {
+  const { own, state, timers } = run;
+  const [{ jobId, seenRevision, move }, { timeoutAtMs }, timerCount] = [own, state, timers.length];
+  run.isProbing = true;
+  activate();
+  if (move !== undefined) move.jobId = own.jobId;
+  Object.assign(own, { jobId, seenRevision });
+  Object.assign(state, { timeoutAtMs });
+  timers.length = timerCount;
+}
+
+/** Sends the function's job of this decision, if it has one, to the workers of its version. */
+export function routeJob({ own, jobs }: FunctionDraft, workflow: string): void {
+  const { job, move } = own;
+  const isCheck = move !== undefined && move.jobId === job?.id;
+  const pin = isCheck ? move.to : own.pin;
+  const index = pin === undefined ? -1 : jobs.findIndex(({ id }) => id === job?.id);
+  const started = jobs[index];
+  if (pin === undefined || started === undefined) return;
+  const spec: JobTarget = {
+    ...started.job,
+    ...(isCheck && CHECK_OPTIONS),
+    queue: pin.queue,
+    requires: withCodeVersions(started.job.requires, { [workflow]: pin.version }),
+  };
+  jobs[index] = { ...started, job: spec };
+}
+
+/** Takes the end of the job that has checked a move. */
+export function moveChecked(run: FunctionDraft, move: Move, ended: Ended): void {
+  const refusal = refusalOf(move, ended);
+  move.end = { refusal: refusal && storableText(cutText(refusal, REASON_CHARACTERS_MAX)) };
+  const isMoved = refusal === undefined && !move.isDryRun;
+  if (isMoved) run.own.pin = move.to;
+  if (!run.facts.isMismatched) return;
+  if (isMoved) run.isResumed = true;
+  // Its own probe may have given way.
+  else run.isProbing = true;
+}
+
+function refusalOf({ to }: Move, { state, result, error }: Ended): string | undefined {
+  const version = JSON.stringify(to.version);
+  if (state === "cancelled") return "The check was cancelled. Repeat the move.";
+  const answer = readJson(result ?? "null");
+  const { kind, value } = isJsonObject(answer) ? answer : {};
+  if (kind === "fits") return undefined;
+  if (kind === "mismatch" && typeof value === "string")
+    return `The code version ${version} does not fit. ${value}`;
+  return `No worker of the code version ${version} has completed the check: ${error?.code ?? "invalid_result"}.`;
+}

@@ -1,0 +1,104 @@
+/** Moves pinned runs to another code version. */
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { operation } from "../../base/operation.ts";
+import { checkLimit, refuse, type PageOptions } from "../../base/pages.ts";
+import { withRetry } from "../../db/retry.ts";
+import { checkCodeVersion } from "../../engine/domain/workers/code-versions.ts";
+import { CHECK_MS_MAX } from "../domain/functions/pins.ts";
+import { checkNoneEmpty, type RunChangesView, type RunFilter } from "../domain/run-filter.ts";
+import { runMoves } from "../store/run-pin.ts";
+import { beginMove, type MoveRequest } from "../transactions/move-runs.ts";
+import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
+import { CHANGED_MAX, listRuns, refusalText } from "./run-lists.ts";
+
+export interface RunMoveOptions extends PageOptions {
+  readonly filter: RunFilter;
+  readonly to: string;
+  /** Checks the runs, and moves none. */
+  readonly isDryRun?: boolean | undefined;
+}
+
+/** How long a move waits for the end of a job that runs the function. */
+const BUSY_MS_MAX = 3_000;
+const CALL_MS_MAX = BUSY_MS_MAX + CHECK_MS_MAX + 3_000;
+const POLL_MS = { min: 10, max: 250 };
+
+const BUSY =
+  "A worker is running the function. Repeat the move; if the run is always busy, pause it first.";
+const UNKNOWN = "The result of the check is not known. Repeat the move.";
+
+export const RUN_MOVES = {
+  /** Checks and moves one page of the runs that match, newest first. A run that stays does not stop the others. */
+  runMoveMany: operation({
+    ...CHANGES_RUN,
+    // The reason for which a run stays is written by its worker, as that of a pause is.
+    alsoNeeds: () => ["runs:read"],
+    object: ({ filter, to, isDryRun }) =>
+      `to ${to}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
+    run: async (context: WorkflowContext, options: RunMoveOptions): Promise<RunChangesView> => {
+      const { filter, to, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
+      checkLimit(limit, CHANGED_MAX);
+      refuse(checkCodeVersion("to", to) ?? checkNoneEmpty(filter, "filter."));
+      const { workflow: name, pinnedVersion: from, runIds } = filter;
+      if (runIds === undefined && (name === undefined || from === undefined))
+        refuse({
+          field: "filter",
+          message: "filter must have runIds, or workflow and pinnedVersion",
+        });
+      const { items: runs, nextCursor } = await listRuns(context, { filter, limit, cursor });
+      const ids = runs.map(({ id }) => id);
+      const refusals = await moveAll(context, ids, { from, to, isDryRun, by: context.caller.name });
+      const items = runs.map(({ id: runId, workflow, correlationId }) => ({
+        runId,
+        workflow,
+        correlationId,
+        refusal: refusals.get(runId),
+      }));
+      return { items, nextCursor };
+    },
+  }),
+};
+
+/** Begins the moves, and waits for their checks, which any server can end. @returns by run, why it stays */
+async function moveAll(
+  { db, runs: parts, namespaceId, announce }: WorkflowContext,
+  runIds: readonly string[],
+  request: Omit<MoveRequest, "id">,
+): Promise<ReadonlyMap<string, string | undefined>> {
+  const refusals = new Map<string, string | undefined>(runIds.map((runId) => [runId, BUSY]));
+  const waiting = new Set(runIds);
+  /** The runs that are being checked, by the ids of their moves. */
+  const checked = new Map<string, string>();
+  const begin = async (runId: string): Promise<void> => {
+    const id = randomUUID();
+    const run = { db, parts, namespaceId, runId };
+    const begun = await withRetry(db, () => beginMove(run, { ...request, id })).catch(refusalText);
+    if (typeof begun !== "string" && begun.kind === "busy") return;
+    waiting.delete(runId);
+    if (typeof begun === "string") refusals.set(runId, begun);
+    else if (begun.kind === "already there") refusals.delete(runId);
+    else {
+      if (begun.effects !== undefined) announce(begun.effects);
+      refusals.set(runId, UNKNOWN);
+      checked.set(id, runId);
+    }
+  };
+  const startMs = performance.now();
+  for (let pollMs = POLL_MS.min; ; pollMs = Math.min(POLL_MS.max, 2 * pollMs)) {
+    for (const runId of waiting) await begin(runId);
+    const moves = await withRetry(db, () => runMoves(db, [...checked.values()]));
+    const byId = new Map(moves.map((move) => [move.id, move]));
+    for (const [id, runId] of checked) {
+      const move = byId.get(id);
+      if (move?.end !== undefined) refusals.set(runId, move.end.refusal);
+      // Without its move, a later one has replaced it.
+      if (move === undefined || move.end !== undefined) checked.delete(id);
+    }
+    const tookMs = performance.now() - startMs;
+    if (tookMs > BUSY_MS_MAX) waiting.clear();
+    if (waiting.size + checked.size === 0 || tookMs > CALL_MS_MAX) return refusals;
+    await sleep(pollMs);
+  }
+}

@@ -1,0 +1,55 @@
+/** Pins the locked run of a function to the code version of the worker that sends its first records. */
+import type { Transaction } from "../../../db/transaction.ts";
+import {
+  splitCodeVersions,
+  withCodeVersions,
+} from "../../../engine/domain/workers/code-versions.ts";
+import { wantsText } from "../../../engine/domain/wants.ts";
+import { jobLaneSet } from "../../../engine/store/jobs/job-move.ts";
+import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
+import { FUNCTION_STEP } from "../../domain/functions/function-state.ts";
+import { warn } from "../../domain/repairs/unresolved.ts";
+import { runCommandInsert } from "../../store/run-command.ts";
+import { jobLeased, runPinSet } from "../../store/run-pin.ts";
+import type { RunRow } from "../../store/run.ts";
+import type { RunParts } from "../run-parts.ts";
+
+/** For a checkpoint with records, whose job is locked. That job changes its lane too: its next attempt must have the same version. */
+export async function pinToWorker(
+  tx: Transaction,
+  parts: RunParts,
+  row: RunRow,
+  { own, state, program }: FunctionDraft,
+): Promise<void> {
+  const jobId = own.job?.id;
+  const job = jobId === undefined ? undefined : await jobLeased(tx, jobId);
+  const { action } = program.steps[FUNCTION_STEP] ?? {};
+  if (jobId === undefined || job === undefined || action?.kind !== "job") return;
+  const { attempt, queue, task, is_limited: isLimited, labels } = job;
+  const version = new Map(Object.entries(splitCodeVersions(labels).codeVersions)).get(row.workflow);
+  if (version === undefined)
+    return warn(
+      state,
+      "A worker without a code version has run the function, and could not pin the run. Upgrade its SDK.",
+    );
+  own.pin = { version, queue };
+  const requires = withCodeVersions(action.job.requires, { [row.workflow]: version });
+  const wants = wantsText({ ...action.job, requires }, parts.knownTask(row.namespace_id, task));
+  const lane = await parts.ensureLane(row.namespace_id, queue, task, isLimited, wants);
+  await jobLaneSet(tx.unawaited(), { jobId, attempt }, lane.id);
+}
+
+/** Writes what follows from a decision about the pin. */
+export async function writePin(
+  tx: Transaction,
+  row: RunRow,
+  { own: { pin, move }, end }: FunctionDraft,
+): Promise<void> {
+  const before = row.state.function?.pin;
+  if (before !== undefined && pin !== undefined && pin.version !== before.version) {
+    const reason = `from ${before.version} to ${pin.version}`;
+    await runCommandInsert(tx, [row.id], { kind: "moved", by: move?.by, reason });
+  }
+  if (end === undefined && pin?.version !== (row.pinned_version ?? undefined))
+    await runPinSet(tx.unawaited(), row.id, pin?.version);
+}

@@ -1,0 +1,55 @@
+/** Begins the move of a pinned run to another code version. domain/functions/pins.ts carries it out. */
+import { AppError } from "../../base/errors.ts";
+import { LIVE_STATES } from "../../engine/domain/job.ts";
+import { missingVersionText } from "../../engine/domain/workers/code-versions.ts";
+import { codeVersionQueues } from "../../engine/store/code-version.ts";
+import { jobLockMany } from "../../engine/store/jobs/job-change.ts";
+import type { Effects } from "../../engine/transactions/effects.ts";
+import { advanceRuns } from "./advance-runs.ts";
+import { lockLive, type ChangedRun } from "./change-runs.ts";
+
+export interface MoveRequest {
+  /** A repeat with it begins nothing. */
+  readonly id: string;
+  /** Absent: any version. */
+  readonly from: string | undefined;
+  readonly to: string;
+  readonly by: string;
+  readonly isDryRun: boolean;
+}
+
+export type BegunMove =
+  | { readonly kind: "begun"; readonly effects: Effects | undefined }
+  /** A worker runs the function, or checks another move. */
+  | { readonly kind: "busy" }
+  | { readonly kind: "already there" };
+
+/** @throws AppError run_not_found, run_finished, change_refused */
+export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunMove> {
+  const { db, parts, namespaceId, runId } = run;
+  const { id, from, to, by, isDryRun } = request;
+  const refusal = (message: string): AppError => new AppError("change_refused", message, { runId });
+  return db.transaction(async (tx): Promise<BegunMove> => {
+    const row = await lockLive(tx, run);
+    const own = row.state.function;
+    if (own?.move?.id === id) return { kind: "begun", effects: undefined };
+    if (own?.pin === undefined) throw refusal("The run is not pinned to a code version.");
+    const { pin, job } = own;
+    if (pin.version === to) return { kind: "already there" };
+    if (pin.version !== (from ?? pin.version))
+      throw refusal(`The run is now pinned to ${JSON.stringify(pin.version)}.`);
+    const queues = await codeVersionQueues(tx, namespaceId, row.workflow, to);
+    const usual = [pin.queue, parts.knownTask(namespaceId, `function:${row.workflow}`)?.queue];
+    const queue = usual.find((one) => one !== undefined && queues.includes(one)) ?? queues[0];
+    if (queue === undefined) throw refusal(`${missingVersionText(to)} of ${row.workflow}.`);
+    if (job !== undefined) {
+      // The lock keeps a waiting job from being leased before it gives way.
+      const [locked] = await jobLockMany(tx, [job.id], LIVE_STATES);
+      if (locked?.state === "running" || own.move?.jobId === job.id) return { kind: "busy" };
+    }
+    const move = { id, to: { version: to, queue }, by, isDryRun };
+    const asked = { ...row, state: { ...row.state, function: { ...own, move } } };
+    const effects = await advanceRuns(tx, parts, [asked], () => [{ kind: "woken" }]);
+    return { kind: "begun", effects };
+  });
+}
