@@ -28,6 +28,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "packages/dashboard/test/manage.slow.test.ts": 85,
   "test/troubled-workers.slow.test.ts": 85,
   "packages/server/src/cli/commands/worker.slow.test.ts": 80,
+  "packages/server/test/functions/code-versions.slow.test.ts": 60,
   "test/conformance/bank.slow.test.ts": 75,
   "packages/server/test/values/s3.slow.test.ts": 75,
   "packages/server/test/access/leaks.slow.test.ts": 75,

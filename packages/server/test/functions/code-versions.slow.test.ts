@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it, type TestContext } from "node:test";
 
-import { workflow, type FunctionSettings, type WorkflowContext } from "@baton/sdk";
+import { task, workflow, type FunctionSettings, type WorkflowContext } from "@baton/sdk";
 
 import { LANES_MAX } from "../../src/base/limits.ts";
 import { openDatabase } from "../../src/db/db.ts";
@@ -199,6 +199,37 @@ describe("pinned runs in operation", () => {
     await deploy("1");
     assert.equal((await baton.client.runs.wait(id)).error?.code, "run_timed_out");
     assert.deepEqual(undone, ["2", "1"]);
+  });
+
+  it("call tasks and children of any version, and keep theirs after a limited first step", async () => {
+    const child = aFunction((ctx, version) => ctx.step("own", () => version));
+    await Promise.all([
+      child.deploy("7"),
+      baton.worker({ tasks: [task({ name: "any", run: () => "task" })] }),
+    ]);
+    const { deploy, suspended } = aFunction(async (ctx, version) => {
+      await ctx.step("limited", () => 0, { limit: { count: 1 } });
+      await ctx.waitFor("go");
+      return [await ctx.call("a", "any"), await ctx.call("b", { workflow: child.name }), version];
+    });
+    await deploy("1");
+    const id = await suspended();
+    await deploy("2");
+
+    await go(id);
+
+    assert.deepEqual((await baton.client.runs.wait(id)).output, ["task", "7", "1"]);
+  });
+
+  it("refuse conditions that would match more than was meant", async () => {
+    const { runs } = baton.client;
+    const filters: object[] = [{ reason: "doubt" }, { reason: "" }, { step: "" }, { setp: "a" }];
+    for (const filter of filters)
+      await assert.rejects(Array.fromAsync(runs.unresolved(filter)), { code: "invalid_argument" });
+    for (const pinnedVersion of ["", "\0"])
+      await assert.rejects(runs.changeMany("cancel", { pinnedVersion }), {
+        code: "invalid_argument",
+      });
   });
 
   it("resume when a move cures their mismatch", async () => {
