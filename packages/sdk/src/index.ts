@@ -241,6 +241,10 @@ export type {
   RunChange,
   RunCounts,
   RunHistory,
+  Dismissal,
+  ListedStep,
+  UnresolvedFilter,
+  MoveOptions,
   RunTriage,
   WaitingApproval,
 } from "./workflows/run-triage.ts";

@@ -21,7 +21,7 @@ export interface DurableSettings
   extends
     Pick<
       WorkflowDefinition,
-      "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure"
+      "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure" | "pin"
     >,
     OptionsAt<"function"> {
   /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
@@ -73,6 +73,7 @@ const DEFINITION_FIELDS = {
   limit: true,
   notify: true,
   onFailure: true,
+  pin: true,
 } as const;
 const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...{ name: true, input: true, run: true },

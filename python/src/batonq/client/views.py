@@ -114,6 +114,8 @@ class Run(NamedTuple):
     steps: list[RunStep]
     unresolved: list[Unresolved]
     warnings: list[str]
+    pinned_version: str | None = None
+    code_versions: list[str] = []  # noqa: RUF012
 
 
 class LogLine(NamedTuple):
