@@ -8,6 +8,7 @@ import { runTool } from "./run-tool.ts";
 
 const TEMPLATES = "proto/buf.gen*.yaml";
 const GENERATED = "{packages/*/src,packages/*/src/compat,python/src/batonq}/gen";
+const PUBLIC_CODECS = "packages/sdk/src/gen/baton/v1/*.ts";
 /** Generated files, and the scripts that print them. */
 const PRINTED = {
   "packages/dashboard/src/gen/api.ts": "scripts/gates/api-types.ts",
@@ -51,6 +52,7 @@ async function withFresh<Result>(
       ...globSync(TEMPLATES, { cwd: root }).map((file) => generate(root, file, fresh)),
       ...Object.entries(PRINTED).map(([file, script]) => print(root, script, join(fresh, file))),
     ]);
+    await Promise.all(globSync(join(fresh, PUBLIC_CODECS)).map(allowAbsentLists));
     return await work(fresh);
   } finally {
     await rm(fresh, { recursive: true });
@@ -67,6 +69,14 @@ async function generate(root: string, template: string, fresh: string): Promise<
     { directory: join(root, folder) },
   );
   if (!isOk) throw new Error(`buf generate failed for ${template}:\n${output}`);
+}
+
+/** Programs that were written before a message had a list or a map encode it without. */
+async function allowAbsentLists(file: string): Promise<void> {
+  const lists = /(for \(const v of message\.\w+)\)/g;
+  const maps = /(Object\.entries\(message\.\w+)\)/g;
+  const code = readFileSync(file, "utf8");
+  await writeFile(file, code.replace(lists, "$1 ?? [])").replace(maps, "$1 ?? {})"));
 }
 
 async function print(root: string, script: string, file: string): Promise<void> {

@@ -269,3 +269,32 @@
     - attempted: mail succeeded
     - expect: [commit mail succeeded, resolve mail]
     - expect: [end returned unread signal:a]
+
+- name: code that does not ask for a patch of its run pauses
+  history: ["(patch)_early succeeded", a succeeded]
+  script:
+    - expect: [start]
+    - create: a
+    - expect: [resolve a]
+    - create: b
+    - expect: [pause]
+
+- name: unless it declares that the new path is the only one
+  history: ["(patch)_early succeeded", a succeeded]
+  removed: ["(patch) early"]
+  script:
+    - expect: [start]
+    - create: a
+    - expect: [resolve a]
+    - create: b
+    - expect: [run b, wait]
+
+- name: the step after a removed one is refused if a stop has refused it before
+  history: [gone running, (stop) stop succeeded, gone succeeded, unlock succeeded after=3]
+  removed: [gone]
+  script:
+    - expect: [start]
+    - create: next
+    - expect: [cancel next]
+    - create: unlock cleanup
+    - expect: [resolve unlock]

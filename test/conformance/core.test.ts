@@ -40,7 +40,8 @@ const STATES = new Set(["due", "running", "waiting", "succeeded", "failed", "can
 const CODE = instantly(() => 0);
 
 function read(line: string) {
-  const [name = "", ...words] = line.split(" ");
+  const [first = "", ...words] = line.split(" ");
+  const name = first.replaceAll("_", " ");
   const valueOf = (key: string) => words.find((one) => one.startsWith(`${key}=`))?.split("=")[1];
   const kind = words.find((one) => KINDS.has(one)) ?? "step";
   const target = valueOf("target") ?? (kind === "signal" ? name.slice("signal:".length) : "");

@@ -143,7 +143,7 @@ export function defineFunction(
     definition,
     extras: {
       schema,
-      function: { task, check: (...replayed) => checkRun(code, ...replayed) },
+      function: { task, removed, check: (...replayed) => checkRun(code, ...replayed) },
     },
   };
 }

@@ -280,3 +280,48 @@ it("durable survives an async callback that nothing awaits, and never loads the 
 
   assert.equal(String(output), "Step mail failed: no\n");
 });
+
+describe("a patch of durable", () => {
+  const book: string[] = [];
+  const order = (isEarly: (ctx: WorkflowContext<unknown>) => boolean, removed: string[] = []) =>
+    made(
+      async (ctx) => {
+        const early = isEarly(ctx);
+        await ctx.step("open", () => early && book.push("early"));
+        await ctx.waitFor("go");
+        await ctx.step("close", () => early || book.push("late"));
+      },
+      { removed },
+    );
+  const [old, patched] = [order(() => false), order((ctx) => ctx.patched("early"))];
+  const retired = order(() => true, ["(patch) early"]);
+
+  for (const [title, codes, state, booked] of [
+    ["pauses code from before it", [patched, old], "paused", "early"],
+    ["can be retired by a declaration", [patched, retired], "succeeded", "early"],
+    ["cannot be retired under a run of the old path", [old, patched, retired], "paused", ""],
+    ["lets a run of the old path go back", [old, patched, old], "succeeded", "late"],
+  ] as const)
+    it(title, async () => {
+      book.length = 0;
+      const run = await testFunction(codes[0], null);
+      for (const code of codes.slice(1)) await run.deploy(code);
+
+      await run.signal("go");
+
+      assert.deepEqual([run.state, book.join()], [state, booked]);
+    });
+});
+
+it("durable blocks the key of a step whose refusal has followed a lost response", async () => {
+  const [outcomes, blocked] = [[new Error("reset"), new Declined()], new Array<string>()];
+
+  const run = await start((ctx) =>
+    ctx.step("charge", () => Promise.reject(outcomes.shift()), {
+      ...{ idempotent: true, fatal: [Declined] },
+      compensate: { byKey: (key) => (blocked.push(key), { settled: true }) },
+    }),
+  );
+
+  assert.deepEqual([run.state, run.unresolved, blocked.length], ["failed", [], 1]);
+});

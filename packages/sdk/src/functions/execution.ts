@@ -154,9 +154,10 @@ export class Execution {
   #run({ step, code, wasInDoubt, hasPermits }: Extract<StepCommand, { kind: "run" }>): void {
     const { program, scheduler, host } = this;
     const { workflow, waiter } = this.#options;
-    const { attempts = 0, failures = 0, state } = program.replay.history.steps.get(step.name) ?? {};
+    const recorded = program.replay.history.steps.get(step.name);
+    const { attempts = 0, failures = 0, state, hasTimedOut = false } = recorded ?? {};
     const attempt: StepAttempt = new StepAttempt(step, code, {
-      ...{ workflow, host, failures, wasInDoubt },
+      ...{ workflow, host, failures, wasInDoubt, hasTimedOut },
       attempt: state === "running" ? attempts : attempts + 1,
       idempotencyKey: this.#keyOf(step),
       keepResult: (result) => program.keepResult?.(step, result),

@@ -72,6 +72,7 @@ export async function race(
   }
   const others = runners.filter((one) => one !== winner && !keep.includes(one.key));
   const losers = others.flatMap(({ step, branch }) => step ?? (branch ? lose(branch) : []));
+  for (const { branch } of others) lifecycle.branchLost(branch?.steps ?? [], name);
   const { arrival } = history.steps.get(winner.step?.name ?? "") ?? lifecycle.delivered ?? {};
   const work = posting(JSON.stringify(winner.key));
   const names = losers.map((one) => one.name);

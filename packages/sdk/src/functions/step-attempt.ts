@@ -27,6 +27,8 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   readonly failures: number;
   /** An earlier attempt may have had the effect. */
   readonly wasInDoubt: boolean;
+  /** The code of an earlier attempt may still run. */
+  readonly hasTimedOut: boolean;
   /** Gets the result of an attempt if no record may get it. */
   readonly keepResult: (result: Promise<unknown>) => void;
   /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
@@ -130,8 +132,8 @@ export class StepAttempt {
       ...{ task: "", knownTasks: [], stopReason: undefined, resultBytesMax, isExact: true },
       fatal: [this.#code.fatal, fatal],
     });
-    const { isIdempotent, mustSettle } = this.#step.spec;
-    const { wasInDoubt } = this.#facts;
+    const { isIdempotent, mustSettle, undo } = this.#step.spec;
+    const { wasInDoubt, hasTimedOut } = this.#facts;
     if (settlement.kind === "returned") {
       if (ending.kind !== "succeeded") this.keepResult();
       const isSettled =
@@ -155,8 +157,9 @@ export class StepAttempt {
     if (!this.#hasRun) return this.#end(own, wasInDoubt, true);
     if (ending.kind !== "failed")
       return this.#end(own, true, controlOf(thrown)?.kind === "retry_after");
-    // A refusal under a key answers for the earlier attempts under that key.
-    this.#end(own, isIdempotent === true ? false : wasInDoubt || undefined);
+    // A refusal under a key answers for the earlier attempts that have ended. `byKey` also covers a request that arrives late.
+    const mayComeLate = wasInDoubt && (hasTimedOut || undo?.by === "key");
+    this.#end(own, isIdempotent === true && !mayComeLate ? false : wasInDoubt || undefined);
   }
 
   /** For the compensation, if no record gets it. */

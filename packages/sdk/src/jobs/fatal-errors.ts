@@ -10,9 +10,9 @@ export type FatalErrors = readonly ErrorClass[] | ErrorClass | ((error: unknown)
 /** @throws BatonError invalid_argument */
 export function checkFatal(fatal: unknown): void {
   const isValid = Array.isArray(fatal) ? fatal.every(isClass) : typeof fatal === "function";
-  if (fatal !== undefined && !isValid)
+  if (fatal !== undefined && (!isValid || isAsync(fatal)))
     refuse(
-      `fatal must be a list of error classes, or a function (error) => boolean, got ${shown(fatal)}`,
+      `fatal must be a list of error classes, or a synchronous function (error) => boolean, got ${shown(fatal)}`,
     );
 }
 
@@ -31,6 +31,10 @@ export function isFatal(
       return false;
     }
   });
+}
+
+function isAsync(one: unknown): boolean {
+  return Object.prototype.toString.call(one) === "[object AsyncFunction]";
 }
 
 function isClass(one: unknown): one is ErrorClass {

@@ -2,6 +2,7 @@
 import { jsonText } from "../base/json-text.ts";
 import { openServices } from "../transport/services.ts";
 import { callUnary, REPEATED } from "../transport/unary.ts";
+import { WORKFLOW } from "../workflows/typed-workflow.ts";
 import type { WorkerSettings } from "./options.ts";
 
 /**
@@ -14,7 +15,8 @@ export async function sendWorkflows(settings: WorkerSettings): Promise<void> {
   const services = openServices(connection);
   try {
     for (const one of workflows) {
-      const request = { definition: jsonText("definition", one), isNewOnly: true };
+      const removed = { names: [...(one[WORKFLOW].function?.removed ?? [])] };
+      const request = { definition: jsonText("definition", one), isNewOnly: true, removed };
       try {
         const { workflow, isNew } = await callUnary(
           services,

@@ -32,6 +32,7 @@ export interface Workflow<in Input = never, out Output = unknown> extends Workfl
     readonly function?:
       | {
           readonly task: Task;
+          readonly removed?: readonly string[];
           readonly check: (run: Run, records: readonly StepRecord[]) => Promise<FunctionCheck>;
         }
       | undefined;

@@ -80,6 +80,13 @@ export class Deployments {
     this.#edit = undefined;
   }
 
+  /** Deploys the other code, if the edit is undeclared. @returns whether it is */
+  leaveUndeclared(): boolean {
+    const isUndeclared = UNDECLARED_EDITS.some((one) => one === this.#edit?.kind);
+    if (isUndeclared) this.#toggle("rolled back");
+    return isUndeclared;
+  }
+
   #requireClosedPast(): void {
     const { kind, id = "" } = this.#edit ?? {};
     if (kind === undefined || this.#story.faults.length > 0) return;

@@ -48,6 +48,57 @@ describe("durable on a server", () => {
     assert.deepEqual([state, unresolved, undone], ["failed", [], ["begun"]]);
   });
 
+  it("refuses an undo that would repeat a step which is not idempotent", async () => {
+    const { id } = await start((ctx) => ctx.step("charge", lose, { compensate: () => 0 }));
+    const { unresolved } = await baton.client.runs.wait(id);
+
+    await assert.rejects(baton.client.runs.undo(id, "charge"), /not declared idempotent/);
+
+    assert.equal(unresolved[0]?.canUndo, false);
+    assert.doesNotMatch(unresolved[0].advice ?? "", /If Error/);
+  });
+
+  it("leaves a step in doubt whose attempt has timed out before a refusal", async () => {
+    const { id } = await start((ctx) =>
+      ctx.step(
+        "charge",
+        ({ attempt }) => (attempt > 1 ? Promise.reject(new Fatal("no")) : new Promise(() => 0)),
+        { idempotent: true, timeoutMs: 50, retry: { baseMs: 0 }, compensate: () => 0 },
+      ),
+    );
+
+    const { unresolved } = await baton.client.runs.wait(id);
+
+    assert.equal(unresolved[0]?.reason, "in_doubt");
+  });
+
+  it("wakes the runs that wait in a removed step", async () => {
+    const { name, worker, id } = await start((ctx) => ctx.approval('review "big" 7'));
+    await baton.suspendedAt(id, 'review "big" 7');
+    await worker.drain();
+
+    const removed = ['review "big" *'];
+    await baton.worker({ workflows: [durable({ name, removed, run: async () => "shipped" })] });
+
+    assert.equal((await baton.client.runs.wait(id)).output, "shipped");
+  });
+
+  it("warns when it waits again for a signal that a loser has read", async () => {
+    const { id } = await start(async (ctx) => {
+      await ctx.race("ready", {
+        both: () => Promise.all([ctx.waitFor("paid"), ctx.waitFor("packed")]),
+        late: ctx.waitFor("late"),
+      });
+      await ctx.waitFor("paid", { timeoutMs: 1, onTimeout: null });
+    });
+    await baton.suspendedAt(id, "signal:late");
+
+    for (const name of ["paid", "late"]) await baton.client.runs.signal(id, { name });
+
+    const { warnings } = await baton.client.runs.wait(id);
+    assert.match(warnings.join(), /signal:paid was read by a function that then lost the race/);
+  });
+
   it("waits with a cancel for code that can clean up", async () => {
     const refunds: number[] = [];
     const code: Code = async (ctx) => {

@@ -55,7 +55,8 @@ export class Story {
     return this;
   }
 
-  async #undo(): Promise<void> {
+  /** @param isRepeat under the other code, since an undeclared edit keeps the function from reaching the step */
+  async #undo(isRepeat = false): Promise<void> {
     const { root, hasOutage } = this.site;
     const { step: name } = root.state.unresolved?.find(({ canUndo }) => canUndo) ?? {};
     const hadSucceeded = root.end?.state === "succeeded";
@@ -64,8 +65,10 @@ export class Story {
     this.site.entries.push({ kind: "undo" });
     await this.#runToEnd(0);
     const left = root.state.unresolved?.find(({ step }) => step === name);
-    if (!hasOutage && left !== undefined && !left.advice?.startsWith("byKey has run"))
+    if (!hasOutage && left !== undefined && !left.advice?.startsWith("byKey has run")) {
+      if (!isRepeat && this.#deployments?.leaveUndeclared() === true) return this.#undo(true);
       this.faults.push(`undo had no effect: ${name}`);
+    }
     if (hadSucceeded !== (root.end?.state === "succeeded"))
       this.faults.push("undo changed the end");
   }

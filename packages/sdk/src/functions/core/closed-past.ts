@@ -1,4 +1,5 @@
 /** The past of a run is closed: finds code that departs from its history, and says how to mend that. */
+import { PATCH } from "./cursor.ts";
 import type { Failure } from "./failure.ts";
 import { isMarker } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
@@ -38,6 +39,8 @@ export class ClosedPast {
   departure(ending: Failure | "returned" | undefined, isCodeChanged: boolean): string | undefined {
     const { cursor, history, unrecorded } = this.#replay;
     const isBehind = cursor.firstMissed !== undefined;
+    const patch = isBehind ? undefined : cursor.ignoredPatch;
+    if (patch !== undefined) return explainPatch(patch, cursor.isRemoved(patch));
     const [oldest] = unrecorded;
     const mayIntrude = history.resets.size > 0 || (oldest?.turn ?? Infinity) < this.#closedTurn;
     if (!isBehind && !mayIntrude) return undefined;
@@ -77,6 +80,14 @@ export class ClosedPast {
   }
 }
 
+function explainPatch(marker: string, isRemoved: boolean): string {
+  const call = `ctx.patched(${JSON.stringify(marker.slice(PATCH.length))})`;
+  return isRemoved
+    ? `The run has taken the old path of ${call}, which the code has dropped. Put it back until such runs have ended.`
+    : `The run has taken the new path of ${call}, but the code does not ask for it. Deploy code that does.\n` +
+        `Only if the new path is now the only one: removed: [${JSON.stringify(marker)}]`;
+}
+
 function explain(
   recorded: readonly Pick<RecordedStep, "name" | "kind">[],
   added: readonly Step[],
@@ -103,7 +114,9 @@ function explain(
     ...(isRenamable && ending !== "passed"
       ? [`Only if the code no longer has ${was}, and ${is} is that step: renamed: {${was}: ${is}}`]
       : []),
-    ...(step === undefined ? [`If ${was} was dropped on purpose: removed: [${was}]`] : []),
+    ...(step === undefined && typeof ending !== "object"
+      ? [`If ${was} was dropped on purpose: removed: [${was}]`]
+      : []),
   ];
   const what = step === undefined ? "does not reach" : `starts ${step.name} before`;
   return [`The code ${what} the recorded step ${old}.`, ...rows, ...mends].join("\n");

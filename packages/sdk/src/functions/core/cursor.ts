@@ -11,6 +11,8 @@ export interface Changes {
 
 export type Marker = readonly [name: string, value: unknown];
 
+export const PATCH = "(patch) ";
+
 export class Cursor {
   readonly #history: History;
   readonly #renamed: readonly (readonly [string, string])[];
@@ -19,6 +21,8 @@ export class Cursor {
   readonly #reached = new Set<string>();
   /** Candidates for `missed`, in the order of their first records. */
   readonly #ahead = new Set<string>();
+  /** Recorded patches for which the code has not asked. */
+  readonly #unasked = new Set<string>();
   readonly #markers: Map<string, boolean>;
   readonly #unsent: Marker[] = [];
 
@@ -51,6 +55,16 @@ export class Cursor {
     return this.#ahead.size > 0 ? this.missed().next().value : undefined;
   }
 
+  /** A patch whose recorded answer is not the path that code without it takes: the old one, or the new one if it is `removed`. */
+  get ignoredPatch(): string | undefined {
+    for (const name of this.#unasked) {
+      const patch = this.#history.steps.get(name);
+      if (patch && this.#history.isCertain(patch) && this.marker(name) !== this.isRemoved(name))
+        return name;
+    }
+    return undefined;
+  }
+
   isRemoved(name: string): boolean {
     return (
       this.marker(`(removed) ${name}`) ??
@@ -64,7 +78,9 @@ export class Cursor {
 
   /** Tells of a step in the history. */
   expect(name: string): void {
-    if (!this.#reached.has(name) && !isMarker(name)) this.#ahead.add(name);
+    if (this.#reached.has(name)) return;
+    if (!isMarker(name)) this.#ahead.add(name);
+    else if (name.startsWith(PATCH)) this.#unasked.add(name);
   }
 
   /** The recorded name of the next step that the code calls so; with -1, of the one before. */
@@ -98,7 +114,9 @@ export class Cursor {
       isPast ||
       this.unused.some((step) => step.after >= after) ||
       [...this.#history.resets.values()].some((one) => one.isInDoubt && !this.hasReached(one.name));
-    return this.marker(`(patch) ${name}`) ?? this.mark(`(patch) ${name}`, !wasHere());
+    this.#reached.add(PATCH + name);
+    this.#unasked.delete(PATCH + name);
+    return this.marker(PATCH + name) ?? this.mark(PATCH + name, !wasHere());
   }
 
   marker(name: string): boolean | undefined {

@@ -9,6 +9,8 @@ export interface RecordedStep extends StepRecord {
   readonly failures: number;
   /** Attempts of a limited step after which it had to ask for permits again, without an outcome. */
   readonly losses: number;
+  /** An attempt has timed out, and its code may still run. */
+  readonly hasTimedOut: boolean;
 }
 
 const RECORD_BYTES = 512;
@@ -97,6 +99,7 @@ function merged(record: StepRecord, before: RecordedStep | undefined): RecordedS
     dueMs: before?.dueMs ?? record.dueMs,
     waitsFor: record.waitsFor ?? before?.waitsFor,
     losses: (before?.losses ?? 0) + Number(isAnswer && before?.state === "running"),
+    hasTimedOut: before?.hasTimedOut === true || record.error?.code === "timed_out",
     firstNumber: before?.firstNumber ?? record.number,
     attempts: Math.max(record.attempts, before?.attempts ?? 0),
     isInDoubt: foldDoubt(record, before),

@@ -127,6 +127,11 @@ export class Lifecycle<Own extends Step> {
     }
   }
 
+  /** @param steps all of a function that has lost this race */
+  branchLost(steps: readonly Step[], race: string): void {
+    this.#signals.readByLoser(steps, race);
+  }
+
   /** The first ending counts. */
   ended(ending: Ending): void {
     this.#ending ??= ending;
@@ -155,6 +160,8 @@ export class Lifecycle<Own extends Step> {
     const isOver = missed === undefined && this.#hasSucceeded();
     if (!isOver && upcoming && upcoming.number < (missed?.firstNumber ?? Infinity))
       return this.#deliver(upcoming);
+    if ((missed || replay.history.steps.has(FAILURE)) && this.#refuseUnrecorded())
+      return this.#refuse();
     if (this.awaitsOther && (missed || this.isEnding)) return undefined;
     const { undo, isCodeChanged } = this.#circumstances;
     if (undo !== undefined) return this.#close({ kind: "stopped" }, { isKept: false, undo });
@@ -193,6 +200,17 @@ export class Lifecycle<Own extends Step> {
   #cancel(step: Own, why: "stop" | "throw" | "race"): void {
     if (why === "race" || step.cancellation === undefined) step.cancellation = why;
     if (step.state !== "settled") this.replay.changed.add(step);
+  }
+
+  /** Without a step that is `removed`, the next one is open at a stop that had refused it. @returns whether there are such steps */
+  #refuseUnrecorded(): boolean {
+    for (const step of this.replay.unrecorded) {
+      if (step.cancellation === undefined || step.cancellation === "race") continue;
+      this.replay.forget(step);
+      this.#work.delete(step);
+      this.#refused.push(step);
+    }
+    return this.#refused.length > 0;
   }
 
   #refuse(): Command<Own> {

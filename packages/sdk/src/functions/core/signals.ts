@@ -1,6 +1,6 @@
 /** Which signals a function has read. A delivered signal is read if the code has awaited it, and its wait was not cancelled. */
 import type { History } from "./history.ts";
-import type { Step } from "./step.ts";
+import { isAction, type Step } from "./step.ts";
 
 const RIGHT_FORMS =
   'To race, use ctx.race("name", { key: () => ctx.waitFor(…) }). To wait beside other steps, await the wait after them.';
@@ -14,6 +14,8 @@ export class Signals {
   readonly #doubtful = new Map<string, Step>();
   /** Cancelled waits that have not ended, with the races that they have lost. */
   readonly #losing = new Map<Step, Step>();
+  /** By name, the warning for the next wait after a signal that a loser has read. */
+  readonly #spent = new Map<string, string>();
   #latest: Step | undefined;
   #movedTurn = 0;
 
@@ -44,7 +46,26 @@ export class Signals {
   moved(turn: number, step?: Step): void {
     this.#movedTurn = turn;
     if (this.#latest !== undefined) this.#doubtful.delete(this.#latest.spec.name);
-    if (step?.spec.kind === "signal") this.#unread.add(step);
+    if (step?.spec.kind !== "signal") return;
+    this.#unread.add(step);
+    const warning = this.#spent.get(step.spec.name);
+    if (this.#spent.delete(step.spec.name)) step.attached = { ...step.attached, warning };
+  }
+
+  /** The code has seen these signals and may have kept them, so they cannot go back. @param steps of a function that has lost a race */
+  readByLoser(steps: readonly Step[], race: string): void {
+    // Whoever acts on a signal, or waits for the next one, has used it.
+    const later = new Set<string>();
+    for (const { name, spec, state } of steps.toReversed()) {
+      if (isAction(spec.kind)) return;
+      const isRead = state === "settled" && this.#history.steps.get(name)?.state === "succeeded";
+      if (spec.kind === "signal" && isRead && !later.has(spec.name))
+        this.#spent.set(
+          spec.name,
+          `${name} was read by a function that then lost the race ${race}, so later waits do not get it. To use it again, create its wait before the race, and pass keep.`,
+        );
+      later.add(spec.name);
+    }
   }
 
   awaited(step: Step, turn: number): void {

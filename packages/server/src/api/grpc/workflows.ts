@@ -48,8 +48,9 @@ const START_CALLS_MAX = 100;
 
 export function workflowMethods(context: MethodContext): readonly Method[] {
   return serve(context, WorkflowServiceDefinition, {
-    put: async ({ definition, isNewOnly }, operations) => {
-      const workflow = await operations.workflowPut(definitionOf(definition), { isNewOnly });
+    put: async ({ definition, isNewOnly, removed }, operations) => {
+      const options = { isNewOnly, removedSteps: removed?.names };
+      const workflow = await operations.workflowPut(definitionOf(definition), options);
       return { workflow: workflowMessage(workflow), isNew: workflow.isNew };
     },
     get: async ({ name, version }, operations) =>

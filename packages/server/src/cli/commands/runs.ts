@@ -78,7 +78,9 @@ function listCommand(): Command {
       Array.fromAsync(client.runs.list(runFilterOf(flags), { limit: flags.limit })),
     );
     if (flags.json) return writeJson({ items });
-    if (items.length === 0) return note("No runs. Start one: baton runs start WORKFLOW");
+    const isFiltered = Object.values(runFilterOf(flags)).flat().some(Boolean);
+    if (items.length === 0)
+      return note(isFiltered ? "No runs match." : "No runs. Start one: baton runs start WORKFLOW");
     await writeLine(runsText(items));
   });
 }

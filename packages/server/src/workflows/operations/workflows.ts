@@ -19,7 +19,7 @@ import {
   workflowVersionList,
   type WorkflowRow,
 } from "../store/workflow.ts";
-import { probeMismatched, putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
+import { wakeForNewCode, putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import type { WorkflowContext } from "./context.ts";
 import { readDefinition, refuseWorkflow } from "./run-starts.ts";
 
@@ -28,6 +28,8 @@ export interface PutOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
   /** Instead of the next one; it replaces another definition. */
   readonly version?: number | undefined;
+  /** Of a function: the steps that its code has dropped. */
+  readonly removedSteps?: readonly string[] | undefined;
 }
 
 const READS = {
@@ -69,7 +71,9 @@ export const WORKFLOWS = {
       );
       if (definition.function !== undefined)
         context.announce(
-          await withRetry(db, () => probeMismatched(db, namespaceId, definition.name)),
+          await withRetry(db, () =>
+            wakeForNewCode(db, namespaceId, definition.name, options.removedSteps),
+          ),
         );
       return { ...workflowView(workflow), isNew };
     },

@@ -1,7 +1,7 @@
 /** Statements about the histories of durable functions. Only a transaction that holds the run's lock appends to one. */
 import { hasOpaque, storedBytesOf } from "@baton/sdk/internal";
 
-import { integerArray, uuidArray } from "../../db/array-parameter.ts";
+import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
@@ -339,6 +339,27 @@ export function runsMismatched(
      where namespace_id = ${namespaceId} and workflow = ${workflow} and paused_at is not null and paused_by = ${SELF}
      order by id
      limit ${MISMATCHED_MAX}`);
+}
+
+/** Each worker that connects wakes as many. */
+const WOKEN_MAX = 100_000;
+
+/** Runs of a function that wait in a step whose name begins like one of these. As text: `json` functions refuse a NUL anywhere. */
+export async function runsWaitingIn(
+  db: Db,
+  namespaceId: number,
+  workflow: string,
+  steps: readonly string[],
+): Promise<readonly { readonly id: string }[]> {
+  const waits = steps.filter((step) => !step.startsWith("("));
+  if (waits.length === 0) return [];
+  return await db.query(sql`
+    select id from baton.run
+     where namespace_id = ${namespaceId} and workflow = ${workflow}
+       and exists (
+             select from unnest(${textArray(waits)}::text[]) as removed(step)
+              where strpos(state::text, '"name":' || regexp_replace(to_json(step)::text, '\\*?"$', '')) > 0)
+     limit ${WOKEN_MAX}`);
 }
 
 /** The approvals with approvers that a run and the runs below it have asked for. */

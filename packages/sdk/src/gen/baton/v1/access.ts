@@ -219,16 +219,16 @@ export const Identity: MessageFns<Identity> = {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    for (const v of message.roles) {
+    for (const v of message.roles ?? []) {
       writer.uint32(18).string(v!);
     }
-    for (const v of message.permissions) {
+    for (const v of message.permissions ?? []) {
       writer.uint32(26).string(v!);
     }
-    for (const v of message.namespaces) {
+    for (const v of message.namespaces ?? []) {
       writer.uint32(34).string(v!);
     }
-    for (const v of message.tasks) {
+    for (const v of message.tasks ?? []) {
       writer.uint32(42).string(v!);
     }
     return writer;
@@ -362,7 +362,7 @@ function createBaseListKeysResponse(): ListKeysResponse {
 
 export const ListKeysResponse: MessageFns<ListKeysResponse> = {
   encode(message: ListKeysResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.keys) {
+    for (const v of message.keys ?? []) {
       Key.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -434,13 +434,13 @@ export const Key: MessageFns<Key> = {
     if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
-    for (const v of message.roles) {
+    for (const v of message.roles ?? []) {
       writer.uint32(26).string(v!);
     }
-    for (const v of message.namespaces) {
+    for (const v of message.namespaces ?? []) {
       writer.uint32(34).string(v!);
     }
-    for (const v of message.tasks) {
+    for (const v of message.tasks ?? []) {
       writer.uint32(42).string(v!);
     }
     if (message.createdBy !== "") {
@@ -594,13 +594,13 @@ export const CreateKeyRequest: MessageFns<CreateKeyRequest> = {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    for (const v of message.roles) {
+    for (const v of message.roles ?? []) {
       writer.uint32(18).string(v!);
     }
-    for (const v of message.namespaces) {
+    for (const v of message.namespaces ?? []) {
       writer.uint32(26).string(v!);
     }
-    for (const v of message.tasks) {
+    for (const v of message.tasks ?? []) {
       writer.uint32(34).string(v!);
     }
     if (message.expiresInMs !== undefined) {
@@ -902,7 +902,7 @@ function createBaseListRolesResponse(): ListRolesResponse {
 
 export const ListRolesResponse: MessageFns<ListRolesResponse> = {
   encode(message: ListRolesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.roles) {
+    for (const v of message.roles ?? []) {
       Role.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -960,7 +960,7 @@ export const Role: MessageFns<Role> = {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    for (const v of message.permissions) {
+    for (const v of message.permissions ?? []) {
       writer.uint32(18).string(v!);
     }
     if (message.description !== "") {
@@ -1051,7 +1051,7 @@ export const PutRoleRequest: MessageFns<PutRoleRequest> = {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    for (const v of message.permissions) {
+    for (const v of message.permissions ?? []) {
       writer.uint32(18).string(v!);
     }
     if (message.description !== "") {
@@ -1373,7 +1373,7 @@ function createBaseListAuditResponse(): ListAuditResponse {
 
 export const ListAuditResponse: MessageFns<ListAuditResponse> = {
   encode(message: ListAuditResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.records) {
+    for (const v of message.records ?? []) {
       AuditRecord.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -1662,7 +1662,7 @@ export const VerifyAuditResponse: MessageFns<VerifyAuditResponse> = {
     if (message.recordCount !== 0) {
       writer.uint32(16).int32(message.recordCount);
     }
-    for (const v of message.faults) {
+    for (const v of message.faults ?? []) {
       AuditFault.encode(v!, writer.uint32(26).fork()).join();
     }
     if (message.nextCursor !== "") {

@@ -265,7 +265,7 @@ function createBaseListQueuesResponse(): ListQueuesResponse {
 
 export const ListQueuesResponse: MessageFns<ListQueuesResponse> = {
   encode(message: ListQueuesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.queues) {
+    for (const v of message.queues ?? []) {
       Queue.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -701,7 +701,7 @@ function createBaseListTasksResponse(): ListTasksResponse {
 
 export const ListTasksResponse: MessageFns<ListTasksResponse> = {
   encode(message: ListTasksResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.tasks) {
+    for (const v of message.tasks ?? []) {
       TaskDefinition.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -952,7 +952,7 @@ function createBaseListServersResponse(): ListServersResponse {
 
 export const ListServersResponse: MessageFns<ListServersResponse> = {
   encode(message: ListServersResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.servers) {
+    for (const v of message.servers ?? []) {
       Server.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1250,7 +1250,7 @@ function createBaseListRefusalsResponse(): ListRefusalsResponse {
 
 export const ListRefusalsResponse: MessageFns<ListRefusalsResponse> = {
   encode(message: ListRefusalsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.refusals) {
+    for (const v of message.refusals ?? []) {
       Refusal.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1463,7 +1463,7 @@ function createBaseListLoopsResponse(): ListLoopsResponse {
 
 export const ListLoopsResponse: MessageFns<ListLoopsResponse> = {
   encode(message: ListLoopsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.loops) {
+    for (const v of message.loops ?? []) {
       Loop.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1688,10 +1688,10 @@ function createBaseDiagnosis(): Diagnosis {
 
 export const Diagnosis: MessageFns<Diagnosis> = {
   encode(message: Diagnosis, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.findings) {
+    for (const v of message.findings ?? []) {
       Finding.encode(v!, writer.uint32(10).fork()).join();
     }
-    for (const v of message.setAside) {
+    for (const v of message.setAside ?? []) {
       SetAsideItem.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
@@ -2050,7 +2050,7 @@ function createBaseListNamespacesResponse(): ListNamespacesResponse {
 
 export const ListNamespacesResponse: MessageFns<ListNamespacesResponse> = {
   encode(message: ListNamespacesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.namespaces) {
+    for (const v of message.namespaces ?? []) {
       Namespace.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;

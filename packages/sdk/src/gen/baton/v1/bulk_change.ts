@@ -217,7 +217,7 @@ function createBaseListBulkChangesResponse(): ListBulkChangesResponse {
 
 export const ListBulkChangesResponse: MessageFns<ListBulkChangesResponse> = {
   encode(message: ListBulkChangesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.changes) {
+    for (const v of message.changes ?? []) {
       BulkChange.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -437,10 +437,10 @@ export const BulkChange: MessageFns<BulkChange> = {
     if (message.skippedCount !== 0) {
       writer.uint32(104).int64(message.skippedCount);
     }
-    for (const v of message.changedIds) {
+    for (const v of message.changedIds ?? []) {
       writer.uint32(114).string(v!);
     }
-    for (const v of message.skipped) {
+    for (const v of message.skipped ?? []) {
       SkippedJob.encode(v!, writer.uint32(122).fork()).join();
     }
     return writer;

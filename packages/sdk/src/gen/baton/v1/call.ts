@@ -69,7 +69,7 @@ function createBaseCallBatch(): CallBatch {
 
 export const CallBatch: MessageFns<CallBatch> = {
   encode(message: CallBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.calls) {
+    for (const v of message.calls ?? []) {
       MultiplexedCall.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -246,7 +246,7 @@ function createBaseCallResults(): CallResults {
 
 export const CallResults: MessageFns<CallResults> = {
   encode(message: CallResults, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.results) {
+    for (const v of message.results ?? []) {
       CallResult.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.isLast !== false) {

@@ -115,10 +115,10 @@ function createBaseChannels(): Channels {
 
 export const Channels: MessageFns<Channels> = {
   encode(message: Channels, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.channels) {
+    for (const v of message.channels ?? []) {
       writer.uint32(10).string(v!);
     }
-    for (const v of message.rules) {
+    for (const v of message.rules ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -490,7 +490,7 @@ function createBaseListDeliveriesResponse(): ListDeliveriesResponse {
 
 export const ListDeliveriesResponse: MessageFns<ListDeliveriesResponse> = {
   encode(message: ListDeliveriesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.deliveries) {
+    for (const v of message.deliveries ?? []) {
       Delivery.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {

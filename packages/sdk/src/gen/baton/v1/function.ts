@@ -313,7 +313,7 @@ export const StepRecord: MessageFns<StepRecord> = {
     if (message.isUndoneByKey !== undefined) {
       writer.uint32(240).bool(message.isUndoneByKey);
     }
-    for (const v of message.losers) {
+    for (const v of message.losers ?? []) {
       writer.uint32(250).string(v!);
     }
     return writer;
@@ -614,7 +614,7 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
     if (message.fillsSecrets !== false) {
       writer.uint32(24).bool(message.fillsSecrets);
     }
-    for (const v of message.returned) {
+    for (const v of message.returned ?? []) {
       ReturnedSignal.encode(v!, writer.uint32(34).fork()).join();
     }
     if (message.idempotencyKey !== undefined) {
@@ -894,7 +894,7 @@ function createBaseCheckpoints(): Checkpoints {
 
 export const Checkpoints: MessageFns<Checkpoints> = {
   encode(message: Checkpoints, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.checkpoints) {
+    for (const v of message.checkpoints ?? []) {
       Checkpoint.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.wakeUp !== undefined) {
@@ -1051,7 +1051,7 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     if (message.revision !== 0) {
       writer.uint32(24).int32(message.revision);
     }
-    for (const v of message.records) {
+    for (const v of message.records ?? []) {
       NewStepRecord.encode(v!, writer.uint32(34).fork()).join();
     }
     if (message.awaitsCall !== undefined) {
@@ -1293,7 +1293,7 @@ function createBaseCheckpointAcks(): CheckpointAcks {
 
 export const CheckpointAcks: MessageFns<CheckpointAcks> = {
   encode(message: CheckpointAcks, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.acks) {
+    for (const v of message.acks ?? []) {
       CheckpointAck.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1360,7 +1360,7 @@ export const CheckpointAck: MessageFns<CheckpointAck> = {
     if (message.revision !== 0) {
       writer.uint32(32).int32(message.revision);
     }
-    for (const v of message.records) {
+    for (const v of message.records ?? []) {
       StepRecord.encode(v!, writer.uint32(42).fork()).join();
     }
     if (message.hasMore !== false) {
@@ -1369,7 +1369,7 @@ export const CheckpointAck: MessageFns<CheckpointAck> = {
     if (message.isHeld !== false) {
       writer.uint32(56).bool(message.isHeld);
     }
-    for (const v of message.plan) {
+    for (const v of message.plan ?? []) {
       PlannedUndo.encode(v!, writer.uint32(66).fork()).join();
     }
     return writer;

@@ -158,7 +158,7 @@ function createBaseListHoldsResponse(): ListHoldsResponse {
 
 export const ListHoldsResponse: MessageFns<ListHoldsResponse> = {
   encode(message: ListHoldsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.pauses) {
+    for (const v of message.pauses ?? []) {
       Pause.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -638,7 +638,7 @@ export const Explanation: MessageFns<Explanation> = {
     if (message.summary !== "") {
       writer.uint32(26).string(message.summary);
     }
-    for (const v of message.holds) {
+    for (const v of message.holds ?? []) {
       Hold.encode(v!, writer.uint32(34).fork()).join();
     }
     if (message.waitingCount !== undefined) {

@@ -650,7 +650,7 @@ export const JobSpec: MessageFns<JobSpec> = {
     if (message.cancelGraceMs !== undefined) {
       writer.uint32(112).int64(message.cancelGraceMs);
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(122).string(v!);
     }
     if (message.idempotencyKey !== "") {
@@ -998,10 +998,10 @@ function createBaseWants(): Wants {
 
 export const Wants: MessageFns<Wants> = {
   encode(message: Wants, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    globalThis.Object.entries(message.requires).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.requires ?? {}).forEach(([key, value]: [string, string]) => {
       Wants_RequiresEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
     });
-    globalThis.Object.entries(message.prefers).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.prefers ?? {}).forEach(([key, value]: [string, string]) => {
       Wants_PrefersEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
     });
     if (message.slots !== 0) {
@@ -1415,7 +1415,7 @@ function createBaseSubmitManyRequest(): SubmitManyRequest {
 
 export const SubmitManyRequest: MessageFns<SubmitManyRequest> = {
   encode(message: SubmitManyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.jobs) {
+    for (const v of message.jobs ?? []) {
       JobSpec.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.reportRefused !== undefined) {
@@ -1482,7 +1482,7 @@ function createBaseSubmitManyResponse(): SubmitManyResponse {
 
 export const SubmitManyResponse: MessageFns<SubmitManyResponse> = {
   encode(message: SubmitManyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.jobs) {
+    for (const v of message.jobs ?? []) {
       SubmitResponse.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.refused !== undefined) {
@@ -1606,7 +1606,7 @@ function createBaseReleaseReceiptsRequest(): ReleaseReceiptsRequest {
 
 export const ReleaseReceiptsRequest: MessageFns<ReleaseReceiptsRequest> = {
   encode(message: ReleaseReceiptsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.requestIds) {
+    for (const v of message.requestIds ?? []) {
       writer.uint32(10).string(v!);
     }
     return writer;
@@ -1707,7 +1707,7 @@ export const RefusedBulk: MessageFns<RefusedBulk> = {
     if (message.message !== "") {
       writer.uint32(10).string(message.message);
     }
-    for (const v of message.jobs) {
+    for (const v of message.jobs ?? []) {
       RefusedJob.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
@@ -1856,7 +1856,7 @@ export const SubmitStreamResponse: MessageFns<SubmitStreamResponse> = {
     if (message.duplicateCount !== 0) {
       writer.uint32(16).int64(message.duplicateCount);
     }
-    for (const v of message.refused) {
+    for (const v of message.refused ?? []) {
       RefusedBatch.encode(v!, writer.uint32(26).fork()).join();
     }
     if (message.refusedBatchCount !== 0) {
@@ -2096,7 +2096,7 @@ export const Job: MessageFns<Job> = {
     if (message.error !== undefined) {
       JobError.encode(message.error, writer.uint32(98).fork()).join();
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(106).string(v!);
     }
     if (message.createdAt !== undefined) {
@@ -2123,13 +2123,13 @@ export const Job: MessageFns<Job> = {
     if (message.uniqueKey !== "") {
       writer.uint32(170).string(message.uniqueKey);
     }
-    for (const v of message.attempts) {
+    for (const v of message.attempts ?? []) {
       Attempt.encode(v!, writer.uint32(178).fork()).join();
     }
     if (message.worker !== "") {
       writer.uint32(186).string(message.worker);
     }
-    for (const v of message.holds) {
+    for (const v of message.holds ?? []) {
       Hold.encode(v!, writer.uint32(194).fork()).join();
     }
     if (message.attemptTimeoutMs !== undefined) {
@@ -2894,7 +2894,7 @@ function createBaseJobFilter(): JobFilter {
 
 export const JobFilter: MessageFns<JobFilter> = {
   encode(message: JobFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.states) {
+    for (const v of message.states ?? []) {
       writer.uint32(10).string(v!);
     }
     if (message.queue !== "") {
@@ -2912,7 +2912,7 @@ export const JobFilter: MessageFns<JobFilter> = {
     if (message.createdBefore !== undefined) {
       Timestamp.encode(toTimestamp(message.createdBefore), writer.uint32(50).fork()).join();
     }
-    for (const v of message.jobIds) {
+    for (const v of message.jobIds ?? []) {
       writer.uint32(58).string(v!);
     }
     if (message.errorCode !== "") {
@@ -3126,7 +3126,7 @@ function createBaseCountJobsResponse(): CountJobsResponse {
 
 export const CountJobsResponse: MessageFns<CountJobsResponse> = {
   encode(message: CountJobsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.counts) {
+    for (const v of message.counts ?? []) {
       StateCount.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.isPartial !== false) {
@@ -3329,7 +3329,7 @@ function createBaseListErrorsResponse(): ListErrorsResponse {
 
 export const ListErrorsResponse: MessageFns<ListErrorsResponse> = {
   encode(message: ListErrorsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.groups) {
+    for (const v of message.groups ?? []) {
       ErrorGroup.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.isPartial !== false) {
@@ -3439,7 +3439,7 @@ export const ErrorGroup: MessageFns<ErrorGroup> = {
     }
     if (message.trend.length !== 0) {
       writer.uint32(82).fork();
-      for (const v of message.trend) {
+      for (const v of message.trend ?? []) {
         writer.int64(v);
       }
       writer.join();
@@ -3819,7 +3819,7 @@ function createBaseSearchResponse(): SearchResponse {
 
 export const SearchResponse: MessageFns<SearchResponse> = {
   encode(message: SearchResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       SearchHit.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -4190,7 +4190,7 @@ function createBaseListJobsResponse(): ListJobsResponse {
 
 export const ListJobsResponse: MessageFns<ListJobsResponse> = {
   encode(message: ListJobsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.jobs) {
+    for (const v of message.jobs ?? []) {
       Job.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -4852,7 +4852,7 @@ function createBaseListLogsResponse(): ListLogsResponse {
 
 export const ListLogsResponse: MessageFns<ListLogsResponse> = {
   encode(message: ListLogsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.lines) {
+    for (const v of message.lines ?? []) {
       LogLine.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {

@@ -160,7 +160,7 @@ function createBaseListLimitsResponse(): ListLimitsResponse {
 
 export const ListLimitsResponse: MessageFns<ListLimitsResponse> = {
   encode(message: ListLimitsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.limits) {
+    for (const v of message.limits ?? []) {
       JobLimit.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -258,7 +258,7 @@ function createBaseListStepLimitsResponse(): ListStepLimitsResponse {
 
 export const ListStepLimitsResponse: MessageFns<ListStepLimitsResponse> = {
   encode(message: ListStepLimitsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.limits) {
+    for (const v of message.limits ?? []) {
       StepLimitUse.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -461,7 +461,7 @@ export const JobLimit: MessageFns<JobLimit> = {
     if (message.updatedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.updatedAt), writer.uint32(58).fork()).join();
     }
-    for (const v of message.keys) {
+    for (const v of message.keys ?? []) {
       LimitKey.encode(v!, writer.uint32(66).fork()).join();
     }
     if (message.rate !== undefined) {

@@ -370,7 +370,7 @@ function createBaseScheduleRule(): ScheduleRule {
 
 export const ScheduleRule: MessageFns<ScheduleRule> = {
   encode(message: ScheduleRule, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.cron) {
+    for (const v of message.cron ?? []) {
       writer.uint32(10).string(v!);
     }
     if (message.dialect !== "") {
@@ -379,7 +379,7 @@ export const ScheduleRule: MessageFns<ScheduleRule> = {
     if (message.every !== undefined) {
       ScheduleInterval.encode(message.every, writer.uint32(26).fork()).join();
     }
-    for (const v of message.at) {
+    for (const v of message.at ?? []) {
       writer.uint32(34).string(v!);
     }
     if (message.timeZone !== "") {
@@ -709,10 +709,10 @@ function createBaseRuleCalendars(): RuleCalendars {
 
 export const RuleCalendars: MessageFns<RuleCalendars> = {
   encode(message: RuleCalendars, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.leaveOut) {
+    for (const v of message.leaveOut ?? []) {
       writer.uint32(10).string(v!);
     }
-    for (const v of message.keep) {
+    for (const v of message.keep ?? []) {
       writer.uint32(18).string(v!);
     }
     if (message.isMovedToNextDay !== false) {
@@ -800,7 +800,7 @@ export const SchedulePolicy: MessageFns<SchedulePolicy> = {
     if (message.pauseAfterFailures !== undefined) {
       writer.uint32(32).int32(message.pauseAfterFailures);
     }
-    for (const v of message.notify) {
+    for (const v of message.notify ?? []) {
       writer.uint32(42).string(v!);
     }
     return writer;
@@ -1147,7 +1147,7 @@ export const Schedule: MessageFns<Schedule> = {
     if (message.updatedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.updatedAt), writer.uint32(114).fork()).join();
     }
-    for (const v of message.warnings) {
+    for (const v of message.warnings ?? []) {
       writer.uint32(122).string(v!);
     }
     return writer;
@@ -1338,7 +1338,7 @@ export const ApplySchedulesRequest: MessageFns<ApplySchedulesRequest> = {
     if (message.version !== "") {
       writer.uint32(18).string(message.version);
     }
-    for (const v of message.schedules) {
+    for (const v of message.schedules ?? []) {
       ScheduleSpec.encode(v!, writer.uint32(26).fork()).join();
     }
     if (message.isPruning !== false) {
@@ -1423,7 +1423,7 @@ function createBaseApplySchedulesResponse(): ApplySchedulesResponse {
 
 export const ApplySchedulesResponse: MessageFns<ApplySchedulesResponse> = {
   encode(message: ApplySchedulesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.schedules) {
+    for (const v of message.schedules ?? []) {
       AppliedSchedule.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1703,7 +1703,7 @@ function createBaseListSchedulesResponse(): ListSchedulesResponse {
 
 export const ListSchedulesResponse: MessageFns<ListSchedulesResponse> = {
   encode(message: ListSchedulesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.schedules) {
+    for (const v of message.schedules ?? []) {
       Schedule.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -2369,10 +2369,10 @@ export const PreviewScheduleResponse: MessageFns<PreviewScheduleResponse> = {
     if (message.timeZone !== "") {
       writer.uint32(18).string(message.timeZone);
     }
-    for (const v of message.ticks) {
+    for (const v of message.ticks ?? []) {
       PlannedTick.encode(v!, writer.uint32(26).fork()).join();
     }
-    for (const v of message.skippedTimes) {
+    for (const v of message.skippedTimes ?? []) {
       SkippedTime.encode(v!, writer.uint32(34).fork()).join();
     }
     return writer;
@@ -2708,13 +2708,13 @@ export const PlanScheduleResponse: MessageFns<PlanScheduleResponse> = {
     if (message.summary !== "") {
       writer.uint32(10).string(message.summary);
     }
-    for (const v of message.removed) {
+    for (const v of message.removed ?? []) {
       PlannedTick.encode(v!, writer.uint32(18).fork()).join();
     }
-    for (const v of message.added) {
+    for (const v of message.added ?? []) {
       PlannedTick.encode(v!, writer.uint32(26).fork()).join();
     }
-    for (const v of message.kept) {
+    for (const v of message.kept ?? []) {
       PlannedTick.encode(v!, writer.uint32(34).fork()).join();
     }
     if (message.until !== undefined) {
@@ -2887,7 +2887,7 @@ function createBaseListTicksResponse(): ListTicksResponse {
 
 export const ListTicksResponse: MessageFns<ListTicksResponse> = {
   encode(message: ListTicksResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.ticks) {
+    for (const v of message.ticks ?? []) {
       Tick.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -3131,18 +3131,18 @@ export const Calendar: MessageFns<Calendar> = {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    for (const v of message.dates) {
+    for (const v of message.dates ?? []) {
       writer.uint32(18).string(v!);
     }
-    for (const v of message.yearlyDates) {
+    for (const v of message.yearlyDates ?? []) {
       writer.uint32(26).string(v!);
     }
-    for (const v of message.weekdays) {
+    for (const v of message.weekdays ?? []) {
       writer.uint32(34).string(v!);
     }
     if (message.hours.length !== 0) {
       writer.uint32(42).fork();
-      for (const v of message.hours) {
+      for (const v of message.hours ?? []) {
         writer.int32(v);
       }
       writer.join();
@@ -3288,7 +3288,7 @@ function createBaseListCalendarsResponse(): ListCalendarsResponse {
 
 export const ListCalendarsResponse: MessageFns<ListCalendarsResponse> = {
   encode(message: ListCalendarsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.calendars) {
+    for (const v of message.calendars ?? []) {
       Calendar.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;

@@ -111,7 +111,7 @@ function createBaseListSecretsResponse(): ListSecretsResponse {
 
 export const ListSecretsResponse: MessageFns<ListSecretsResponse> = {
   encode(message: ListSecretsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.secrets) {
+    for (const v of message.secrets ?? []) {
       Secret.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -175,7 +175,7 @@ export const Secret: MessageFns<Secret> = {
     if (message.updatedBy !== "") {
       writer.uint32(26).string(message.updatedBy);
     }
-    for (const v of message.tasks) {
+    for (const v of message.tasks ?? []) {
       writer.uint32(34).string(v!);
     }
     if (message.warning !== undefined) {
@@ -350,7 +350,7 @@ function createBaseSecretTasks(): SecretTasks {
 
 export const SecretTasks: MessageFns<SecretTasks> = {
   encode(message: SecretTasks, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.names) {
+    for (const v of message.names ?? []) {
       writer.uint32(10).string(v!);
     }
     return writer;

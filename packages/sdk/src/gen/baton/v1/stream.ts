@@ -212,7 +212,7 @@ function createBaseReadStreamResponse(): ReadStreamResponse {
 
 export const ReadStreamResponse: MessageFns<ReadStreamResponse> = {
   encode(message: ReadStreamResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.entries) {
+    for (const v of message.entries ?? []) {
       StreamEntry.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.endState !== undefined) {
@@ -297,7 +297,7 @@ export const StreamEntry: MessageFns<StreamEntry> = {
     if (message.source !== "") {
       writer.uint32(18).string(message.source);
     }
-    for (const v of message.chunks) {
+    for (const v of message.chunks ?? []) {
       writer.uint32(26).bytes(v!);
     }
     if (message.resetFrom !== undefined) {
@@ -449,7 +449,7 @@ function createBaseListStreamsResponse(): ListStreamsResponse {
 
 export const ListStreamsResponse: MessageFns<ListStreamsResponse> = {
   encode(message: ListStreamsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.streams) {
+    for (const v of message.streams ?? []) {
       StreamInfo.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -583,7 +583,7 @@ function createBaseStreamAppends(): StreamAppends {
 
 export const StreamAppends: MessageFns<StreamAppends> = {
   encode(message: StreamAppends, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.appends) {
+    for (const v of message.appends ?? []) {
       StreamAppend.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -656,7 +656,7 @@ export const StreamAppend: MessageFns<StreamAppend> = {
     if (message.stream !== "") {
       writer.uint32(50).string(message.stream);
     }
-    for (const v of message.chunks) {
+    for (const v of message.chunks ?? []) {
       writer.uint32(58).bytes(v!);
     }
     if (message.progress !== undefined) {
@@ -777,7 +777,7 @@ function createBaseStreamAcks(): StreamAcks {
 
 export const StreamAcks: MessageFns<StreamAcks> = {
   encode(message: StreamAcks, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.acks) {
+    for (const v of message.acks ?? []) {
       StreamAck.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;

@@ -149,7 +149,7 @@ export const Webhook: MessageFns<Webhook> = {
     if (message.scheme !== "") {
       writer.uint32(18).string(message.scheme);
     }
-    for (const v of message.secrets) {
+    for (const v of message.secrets ?? []) {
       writer.uint32(26).string(v!);
     }
     if (message.filter !== "") {
@@ -445,7 +445,7 @@ function createBaseListWebhooksResponse(): ListWebhooksResponse {
 
 export const ListWebhooksResponse: MessageFns<ListWebhooksResponse> = {
   encode(message: ListWebhooksResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.webhooks) {
+    for (const v of message.webhooks ?? []) {
       Webhook.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -892,7 +892,7 @@ function createBaseListWebhookDeliveriesResponse(): ListWebhookDeliveriesRespons
 
 export const ListWebhookDeliveriesResponse: MessageFns<ListWebhookDeliveriesResponse> = {
   encode(message: ListWebhookDeliveriesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.deliveries) {
+    for (const v of message.deliveries ?? []) {
       WebhookDelivery.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {

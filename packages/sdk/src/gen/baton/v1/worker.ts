@@ -952,10 +952,10 @@ export const Hello: MessageFns<Hello> = {
     if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
-    for (const v of message.tasks) {
+    for (const v of message.tasks ?? []) {
       TaskDefinition.encode(v!, writer.uint32(26).fork()).join();
     }
-    for (const v of message.queues) {
+    for (const v of message.queues ?? []) {
       writer.uint32(34).string(v!);
     }
     if (message.slots !== 0) {
@@ -964,7 +964,7 @@ export const Hello: MessageFns<Hello> = {
     if (message.prefetch !== 0) {
       writer.uint32(48).int32(message.prefetch);
     }
-    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
       Hello_LabelsEntry.encode({ key: key as any, value }, writer.uint32(58).fork()).join();
     });
     if (message.host !== "") {
@@ -979,7 +979,7 @@ export const Hello: MessageFns<Hello> = {
     if (message.leaseMs !== 0) {
       writer.uint32(88).int64(message.leaseMs);
     }
-    for (const v of message.held) {
+    for (const v of message.held ?? []) {
       HeldAttempt.encode(v!, writer.uint32(98).fork()).join();
     }
     if (message.connection !== 0) {
@@ -988,7 +988,7 @@ export const Hello: MessageFns<Hello> = {
     if (message.automaticPrefetch !== undefined) {
       AutomaticPrefetch.encode(message.automaticPrefetch, writer.uint32(114).fork()).join();
     }
-    globalThis.Object.entries(message.codeVersions).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.codeVersions ?? {}).forEach(([key, value]: [string, string]) => {
       Hello_CodeVersionsEntry.encode({ key: key as any, value }, writer.uint32(122).fork()).join();
     });
     if (message.knowsRules !== undefined) {
@@ -1339,7 +1339,7 @@ function createBaseAutomaticPrefetch(): AutomaticPrefetch {
 
 export const AutomaticPrefetch: MessageFns<AutomaticPrefetch> = {
   encode(message: AutomaticPrefetch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.lost) {
+    for (const v of message.lost ?? []) {
       AttemptRef.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1446,10 +1446,10 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
     if (message.queue !== "") {
       writer.uint32(98).string(message.queue);
     }
-    for (const v of message.limits) {
+    for (const v of message.limits ?? []) {
       JobLimit.encode(v!, writer.uint32(114).fork()).join();
     }
-    for (const v of message.notify) {
+    for (const v of message.notify ?? []) {
       writer.uint32(106).string(v!);
     }
     if (message.wants !== undefined) {
@@ -1655,7 +1655,7 @@ export const Welcome: MessageFns<Welcome> = {
     if (message.heartbeatIntervalMs !== 0) {
       writer.uint32(24).int64(message.heartbeatIntervalMs);
     }
-    for (const v of message.stale) {
+    for (const v of message.stale ?? []) {
       AttemptRef.encode(v!, writer.uint32(34).fork()).join();
     }
     if (message.messageBytesMax !== 0) {
@@ -1809,7 +1809,7 @@ function createBaseLeasedJobs(): LeasedJobs {
 
 export const LeasedJobs: MessageFns<LeasedJobs> = {
   encode(message: LeasedJobs, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.jobs) {
+    for (const v of message.jobs ?? []) {
       LeasedJob.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1913,7 +1913,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     if (message.createdAt !== undefined) {
       Timestamp.encode(toTimestamp(message.createdAt), writer.uint32(82).fork()).join();
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(90).string(v!);
     }
     if (message.traceParent !== "") {
@@ -2144,7 +2144,7 @@ function createBaseJobSecrets(): JobSecrets {
 
 export const JobSecrets: MessageFns<JobSecrets> = {
   encode(message: JobSecrets, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.secrets) {
+    for (const v of message.secrets ?? []) {
       JobSecret.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -2269,7 +2269,7 @@ export const Outcomes: MessageFns<Outcomes> = {
     if (message.sequence !== 0) {
       writer.uint32(8).int64(message.sequence);
     }
-    for (const v of message.outcomes) {
+    for (const v of message.outcomes ?? []) {
       Outcome.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
@@ -2499,7 +2499,7 @@ export const OutcomesAck: MessageFns<OutcomesAck> = {
     if (message.sequence !== 0) {
       writer.uint32(8).int64(message.sequence);
     }
-    for (const v of message.stale) {
+    for (const v of message.stale ?? []) {
       AttemptRef.encode(v!, writer.uint32(18).fork()).join();
     }
     if (message.earlierCount !== undefined) {
@@ -2575,7 +2575,7 @@ function createBaseProgressReports(): ProgressReports {
 
 export const ProgressReports: MessageFns<ProgressReports> = {
   encode(message: ProgressReports, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.reports) {
+    for (const v of message.reports ?? []) {
       ProgressReport.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -2721,7 +2721,7 @@ function createBaseLogBatch(): LogBatch {
 
 export const LogBatch: MessageFns<LogBatch> = {
   encode(message: LogBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.entries) {
+    for (const v of message.entries ?? []) {
       LogEntry.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -3056,7 +3056,7 @@ function createBaseStopAttempts(): StopAttempts {
 
 export const StopAttempts: MessageFns<StopAttempts> = {
   encode(message: StopAttempts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.attempts) {
+    for (const v of message.attempts ?? []) {
       StopAttempt.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -3312,7 +3312,7 @@ function createBaseListWorkersResponse(): ListWorkersResponse {
 
 export const ListWorkersResponse: MessageFns<ListWorkersResponse> = {
   encode(message: ListWorkersResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.workers) {
+    for (const v of message.workers ?? []) {
       Worker.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -3412,13 +3412,13 @@ export const Worker: MessageFns<Worker> = {
     if (message.runningCount !== 0) {
       writer.uint32(72).int32(message.runningCount);
     }
-    for (const v of message.tasks) {
+    for (const v of message.tasks ?? []) {
       writer.uint32(82).string(v!);
     }
-    for (const v of message.queues) {
+    for (const v of message.queues ?? []) {
       writer.uint32(90).string(v!);
     }
-    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.labels ?? {}).forEach(([key, value]: [string, string]) => {
       Worker_LabelsEntry.encode({ key: key as any, value }, writer.uint32(98).fork()).join();
     });
     if (message.connectedAt !== undefined) {
@@ -3433,7 +3433,7 @@ export const Worker: MessageFns<Worker> = {
     if (message.busySlots !== 0) {
       writer.uint32(128).int32(message.busySlots);
     }
-    globalThis.Object.entries(message.codeVersions).forEach(([key, value]: [string, string]) => {
+    globalThis.Object.entries(message.codeVersions ?? {}).forEach(([key, value]: [string, string]) => {
       Worker_CodeVersionsEntry.encode({ key: key as any, value }, writer.uint32(138).fork()).join();
     });
     return writer;

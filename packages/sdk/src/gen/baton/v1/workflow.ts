@@ -39,6 +39,12 @@ export interface PutWorkflowRequest {
   definition: string;
   /** Changes nothing when any version says the same: an old program that connects again does not set the workflow back. */
   isNewOnly: boolean;
+  removed?: RemovedSteps | undefined;
+}
+
+/** The `removed` of a function. Runs that wait in such a step are woken. */
+export interface RemovedSteps {
+  names: string[];
 }
 
 export interface PutWorkflowResponse {
@@ -1004,7 +1010,7 @@ export const Workflow: MessageFns<Workflow> = {
 };
 
 function createBasePutWorkflowRequest(): PutWorkflowRequest {
-  return { definition: "", isNewOnly: false };
+  return { definition: "", isNewOnly: false, removed: undefined };
 }
 
 export const PutWorkflowRequest: MessageFns<PutWorkflowRequest> = {
@@ -1014,6 +1020,9 @@ export const PutWorkflowRequest: MessageFns<PutWorkflowRequest> = {
     }
     if (message.isNewOnly !== false) {
       writer.uint32(16).bool(message.isNewOnly);
+    }
+    if (message.removed !== undefined) {
+      RemovedSteps.encode(message.removed, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1047,6 +1056,14 @@ export const PutWorkflowRequest: MessageFns<PutWorkflowRequest> = {
             message.isNewOnly = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.removed = RemovedSteps.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1066,6 +1083,64 @@ export const PutWorkflowRequest: MessageFns<PutWorkflowRequest> = {
     const message = createBasePutWorkflowRequest();
     message.definition = object.definition ?? "";
     message.isNewOnly = object.isNewOnly ?? false;
+    message.removed = (object.removed !== undefined && object.removed !== null)
+      ? RemovedSteps.fromPartial(object.removed)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRemovedSteps(): RemovedSteps {
+  return { names: [] };
+}
+
+export const RemovedSteps: MessageFns<RemovedSteps> = {
+  encode(message: RemovedSteps, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.names ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemovedSteps {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemovedSteps();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RemovedSteps>, I>>(base?: I): RemovedSteps {
+    return RemovedSteps.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RemovedSteps>, I>>(object: I): RemovedSteps {
+    const message = createBaseRemovedSteps();
+    message.names = object.names?.map((e) => e) || [];
     return message;
   },
 };
@@ -1279,7 +1354,7 @@ function createBaseListWorkflowsResponse(): ListWorkflowsResponse {
 
 export const ListWorkflowsResponse: MessageFns<ListWorkflowsResponse> = {
   encode(message: ListWorkflowsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.workflows) {
+    for (const v of message.workflows ?? []) {
       Workflow.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -1377,7 +1452,7 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     if (message.correlationId !== "") {
       writer.uint32(42).string(message.correlationId);
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(50).string(v!);
     }
     if (message.idempotencyKey !== "") {
@@ -1723,7 +1798,7 @@ function createBaseStartEachRequest(): StartEachRequest {
 
 export const StartEachRequest: MessageFns<StartEachRequest> = {
   encode(message: StartEachRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.calls) {
+    for (const v of message.calls ?? []) {
       StartCall.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1847,7 +1922,7 @@ function createBaseStartEachResponse(): StartEachResponse {
 
 export const StartEachResponse: MessageFns<StartEachResponse> = {
   encode(message: StartEachResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.answers) {
+    for (const v of message.answers ?? []) {
       StartAnswer.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -1995,7 +2070,7 @@ function createBaseStartRunsRequest(): StartRunsRequest {
 
 export const StartRunsRequest: MessageFns<StartRunsRequest> = {
   encode(message: StartRunsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.runs) {
+    for (const v of message.runs ?? []) {
       StartRunRequest.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -2050,7 +2125,7 @@ function createBaseStartRunsResponse(): StartRunsResponse {
 
 export const StartRunsResponse: MessageFns<StartRunsResponse> = {
   encode(message: StartRunsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.runs) {
+    for (const v of message.runs ?? []) {
       StartRunResponse.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -2260,7 +2335,7 @@ export const StepDetails: MessageFns<StepDetails> = {
     if (message.error !== undefined) {
       JobError.encode(message.error, writer.uint32(26).fork()).join();
     }
-    for (const v of message.attempts) {
+    for (const v of message.attempts ?? []) {
       Attempt.encode(v!, writer.uint32(34).fork()).join();
     }
     if (message.output.length !== 0) {
@@ -2526,7 +2601,7 @@ function createBaseListRunLogsResponse(): ListRunLogsResponse {
 
 export const ListRunLogsResponse: MessageFns<ListRunLogsResponse> = {
   encode(message: ListRunLogsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.lines) {
+    for (const v of message.lines ?? []) {
       RunLogLine.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -2703,7 +2778,7 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     if (message.workflow !== "") {
       writer.uint32(10).string(message.workflow);
     }
-    for (const v of message.states) {
+    for (const v of message.states ?? []) {
       writer.uint32(18).string(v!);
     }
     if (message.correlationId !== "") {
@@ -2923,7 +2998,7 @@ function createBaseListRunsResponse(): ListRunsResponse {
 
 export const ListRunsResponse: MessageFns<ListRunsResponse> = {
   encode(message: ListRunsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.runs) {
+    for (const v of message.runs ?? []) {
       Run.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -3046,7 +3121,7 @@ export const Run: MessageFns<Run> = {
     if (message.correlationId !== "") {
       writer.uint32(74).string(message.correlationId);
     }
-    for (const v of message.tags) {
+    for (const v of message.tags ?? []) {
       writer.uint32(82).string(v!);
     }
     if (message.pause !== undefined) {
@@ -3061,7 +3136,7 @@ export const Run: MessageFns<Run> = {
     if (message.variables !== "") {
       writer.uint32(114).string(message.variables);
     }
-    for (const v of message.steps) {
+    for (const v of message.steps ?? []) {
       RunStep.encode(v!, writer.uint32(122).fork()).join();
     }
     if (message.limitKey !== "") {
@@ -3076,13 +3151,13 @@ export const Run: MessageFns<Run> = {
     if (message.startsAt !== undefined) {
       Timestamp.encode(toTimestamp(message.startsAt), writer.uint32(154).fork()).join();
     }
-    for (const v of message.unresolved) {
+    for (const v of message.unresolved ?? []) {
       UnresolvedStep.encode(v!, writer.uint32(162).fork()).join();
     }
     if (message.unresolvedCount !== 0) {
       writer.uint32(168).int32(message.unresolvedCount);
     }
-    for (const v of message.warnings) {
+    for (const v of message.warnings ?? []) {
       writer.uint32(178).string(v!);
     }
     if (message.stepCount !== 0) {
@@ -3100,7 +3175,7 @@ export const Run: MessageFns<Run> = {
     if (message.pinnedVersion !== undefined) {
       writer.uint32(218).string(message.pinnedVersion);
     }
-    for (const v of message.codeVersions) {
+    for (const v of message.codeVersions ?? []) {
       writer.uint32(226).string(v!);
     }
     return writer;
@@ -3632,7 +3707,7 @@ export const RunStep: MessageFns<RunStep> = {
     if (message.kind !== "") {
       writer.uint32(18).string(message.kind);
     }
-    for (const v of message.needs) {
+    for (const v of message.needs ?? []) {
       writer.uint32(26).string(v!);
     }
     if (message.block !== "") {
@@ -4025,10 +4100,10 @@ function createBaseStepApprovers(): StepApprovers {
 
 export const StepApprovers: MessageFns<StepApprovers> = {
   encode(message: StepApprovers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.names) {
+    for (const v of message.names ?? []) {
       writer.uint32(10).string(v!);
     }
-    for (const v of message.roles) {
+    for (const v of message.roles ?? []) {
       writer.uint32(18).string(v!);
     }
     return writer;
@@ -4195,7 +4270,7 @@ export const StepBranches: MessageFns<StepBranches> = {
     if (message.failed !== 0) {
       writer.uint32(32).int32(message.failed);
     }
-    for (const v of message.failures) {
+    for (const v of message.failures ?? []) {
       BranchFailure.encode(v!, writer.uint32(42).fork()).join();
     }
     return writer;
@@ -4994,7 +5069,7 @@ function createBaseRetryPlan(): RetryPlan {
 
 export const RetryPlan: MessageFns<RetryPlan> = {
   encode(message: RetryPlan, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.steps) {
+    for (const v of message.steps ?? []) {
       PlannedStep.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.stepCount !== 0) {
@@ -5489,7 +5564,7 @@ function createBaseUnresolvedPage(): UnresolvedPage {
 
 export const UnresolvedPage: MessageFns<UnresolvedPage> = {
   encode(message: UnresolvedPage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       ListedStep.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.nextCursor !== "") {
@@ -5659,7 +5734,7 @@ function createBaseDismissStepsRequest(): DismissStepsRequest {
 
 export const DismissStepsRequest: MessageFns<DismissStepsRequest> = {
   encode(message: DismissStepsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.steps) {
+    for (const v of message.steps ?? []) {
       ListedStep.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -5714,7 +5789,7 @@ function createBaseDismissals(): Dismissals {
 
 export const Dismissals: MessageFns<Dismissals> = {
   encode(message: Dismissals, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       Dismissal.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
@@ -6315,13 +6390,13 @@ export const CreateRunTokenRequest: MessageFns<CreateRunTokenRequest> = {
     if (message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    for (const v of message.streams) {
+    for (const v of message.streams ?? []) {
       writer.uint32(18).string(v!);
     }
-    for (const v of message.messages) {
+    for (const v of message.messages ?? []) {
       writer.uint32(26).string(v!);
     }
-    for (const v of message.state) {
+    for (const v of message.state ?? []) {
       writer.uint32(34).string(v!);
     }
     if (message.subject !== undefined) {
@@ -6671,7 +6746,7 @@ function createBaseListApprovalsResponse(): ListApprovalsResponse {
 
 export const ListApprovalsResponse: MessageFns<ListApprovalsResponse> = {
   encode(message: ListApprovalsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       WaitingApproval.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.count !== 0) {
@@ -7006,7 +7081,7 @@ function createBaseListStepRecordsResponse(): ListStepRecordsResponse {
 
 export const ListStepRecordsResponse: MessageFns<ListStepRecordsResponse> = {
   encode(message: ListStepRecordsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.records) {
+    for (const v of message.records ?? []) {
       StepRecord.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.revision !== 0) {
@@ -7140,7 +7215,7 @@ function createBaseRunHistory(): RunHistory {
 
 export const RunHistory: MessageFns<RunHistory> = {
   encode(message: RunHistory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       RunHistoryEntry.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.isPartial !== false) {
@@ -7634,7 +7709,7 @@ export const RunFilter: MessageFns<RunFilter> = {
     if (message.workflow !== "") {
       writer.uint32(10).string(message.workflow);
     }
-    for (const v of message.states) {
+    for (const v of message.states ?? []) {
       writer.uint32(18).string(v!);
     }
     if (message.correlationId !== "") {
@@ -7646,7 +7721,7 @@ export const RunFilter: MessageFns<RunFilter> = {
     if (message.parentId !== "") {
       writer.uint32(42).string(message.parentId);
     }
-    for (const v of message.runIds) {
+    for (const v of message.runIds ?? []) {
       writer.uint32(50).string(v!);
     }
     if (message.errorCode !== "") {
@@ -7902,7 +7977,7 @@ export const RunCounts: MessageFns<RunCounts> = {
     if (message.counts !== undefined) {
       RunStateCounts.encode(message.counts, writer.uint32(10).fork()).join();
     }
-    for (const v of message.workflows) {
+    for (const v of message.workflows ?? []) {
       WorkflowCounts.encode(v!, writer.uint32(18).fork()).join();
     }
     if (message.isPartial !== false) {
@@ -8259,7 +8334,7 @@ function createBaseRunChanges(): RunChanges {
 
 export const RunChanges: MessageFns<RunChanges> = {
   encode(message: RunChanges, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.items) {
+    for (const v of message.items ?? []) {
       RunChange.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.matchedCount !== undefined) {
@@ -8841,7 +8916,7 @@ export const PublishedState: MessageFns<PublishedState> = {
     if (message.runId !== "") {
       writer.uint32(10).string(message.runId);
     }
-    for (const v of message.values) {
+    for (const v of message.values ?? []) {
       PublishedValue.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;

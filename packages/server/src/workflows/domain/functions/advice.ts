@@ -21,19 +21,21 @@ export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermat
     return "A higher maxAttempts or a longer retry of the step lets its compensation outlast an outage.";
   const wasDue = step.isUndoneByKey === true || (step.isIdempotent === true && !isFinal(recovery));
   if (step.state === "succeeded" || !isFinal(step) || undo !== undefined || (wasDue && !isKept))
-    return "The run has ended without its compensation, as after a forced cancel. No declaration prevents that.";
+    return "The run has ended without its compensation: by a forced cancel, or under code that no longer has the step with its compensate.";
   const { code = "worker_lost" } = recovery?.error ?? step.error ?? {};
   const hasThrown = step.state === "failed" && !WITHOUT_ERROR.has(code);
+  // A bare Error says nothing, and after an earlier attempt in doubt the last error does not decide.
+  const fatal =
+    code === "Error" || (step.attempts ?? 0) > 1
+      ? "If a class of errors means that nothing happened, declare it in fatal. It settles no earlier attempt that has timed out."
+      : `If ${code} means that nothing happened, declare it in fatal.`;
   const again =
     step.isIdempotent === true
       ? "A higher maxAttempts gives it more chances to get an answer."
       : "With idempotent: true, it would have run again under its key.";
   const sentences = UNSTORABLE.has(code)
     ? ["Return a result that can be stored."]
-    : [
-        ...(hasThrown ? [`If ${code} means that nothing happened, declare it in fatal.`] : []),
-        again,
-      ];
+    : [...(hasThrown ? [fatal] : []), again];
   if (!isKept || step.state === "cancelled")
     sentences.push("With compensate: { byKey }, it would have been undone without its result.");
   return sentences.join(" ");

@@ -51,7 +51,8 @@ export function takeHappening(run: FunctionDraft, happening: Happening): void {
     case "woken":
       return void (run.isProbing ||= (run.own.probe?.dueMs ?? 0) <= run.facts.nowMs + 1);
     case "resumed":
-      run.own.probe = undefined;
+      // New code may no longer wait where the old one did.
+      Object.assign(run.own, { probe: undefined, seenRevision: 0 });
       return void (run.isProbing = true);
     case "checkpointed":
       if (happening.wakeUp !== undefined) wokenByWorker(run, happening.wakeUp);

@@ -89,6 +89,7 @@ function unresolvedIn(
   steps: ReadonlyMap<string, RecordedStep>,
   isKept: boolean,
 ): UnresolvedStep[] {
+  const isDurable = records.some(({ rules }) => rules === "durable");
   // A retry has discarded them, and the function has not come back to them.
   const unreached = [...resetsOf(records).values()].filter(({ name }) => !steps.has(name));
   return [...steps.values(), ...unreached].flatMap((step): UnresolvedStep[] => {
@@ -101,6 +102,8 @@ function unresolvedIn(
     const isRefused = recovery?.state === "failed" && recovery.isInDoubt === false;
     if (state !== "succeeded" && (!isInDoubt(step) || isRefused)) return [];
     const hasResult = state === "succeeded" || recovery?.state === "succeeded";
+    // Only a second attempt could give the result, and nothing says that it is safe.
+    const mustNotRun = !hasResult && step.isIdempotent === false && step.isUndoneByKey !== true;
     const reason = hasResult ? "not_compensated" : "in_doubt";
     return [
       {
@@ -110,7 +113,8 @@ function unresolvedIn(
         message: (undo?.error ?? recovery?.error ?? step.error)?.message,
         advice:
           step.isIdempotent === undefined ? undefined : adviceFor(step, { undo, recovery, isKept }),
-        canUndo: state !== "reset" || (undo ?? recovery) !== undefined,
+        canUndo:
+          (state !== "reset" || (undo ?? recovery) !== undefined) && !(mustNotRun && isDurable),
       },
     ];
   });

@@ -71,7 +71,7 @@ export function moveChecked(run: FunctionDraft, move: Move, ended: Ended): void 
   const refusal = refusalOf(move, ended);
   move.end = { refusal: refusal && storableText(cutText(refusal, REASON_CHARACTERS_MAX)) };
   const isMoved = refusal === undefined && !move.isDryRun;
-  if (isMoved) run.own.pin = move.to;
+  if (isMoved) Object.assign(run.own, { pin: move.to, seenRevision: 0 });
   if (!run.facts.isMismatched) return;
   if (isMoved) run.isResumed = true;
   // Its own probe may have given way.
@@ -86,5 +86,5 @@ function refusalOf({ to }: Move, { state, result, error }: Ended): string | unde
   if (kind === "fits") return undefined;
   if (kind === "mismatch" && typeof value === "string")
     return `The code version ${version} does not fit. ${value}`;
-  return `No worker of the code version ${version} has completed the check: ${error?.code ?? "invalid_result"}.`;
+  return `No worker of the code version ${version} has completed the check: ${error?.code ?? "invalid_result"}. It needs a free slot, and the labels that the run requires.`;
 }

@@ -102,7 +102,9 @@ export function resolve(
     throw new RefusedChange(`The run is undoing ${own.undoing}. Wait for its end.`);
   if (action === "undo" && !listed.canUndo)
     throw new RefusedChange(
-      `The records of ${name} were discarded. Undo it by hand, and dismiss it.`,
+      facts.steps.get(name)?.isIdempotent === false
+        ? `Only another attempt of ${name} could give its compensation a result, and it is not declared idempotent. Look its key up at the provider, undo it by hand, and dismiss it.`
+        : `The records of ${name} were discarded. Undo it by hand, and dismiss it.`,
     );
   for (const step of facts.steps.values())
     // The provider would answer the old key of a compensation as before.

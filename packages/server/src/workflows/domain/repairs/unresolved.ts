@@ -40,13 +40,11 @@ const WARNINGS_MAX = 20;
 const TEXT_CHARACTERS_MAX = 500;
 
 export function setUnresolved(state: RunNotices, steps: readonly UnresolvedStep[]): void {
-  state.unresolved = steps
-    .slice(0, UNRESOLVED_MAX)
-    .map(({ advice, ...one }, index) => ({
-      ...one,
-      message: one.message && shortened(one.message),
-      ...(advice !== undefined && index < ADVISED_MAX && { advice }),
-    }));
+  state.unresolved = steps.slice(0, UNRESOLVED_MAX).map(({ advice, ...one }, index) => ({
+    ...one,
+    message: one.message && shortened(one.message),
+    ...(advice !== undefined && index < ADVISED_MAX && { advice }),
+  }));
   if (steps.length === 0) delete state.unresolvedCount;
   else state.unresolvedCount = steps.length;
 }
