@@ -75,6 +75,11 @@ class Signature:
         given = (one for one in self._parameters if one.default is not Parameter.empty)
         return value if self._whole else {**{one.name: one.default for one in given}, **value}
 
+    @property
+    def is_whole(self) -> bool:
+        """Whether a sole parameter takes the whole input."""
+        return self._whole is not None
+
     @cached_property
     def schema_nodes(self) -> list[dict[str, Any]]:
         """All parts of Pydantic's schemas of the input."""

@@ -1,15 +1,18 @@
 """A run sees the same input in each replay."""
 
 import enum
+import math
+from collections import OrderedDict, defaultdict, deque
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timedelta, timezone, tzinfo
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, NamedTuple
 from uuid import UUID, uuid4
+from zoneinfo import ZoneInfo
 
 import pytest
-from pydantic import AfterValidator, BaseModel, Field, HttpUrl, RootModel, SecretStr
+from pydantic import AfterValidator, BaseModel, Field, HttpUrl, PrivateAttr, RootModel, SecretStr
 
 from batonq import RunCall, durable, workflow
 from batonq.testing import MemoryRun
@@ -106,3 +109,93 @@ def test_an_input_that_cannot_be_kept_fails_the_run_before_any_step(annotation, 
     run, seen = seen_in_replays(durable, annotation, given)
 
     assert (run.error.code, seen) == ("invalid_input", []) and message in run.error.message
+
+
+@dataclass
+class Cart:
+    prices: list[int]
+
+    def __post_init__(self):
+        self.total = sum(self.prices)
+
+
+class Ticket(BaseModel):
+    seat: str
+    _reference: UUID = PrivateAttr(default_factory=uuid4)
+    _label: str = ""
+
+    def model_post_init(self, _context):
+        self.seat += "!"
+        self._label = self.seat.upper()
+
+
+def after(kind, validator):
+    return Annotated[kind, AfterValidator(validator)]
+
+
+@pytest.mark.parametrize(
+    ("annotation", "given", "read", "expected"),
+    [
+        (
+            after(datetime, lambda at: at.astimezone(ZoneInfo("Europe/Berlin"))),
+            "2031-03-29T08:00:00Z",
+            lambda at: (at + timedelta(days=2)).isoformat(),
+            "2031-03-31T09:00:00+02:00",
+        ),
+        (
+            after(dict[str, int], lambda by: dict(sorted(by.items()))),
+            {"b": 1, "a": 2},
+            list,
+            ["a", "b"],
+        ),
+        (Cart, {"prices": [1, 2]}, lambda cart: cart.total, 3),
+        (Ticket, {"seat": "first"}, lambda one: (one.seat, one._label), ("first!", "FIRST!")),
+        (defaultdict[str, list[int]], {"a": [1]}, lambda by: (by["a"], by["b"]), ([1], [])),
+        (OrderedDict[str, Decimal], {"a": "1.5"}, lambda by: by.popitem(), ("a", Decimal("1.5"))),
+        (after(list[Decimal], lambda some: deque(some, 2)), ["1"], lambda some: some.maxlen, 2),
+        (after(float, lambda limit: limit or math.inf), 0, float, math.inf),
+    ],
+)
+def test_the_function_gets_what_validation_has_made(annotation, given, read, expected):
+    run, seen = seen_in_replays(durable, annotation, given)
+
+    assert (run.error, read(seen[0]), read(seen[-1])) == (None, expected, expected)
+
+
+@pytest.mark.parametrize("form", [durable, workflow])
+def test_a_recorded_input_keeps_attributes_that_are_no_fields(form):
+    given = [{"prices": [1, 2]}, {"seat": "first"}, ["a"]]
+
+    _, seen = seen_in_replays(form, tuple[Cart, Ticket, set[str]], given)
+
+    assert {(cart.total, ticket._reference) for cart, ticket, _ in seen} == {
+        (3, seen[0][1]._reference)
+    }
+
+
+def test_a_time_zone_that_has_no_name_is_refused():
+    class Seasonal(tzinfo):
+        def utcoffset(self, at):
+            return at and timedelta(hours=1 + (3 < at.month < 11))
+
+    local = after(datetime, lambda at: at.replace(tzinfo=Seasonal()))
+
+    run, _ = seen_in_replays(durable, local, "2031-03-29T08:00:00")
+
+    assert run.error.code == "invalid_input"
+
+
+@pytest.mark.parametrize("kind", [set, frozenset])
+def test_what_is_derived_from_a_set_has_its_order(kind):
+    _, [letters, *_] = seen_in_replays(durable, kind[str], list("qwertyuiop"))
+
+    derived = [letters.copy(), letters - {"a"}, kind("e") | letters, letters.union("e")]
+
+    assert {"".join(one) for one in derived} == {"eiopqrtuwy"}
+    assert repr(letters & {"e"}) == repr(kind("e"))
+
+
+def test_a_set_pops_in_its_order():
+    _, [letters, *_] = seen_in_replays(durable, set[str], list("qwertyuiop"))
+
+    assert "".join(letters.pop() for _ in range(10)) == "eiopqrtuwy"

@@ -6,10 +6,15 @@ Models are rebuilt from their fields, so no validator or default factory runs ag
 
 import dataclasses
 import json
+import math
 import sys
-from collections.abc import Awaitable, Callable, Iterator
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from datetime import datetime
 from functools import reduce
 from typing import Any
+from zoneinfo import ZoneInfo
 
 from ..errors import BatonError
 from ..job_error import job_error
@@ -19,6 +24,7 @@ from ..signature import Signature
 from ..worker.outcome import failed
 from .core.history import INPUT, History
 from .core.step import Request, Spec
+from .ordered_sets import OrderedFrozenSet, OrderedSet
 from .program import Steps
 from .scope import CLEANUP
 
@@ -26,7 +32,9 @@ from .scope import CLEANUP
 Reader = Callable[[Steps], Awaitable[Any]]
 
 _TAG = "$class"
-_SCALARS = (type(None), bool, int, float, str)
+_SCALARS = (type(None), bool, int, str)
+_MAPPINGS = (dict, OrderedDict, Counter, defaultdict)
+_COLLECTIONS: dict[type, Any] = {tuple: tuple, set: OrderedSet, frozenset: OrderedFrozenSet}
 
 
 def fix_input(history: History, signature: Signature, text: bytes) -> Reader:
@@ -38,8 +46,10 @@ def fix_input(history: History, signature: Signature, text: bytes) -> Reader:
             frozen = freeze(signature, signature.with_defaults(signature.value_of(text)))
         except BatonError as error:
             raise failed(job_error("invalid_input", error.message)) from None
-        given = _sorted(to_json("input", signature.unvalidated(text)))
-        is_plain = _TAG.encode() not in frozen and _sorted(frozen) == given
+        given = _comparable(signature, signature.unvalidated(text))
+        is_plain = (
+            _TAG.encode() not in frozen and _comparable(signature, json.loads(frozen)) == given
+        )
         frozen = b"" if is_plain and INPUT not in history.resets else frozen
 
     async def read(steps: Steps) -> Any:
@@ -60,16 +70,18 @@ def freeze(signature: Signature, value: object) -> bytes:
 
     def frozen(one: Any, path: str) -> Any:
         kind = type(one)
-        if kind in _SCALARS:
+        if kind in _SCALARS or (kind is float and math.isfinite(one)):
             return one
         if kind is list:
             return [frozen(item, f"{path}[{at}]") for at, item in enumerate(one)]
         if kind is dict and all(type(key) is str and key != _TAG for key in one):
             return {key: frozen(item, f"{path}.{key}") for key, item in one.items()}
-        made = {_TAG: f"{kind.__module__}:{kind.__qualname__}"}
+        made = {_TAG: _path_of(kind)}
         try:
             made.update(content(one, path))
-            is_kept = thaw(signature, json.loads(to_json(path, made))) == one
+            back = thaw(signature, json.loads(to_json(path, made)))
+            # These may equal nothing but themselves.
+            is_kept = kind is float or dataclasses.is_dataclass(kind) or back == one
         except Exception as error:
             if isinstance(error, BatonError) and error.code == "invalid_input":
                 raise
@@ -85,12 +97,29 @@ def freeze(signature: Signature, value: object) -> bytes:
     def content(one: Any, path: str) -> dict[str, Any]:
         kind = type(one)
         if hasattr(kind, "model_fields"):
-            return {"of": frozen(dict(one), path), "given": sorted(one.model_fields_set)}
+            made = {"of": frozen(dict(one), path), "given": sorted(one.model_fields_set)}
+            for name, item in (getattr(one, "__pydantic_private__", None) or {}).items():
+                # The model may make the same value again, such as a logger.
+                with suppress(BatonError):
+                    made.setdefault("private", {})[name] = frozen(item, path)
+            return made
         if dataclasses.is_dataclass(kind):
             fields = {field.name: getattr(one, field.name) for field in dataclasses.fields(kind)}
-            return {"of": frozen(fields, path)}
-        if kind is dict:
-            return {"of": frozen([list(pair) for pair in one.items()], path)}
+            return {"of": frozen({**fields, **getattr(one, "__dict__", {})}, path)}
+        if kind in _MAPPINGS:
+            made = {"of": frozen([list(pair) for pair in one.items()], path)}
+            factory = getattr(one, "default_factory", None)
+            return {**made, "factory": _path_of(factory)} if factory else made
+        if kind is deque:
+            return {"of": frozen(list(one), path), "maxlen": one.maxlen}
+        if kind is float:
+            return {"of": repr(one)}
+        # An offset would not follow daylight saving time.
+        if kind is datetime and one.tzinfo and one.tzinfo.utcoffset(None) is None:
+            if not isinstance(one.tzinfo, ZoneInfo):
+                raise TypeError("the time zone has no name")
+            local = one.replace(tzinfo=None).isoformat()
+            return {"of": local, "zone": one.tzinfo.key, "fold": one.fold}
         if kind in (set, frozenset) or isinstance(one, tuple):
             return {"of": frozen(list(one), path)}
         return {"of": json.loads(shape_of(kind).dump("result", one))}
@@ -108,17 +137,45 @@ def thaw(signature: Signature, value: Any) -> Any:
         return {key: thaw(signature, item) for key, item in value.items()}
     kind, content = _class_of(signature, value[_TAG]), value["of"]
     if hasattr(kind, "model_fields"):
-        return kind.model_construct(_fields_set=set(value["given"]), **thaw(signature, content))
+        return _model_of(signature, kind, value)
     if dataclasses.is_dataclass(kind):
         made = object.__new__(kind)  # type: ignore[arg-type]
         for name, item in content.items():
             object.__setattr__(made, name, thaw(signature, item))
         return made
+    if "factory" in value:
+        return defaultdict(_class_of(signature, value["factory"]), thaw(signature, content))
+    if kind in _MAPPINGS:
+        mapping = kind()
+        mapping.update(dict(thaw(signature, content)))
+        return mapping
+    if kind is deque:
+        return deque(thaw(signature, content), value.get("maxlen"))
+    if kind is float:
+        return float(content)
+    if "zone" in value:
+        zone = ZoneInfo(value["zone"])
+        return datetime.fromisoformat(content).replace(tzinfo=zone, fold=value["fold"])
     if kind in _COLLECTIONS:
         return _COLLECTIONS[kind](thaw(signature, content))
     if issubclass(kind, tuple):
         return kind(*thaw(signature, content))
     return shape_of(kind).load("result", to_json("input", content))
+
+
+def _model_of(signature: Signature, kind: Any, value: dict[str, Any]) -> Any:
+    made = kind.model_construct(_fields_set=set(value["given"]), **thaw(signature, value["of"]))
+    if kind.__pydantic_post_init__:
+        # `model_post_init` has run again, and may have changed them.
+        fields, private = thaw(signature, [value["of"], value.get("private", {})])
+        vars(made).update({name: fields[name] for name in kind.model_fields if name in fields})
+        for name in private.keys() & kind.__private_attributes__.keys():
+            setattr(made, name, private[name])
+    return made
+
+
+def _path_of(kind: Any) -> str:
+    return f"{kind.__module__}:{kind.__qualname__}"
 
 
 def _class_of(signature: Signature, path: str) -> Any:
@@ -136,23 +193,6 @@ def _class_of(signature: Signature, path: str) -> Any:
     raise LookupError(f"it has a {name}; keep that name in {module}, if only as an alias")
 
 
-def _sorted(text: bytes) -> str:
-    return json.dumps(json.loads(text), sort_keys=True)
-
-
-def _in_order(items: Iterator[Any]) -> Iterator[Any]:
-    """The order of a plain set differs between processes."""
-    return iter(sorted(items, key=lambda one: (0, one) if type(one) is int else (1, repr(one))))
-
-
-class _Set(set[Any]):
-    def __iter__(self) -> Iterator[Any]:
-        return _in_order(super().__iter__())
-
-
-class _FrozenSet(frozenset[Any]):
-    def __iter__(self) -> Iterator[Any]:
-        return _in_order(super().__iter__())
-
-
-_COLLECTIONS: dict[type, Any] = {dict: dict, tuple: tuple, set: _Set, frozenset: _FrozenSet}
+def _comparable(signature: Signature, value: Any) -> str:
+    """The order of keys counts, except that of the arguments."""
+    return json.dumps(value if signature.is_whole else sorted(value.items()))
