@@ -3,7 +3,7 @@
 import enum
 import math
 from collections import OrderedDict, defaultdict, deque
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, make_dataclass
 from datetime import datetime, timedelta, timezone, tzinfo
 from decimal import Decimal
 from pathlib import Path
@@ -12,7 +12,16 @@ from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
 
 import pytest
-from pydantic import AfterValidator, BaseModel, Field, HttpUrl, PrivateAttr, RootModel, SecretStr
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    Field,
+    HttpUrl,
+    PrivateAttr,
+    RootModel,
+    SecretStr,
+    create_model,
+)
 
 from batonq import RunCall, durable, workflow
 from batonq.testing import MemoryRun
@@ -199,3 +208,97 @@ def test_a_set_pops_in_its_order():
     _, [letters, *_] = seen_in_replays(durable, set[str], list("qwertyuiop"))
 
     assert "".join(letters.pop() for _ in range(10)) == "eiopqrtuwy"
+
+
+def deployed(before, given, later):
+    """A waiting run of `order(ctx, value: before)`, after a deployment has changed the type."""
+
+    def version(annotation):
+        async def order(ctx, value):
+            await ctx.wait_for("go")
+            return repr(value)
+
+        order.__annotations__["value"] = annotation
+        return durable(order)
+
+    is_whole = hasattr(before, "model_fields")
+    run = MemoryRun(RunCall(version(before), given if is_whole else {"value": given}, {}))
+    run.deploy(version(later))
+    run.signal("go")
+    return run, lambda: run.deploy(version(before))
+
+
+def model(**added):
+    return create_model("Order", id=(int, 0), **added)
+
+
+def record(*added):
+    return make_dataclass("Order", [("id", int), *added])
+
+
+@pytest.mark.parametrize(
+    ("before", "given", "later", "reason"),
+    [
+        (str, "1.5", Decimal, "input.value is of type str, but the code expects Decimal"),
+        (Decimal, "1.5", float | None, "input.value is of type Decimal"),
+        (list[str], ["2030-01-01"], list[datetime], "input.value[0] is of type str"),
+        (int, 1, model(), "input is of type dict, but the code expects Order"),
+        (model(), {"id": 1}, create_model("Order", id=(UUID, ...)), "input.id is of type int"),
+        (model(), {}, model(key=(str, ...)), "input lacks key"),
+        (model(), {}, model(key=(UUID, Field(default_factory=uuid4))), "input lacks key"),
+        (record(), {"id": 1}, record(("key", UUID, field(default_factory=uuid4))), "lacks key"),
+    ],
+)
+def test_a_run_pauses_while_its_input_does_not_fit_the_types(before, given, later, reason):
+    run, roll_back = deployed(before, given, later)
+
+    assert run.state == "paused" and reason in run.error.message
+    roll_back()
+    assert run.state == "succeeded"
+
+
+@pytest.mark.parametrize(
+    ("before", "given", "later", "expected"),
+    [
+        (str, "1.5", str | Decimal, "'1.5'"),
+        (int, 1, float | None, "1"),
+        (str, "abc", Annotated[str, Field(max_length=1)], "'abc'"),
+        (after(str, int), "1", after(str, int), "1"),
+        (model(fee=(Decimal, 0)), {}, model(fee=(Decimal, 1)), "Order(id=0, fee=0)"),
+        (model(), {}, model(tags=(list[str], Field(default_factory=list))), "Order(id=0, tags=[])"),
+        (
+            record(),
+            {"id": 1},
+            record(("tags", list, field(default_factory=list))),
+            "Order(id=1, tags=[])",
+        ),
+    ],
+)
+def test_a_run_goes_on_after_a_compatible_change_of_the_types(before, given, later, expected):
+    run, _ = deployed(before, given, later)
+
+    assert run.result() == expected
+
+
+@pytest.mark.parametrize(
+    ("annotation", "given"),
+    [
+        (Payment, {"euros": 5, "lines": [{"price": "1.10"}]}),
+        (tuple[Kind, Point, dict[int, bytes], Path], ["card", [1], {"1": "YQ=="}, "/a"]),
+        (tuple[Cart, Ticket, set[str]], [{"prices": [1]}, {"seat": "a"}, ["a"]]),
+        (RootModel[list[Line]], [{"price": "1"}]),
+        (
+            create_model("Paid", __config__={"use_enum_values": True}, by=(Kind, ...)),
+            {"by": "card"},
+        ),
+    ],
+)
+def test_the_same_types_fit_after_a_deployment(annotation, given):
+    async def order(ctx, value, /):
+        await ctx.wait_for("go")
+
+    order.__annotations__["value"] = annotation
+    run = MemoryRun(RunCall(durable(order), given, {}))
+    run.deploy(durable(order))
+
+    assert (run.state, run.error) == ("running", None)

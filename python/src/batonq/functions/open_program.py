@@ -46,7 +46,8 @@ def open_program(
         return Body(run_code, zlib.crc32(run.id.encode()), workflow.renamed, workflow.removed)
 
     if (history.rules if history.has_begun else workflow._rules) == "durable":
-        return DurableProgram(history, body_of(fix_input(history, signature, text)), options)
+        read = fix_input(history, signature, text, options.is_code_changed)
+        return DurableProgram(history, body_of(read), options)
     from .legacy.lifecycle import LegacyProgram
     from .legacy.run_input import legacy_input
 

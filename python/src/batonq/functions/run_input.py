@@ -24,6 +24,7 @@ from ..signature import Signature
 from ..worker.outcome import failed
 from .core.history import INPUT, History
 from .core.step import Request, Spec
+from .input_fit import misfit_of, unsteady_field
 from .ordered_sets import OrderedFrozenSet, OrderedSet
 from .program import Steps
 from .scope import CLEANUP
@@ -37,11 +38,14 @@ _MAPPINGS = (dict, OrderedDict, Counter, defaultdict)
 _COLLECTIONS: dict[type, Any] = {tuple: tuple, set: OrderedSet, frozenset: OrderedFrozenSet}
 
 
-def fix_input(history: History, signature: Signature, text: bytes) -> Reader:
+def fix_input(
+    history: History, signature: Signature, text: bytes, is_code_changed: Callable[[], object]
+) -> Reader:
     """Raises `Ended` before any record, so that a retry validates again."""
     frozen = b""
     # A repair that has given the run another input discards that record.
-    if INPUT not in history.steps and (INPUT in history.resets or not history.rules):
+    is_fixed = INPUT in history.steps or (INPUT not in history.resets and bool(history.rules))
+    if not is_fixed:
         try:
             frozen = freeze(signature, signature.with_defaults(signature.value_of(text)))
         except BatonError as error:
@@ -53,11 +57,17 @@ def fix_input(history: History, signature: Signature, text: bytes) -> Reader:
         frozen = b"" if is_plain and INPUT not in history.resets else frozen
 
     async def read(steps: Steps) -> Any:
-        if not frozen and INPUT not in history.steps:
-            return signature.unvalidated(text)
-        value = await steps.start_step(INPUT, Spec("step", Request(frozen)), CLEANUP)
+        given, record = signature.unvalidated(text), None
+        is_recorded = bool(frozen) or INPUT in history.steps
+        if is_recorded:
+            record = await steps.start_step(INPUT, Spec("step", Request(frozen)), CLEANUP)
         try:
-            return thaw(signature, value)
+            value = thaw(signature, record) if is_recorded else given
+            if is_fixed and is_code_changed():
+                _require_fields(signature, record, "input")
+                if misfit := misfit_of(signature.schema_nodes, value, given):
+                    raise TypeError(misfit)
+            return value
         except Exception as error:
             steps.replay.reject(f"The code no longer accepts the input of the run: {error}")
             raise
@@ -140,6 +150,11 @@ def thaw(signature: Signature, value: Any) -> Any:
         return _model_of(signature, kind, value)
     if dataclasses.is_dataclass(kind):
         made = object.__new__(kind)  # type: ignore[arg-type]
+        for field in dataclasses.fields(kind):
+            if field.name not in content and callable(field.default_factory):
+                object.__setattr__(made, field.name, field.default_factory())
+            elif field.name not in content and field.default is not dataclasses.MISSING:
+                object.__setattr__(made, field.name, field.default)
         for name, item in content.items():
             object.__setattr__(made, name, thaw(signature, item))
         return made
@@ -161,6 +176,20 @@ def thaw(signature: Signature, value: Any) -> Any:
     if issubclass(kind, tuple):
         return kind(*thaw(signature, content))
     return shape_of(kind).load("result", to_json("input", content))
+
+
+def _require_fields(signature: Signature, record: Any, path: str) -> None:
+    """Raises `LookupError` if a class has a new field, and replays could not agree on its value."""
+    if isinstance(record, dict) and _TAG in record:
+        kind, record = _class_of(signature, record[_TAG]), record["of"]
+        if name := unsteady_field(kind, record):
+            raise LookupError(f"{path} lacks {name}; give that field a constant default")
+    if isinstance(record, dict):
+        for key, item in record.items():
+            _require_fields(signature, item, f"{path}.{key}")
+    elif isinstance(record, list):
+        for at, item in enumerate(record):
+            _require_fields(signature, item, f"{path}[{at}]")
 
 
 def _model_of(signature: Signature, kind: Any, value: dict[str, Any]) -> Any:
