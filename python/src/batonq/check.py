@@ -69,6 +69,9 @@ async def _unfinished(
     while True:
         page = await api.get(f"/runs?{urlencode(query)}")
         for listed in page["items"]:
+            # A deployment does not reach it.
+            if listed.get("pinnedVersion") is not None:
+                continue
             history, part = History(), wire.ListStepRecordsResponse(has_more=True)
             while part.has_more:
                 request = wire.ListStepRecordsRequest(run_id=listed["id"], revision=part.revision)

@@ -9,6 +9,7 @@ from decimal import Decimal
 import pytest
 
 from batonq import Client, JobFailedError, Worker, durable, task, workflow
+from batonq.check import check_runs
 
 CODEC = "k:" + base64.b64encode(bytes(32)).decode()
 SHOP = """
@@ -106,3 +107,18 @@ def test_check_fails_for_code_that_would_pause_a_run_and_runs_no_step(runs, tmp_
     assert check("charge") == (0, "The code fits 1 unfinished run.\n")
     code, text = check("payment")
     assert code == 1 and f"order {run.id}: The code starts payment before" in text
+
+
+def test_check_leaves_out_pinned_runs(baton, runs):
+    def version(step):
+        @durable(pin=True)
+        async def order(ctx):
+            await ctx.step(step, int)
+            await ctx.wait_for("go")
+
+        return order
+
+    baton.worker([version("charge")], code_version="1")
+    runs.suspended(version("charge").start(), "signal:go")
+
+    assert check_runs([version("payment")]) == []
