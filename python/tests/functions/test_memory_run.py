@@ -6,7 +6,7 @@ from datetime import datetime, timezone
 
 import pytest
 
-from batonq import BatonError, Fatal, current_step, durable, task, workflow
+from batonq import BatonError, Fatal, Snooze, current_step, durable, task, workflow
 from batonq.testing import MemoryRun
 
 
@@ -146,3 +146,41 @@ def test_the_older_form_pauses_for_a_step_that_it_cannot_add(added, reason):
     run.deploy(older(added))
 
     assert run.state == "paused" and reason in run.error.message
+
+
+def test_a_pinned_run_keeps_its_code_until_it_continues_as_new():
+    def version(number):
+        @durable(pin=True)
+        async def order(ctx, seen: list[int]):
+            seen = [*seen, await ctx.step(f"step {number}", lambda: number)]
+            await ctx.wait_for("go")
+            return seen if len(seen) == 2 else await ctx.continue_as_new(seen)
+
+        return order
+
+    run = MemoryRun(version(1).prepare([]))
+    run.deploy(version(2))
+    run.signal("go")
+    run.signal("go")
+
+    assert run.result() == [1, 2]
+
+
+@durable
+async def shipping(ctx):
+    return await ctx.call("ship", ship.prepare("tea"))
+
+
+def test_a_mock_whose_result_has_the_wrong_type_pauses_the_run():
+    run = MemoryRun(shipping.prepare(), calls={ship: lambda item: 7})
+
+    assert run.state == "paused" and "result of ship does not fit" in run.error.message
+
+
+def test_a_mock_that_snoozes_fails_its_call_under_that_name():
+    def snooze(item):
+        raise Snooze("1h")
+
+    run = MemoryRun(shipping.prepare(), calls={ship: snooze})
+
+    assert (run.state, run.error.code) == ("failed", "Snooze")

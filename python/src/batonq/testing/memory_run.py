@@ -23,7 +23,7 @@ from ..functions.core.undoing import End
 from ..functions.host import new_execution
 from ..functions.workflow import RunCall, Workflow
 from ..gen import wire
-from ..job_error import job_error
+from ..job_error import error_of, job_error
 from ..json_text import to_json
 from ..tasks import Task
 from ..worker.activation import Activation
@@ -36,6 +36,8 @@ Mock = Callable[..., Any]
 
 #: Without a wait between them.
 _GENERATIONS_MAX = 2_000
+#: These pause a run also if its code is deterministic and unchanged.
+_STEADY_MISMATCHES = ("The code fails", "The recorded result")
 _NONDETERMINISTIC = (
     "The function is not deterministic. Move clocks, random numbers and I/O into steps."
 )
@@ -85,6 +87,8 @@ class MemoryRun(Generic[R]):
         #: The names of its unresolved steps, once it has ended.
         self.unresolved: list[str] = []
         self._workflow: Workflow[..., Any] = call.workflow
+        self._deployed = self._workflow
+        self._is_pinned = bool(call.workflow.definition().get("pin"))
         #: The input, and at the end the output.
         self._value = call.input
         self._steps, self._messages = steps or {}, messages or {}
@@ -154,10 +158,15 @@ class MemoryRun(Generic[R]):
         self._command(lambda: self._server.stop("run_cancelled", "The run was cancelled."))
 
     def deploy(self, workflow: Workflow[..., Any]) -> None:
-        """Goes on with other code. The run is `paused` while that does not fit its history."""
+        """Goes on with other code. The run is `paused` while that does not fit its history.
+
+        A pinned run keeps its code until it continues as new.
+        """
         if not isinstance(workflow, Workflow):
             refuse(f"deploy needs a durable function, got {shown(workflow)}")
-        self._workflow, self._is_original, self._seen = workflow, False, {}
+        self._deployed = workflow
+        if not self._is_pinned:
+            self._workflow, self._is_original, self._seen = workflow, False, {}
         self._command(lambda: None)
 
     def skip_time(self, duration: Duration) -> None:
@@ -207,7 +216,7 @@ class MemoryRun(Generic[R]):
                 return self._end("failed", end)
             if end["kind"] != "continued":
                 return self._take(end)
-            self._value, self._seen = end["value"], {}
+            self._value, self._seen, self._workflow = end["value"], {}, self._deployed
             self.unresolved += self._server.unresolved(has_succeeded=True)
             self._server.begin_again(end.get("unread", ()))
             self._job.generation += 1
@@ -224,7 +233,7 @@ class MemoryRun(Generic[R]):
             self._end("cancelled" if stop.code == "run_cancelled" else "failed", stop)
         elif end["kind"] != "mismatch":
             return
-        elif self._is_original and not end["value"].startswith("The code fails"):
+        elif self._is_original and not end["value"].startswith(_STEADY_MISMATCHES):
             _nondeterministic(end["value"])
         elif stop.code and history.rules != "durable":
             self._end("failed", job_error("history_mismatch", end["value"]))
@@ -309,7 +318,8 @@ class MemoryRun(Generic[R]):
             outcome = outcome_of_error(error, (*getattr(target, "_fatal", ()), *self._job.fatal))
             # A child run accounts for its own steps.
             is_in_doubt = kind == "task" and outcome.kind != "failed"
-            return {"state": "failed", "error": outcome.error, "is_in_doubt": is_in_doubt}
+            failure = outcome.error if outcome.HasField("error") else error_of(error)
+            return {"state": "failed", "error": failure, "is_in_doubt": is_in_doubt}
 
 
 def _nondeterministic(difference: str) -> NoReturn:
