@@ -158,6 +158,7 @@ def after(kind, validator):
             ["a", "b"],
         ),
         (Cart, {"prices": [1, 2]}, lambda cart: cart.total, 3),
+        (create_model("Seat", cls=(str, ...)), {"cls": "first"}, dict, {"cls": "first"}),
         (Ticket, {"seat": "first"}, lambda one: (one.seat, one._label), ("first!", "FIRST!")),
         (defaultdict[str, list[int]], {"a": [1]}, lambda by: (by["a"], by["b"]), ([1], [])),
         (OrderedDict[str, Decimal], {"a": "1.5"}, lambda by: by.popitem(), ("a", Decimal("1.5"))),

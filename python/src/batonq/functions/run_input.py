@@ -193,9 +193,10 @@ def _require_fields(signature: Signature, record: Any, path: str) -> None:
 
 
 def _model_of(signature: Signature, kind: Any, value: dict[str, Any]) -> Any:
-    made = kind.model_construct(_fields_set=set(value["given"]), **thaw(signature, value["of"]))
-    if kind.__pydantic_post_init__:
-        # `model_post_init` has run again, and may have changed them.
+    keywords = {name: item for name, item in thaw(signature, value["of"]).items() if name != "cls"}
+    made = kind.model_construct(_fields_set=set(value["given"]), **keywords)
+    # `model_construct` takes no field `cls`. It runs `model_post_init`, which may change fields.
+    if kind.__pydantic_post_init__ or "cls" in value["of"]:
         fields, private = thaw(signature, [value["of"], value.get("private", {})])
         vars(made).update({name: fields[name] for name in kind.model_fields if name in fields})
         for name in private.keys() & kind.__private_attributes__.keys():
