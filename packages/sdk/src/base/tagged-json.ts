@@ -43,10 +43,11 @@ export function untaggable(path: string, value: unknown): string | undefined {
   if (TAGGED_TYPES.some(({ prototype }) => prototype === type)) return undefined;
   if (type !== null && type !== Object.prototype && type !== Array.prototype)
     return `${path} is a ${value.constructor.name}`;
-  return Object.entries(value)
-    .values()
-    .map(([key, member]) => untaggable(`${path}.${key}`, member))
-    .find(Boolean);
+  for (const [key, member] of Object.entries(value)) {
+    const problem = untaggable(`${path}.${key}`, member);
+    if (problem !== undefined) return problem;
+  }
+  return undefined;
 }
 
 export function fromTagged(json: unknown): unknown {

@@ -92,7 +92,7 @@ export class Execution {
     } catch (error) {
       for (const attempt of this.#attempts.values()) attempt.abort(error);
       // Permits end with this job.
-      while (this.#attempts.keys().some(isLimited) && (await waiter.wait(LIMITED_GRACE_MS)));
+      while ([...this.#attempts.keys()].some(isLimited) && (await waiter.wait(LIMITED_GRACE_MS)));
       throw error;
     } finally {
       signal.removeEventListener("abort", abort);

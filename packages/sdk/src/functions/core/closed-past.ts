@@ -47,7 +47,7 @@ export class ClosedPast {
     const added = [...unrecorded].filter(
       ({ name, cancellation }) => cancellation === undefined && !history.resets.has(name),
     );
-    if (isBehind) return explain([...cursor.missed().take(ROWS_MAX)], added, ending);
+    if (isBehind) return explain([...cursor.missed()].slice(0, ROWS_MAX), added, ending);
     const early = added.find((step) => step.turn < this.#closedTurn && !this.#replaces(step));
     const closing = history.steps.get(this.#closing ?? "");
     if (early !== undefined && closing !== undefined) return explain([closing], [early], "passed");
@@ -74,8 +74,10 @@ export class ClosedPast {
     if (history.resets.has(place) ? !isCodeChanged : !history.isBeforeRepair(step.after))
       return undefined;
     return [
-      ...history.resets.values().filter(({ target }) => target === place),
-      ...history.steps.values().filter(({ after, kind }) => after === step.after && isAction(kind)),
+      ...[...history.resets.values()].filter(({ target }) => target === place),
+      ...[...history.steps.values()].filter(
+        ({ after, kind }) => after === step.after && isAction(kind),
+      ),
     ].find(({ name }) => !cursor.hasReached(name) && !cursor.isRemoved(name) && !isMarker(name));
   }
 }

@@ -302,7 +302,7 @@ export class Lifecycle<Own extends Step> {
     return (
       isSuspect &&
       !this.isEnding &&
-      this.#undoable.keys().some((name) => steps.get(name)?.state === "succeeded")
+      [...this.#undoable.keys()].some((name) => steps.get(name)?.state === "succeeded")
     );
   }
 

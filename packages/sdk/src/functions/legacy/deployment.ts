@@ -46,17 +46,14 @@ export async function reviewCode(replay: LegacyReplay, isStopped: boolean): Prom
 /** A missed step that has followed a failed step, or after which the code has thrown. It closes the past. */
 function reactionToError({ history, cursor }: LegacyReplay): string | undefined {
   const failed = new Set(
-    history.steps
-      .values()
+    [...history.steps.values()]
       .filter(({ state }) => state === "failed")
       .map(({ number }) => number),
   );
-  return cursor
-    .missed()
-    .find(
-      ({ name, kind, after }) =>
-        (isAction(kind) && failed.has(after)) || cursor.marker(`${THREW_AFTER}${name}`),
-    )?.name;
+  return [...cursor.missed()].find(
+    ({ name, kind, after }) =>
+      (isAction(kind) && failed.has(after)) || cursor.marker(`${THREW_AFTER}${name}`),
+  )?.name;
 }
 
 /** Whether a step may be a recorded one, with a new step of the same name before it. */
