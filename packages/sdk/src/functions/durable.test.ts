@@ -325,3 +325,22 @@ it("durable blocks the key of a step whose refusal has followed a lost response"
 
   assert.deepEqual([run.state, run.unresolved, blocked.length], ["failed", [], 1]);
 });
+
+it("durable keeps a message for the next generation that comes while the last steps end", async () => {
+  const [begun, release] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const run = await start(async (ctx) => {
+    if (ctx.run.generation > 1) return ctx.waitFor("say");
+    await ctx.waitFor("go");
+    void ctx.step("slow", () => (begun.resolve(), release.promise));
+    void ctx.waitFor("say").then((said) => ctx.step("note", () => said));
+    return ctx.continueAsNew(null);
+  });
+
+  const going = run.signal("go");
+  await begun.promise;
+  const saying = run.signal("say", "hello");
+  release.resolve();
+  await Promise.all([going, saying]);
+
+  assert.deepEqual(await run.result(), "hello");
+});

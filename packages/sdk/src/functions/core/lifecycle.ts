@@ -229,6 +229,14 @@ export class Lifecycle<Own extends Step> {
     const { replay } = this;
     const { name, state, kind, error } = recorded;
     const step = replay.take();
+    // No step could follow the signal any more, so it stays unread for the next generation.
+    if (
+      this.#ending?.kind === "continued" &&
+      kind === "signal" &&
+      step?.isCleanUp === false &&
+      !step.cancellation
+    )
+      return NOTHING;
     [replay.after, this.delivered] = [recorded.number, recorded];
     replay.turn += 1;
     this.#signals.delivered(step);
