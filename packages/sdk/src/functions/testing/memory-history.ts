@@ -76,8 +76,9 @@ export class MemoryHistory {
     });
     this.#records.push(record);
     this.history.add(record);
-    if (record.kind === "publish") this.published.set(record.target, record.output);
-    if (record.kind === "reply") this.#replies.get(record.arrival)?.(record.output);
+    const kind = record.state === "succeeded" ? record.kind : undefined;
+    if (kind === "publish") this.published.set(record.target, record.output);
+    if (kind === "reply") this.#replies.get(record.arrival)?.(record.output);
     if (isFinal(record)) this.#permits.release(record.name);
   }
 
