@@ -1,7 +1,8 @@
 """The option `fatal`: errors that count like `Fatal`, because nothing has happened."""
 
+import inspect
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import Any, NoReturn
 
 from .errors import refuse, shown
 
@@ -12,10 +13,12 @@ FatalErrors = type[BaseException] | Sequence[type[BaseException]] | Callable[[An
 def read_fatal(given: Any) -> list[Any]:
     """The classes, or the predicate. Raises `invalid_argument`."""
     if callable(given) and not isinstance(given, type):
+        if any(map(inspect.iscoroutinefunction, (given, type(given).__call__))):
+            _refuse(given)
         return [given]
     classes = given if isinstance(given, list | tuple) else [] if given is None else [given]
     if not all(isinstance(one, type) and issubclass(one, BaseException) for one in classes):
-        refuse(f"fatal must be exception classes, or a function of the error, got {shown(given)}")
+        _refuse(given)
     return list(classes)
 
 
@@ -28,3 +31,8 @@ def is_fatal(error: BaseException, declared: Iterable[Any]) -> bool:
         except Exception:
             continue
     return False
+
+
+def _refuse(given: object) -> NoReturn:
+    expected = "exception classes, or a synchronous function of the error"
+    refuse(f"fatal must be {expected}, got {shown(given)}")

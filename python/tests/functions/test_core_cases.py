@@ -32,7 +32,8 @@ CASES = json.loads(
 
 
 def read(line):
-    name, *words = line.split(" ")
+    first, *words = line.split(" ")
+    name = first.replace("_", " ")
     values = dict(word.split("=") for word in words if "=" in word)
     kind = next((word for word in words if word in KINDS), "step")
     target = values.get("target", name.removeprefix("signal:") if kind == "signal" else "")

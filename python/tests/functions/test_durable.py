@@ -3,10 +3,21 @@
 import asyncio
 import sys
 from contextlib import suppress
+from functools import partial
 
 import pytest
 
-from batonq import BatonError, Cancelled, Fatal, StepFailed, UndoByKey, durable, workflow
+from batonq import (
+    BatonError,
+    Cancelled,
+    Fatal,
+    StepFailed,
+    UndoByKey,
+    current_step,
+    durable,
+    task,
+    workflow,
+)
 from batonq.testing import MemoryRun
 
 needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
@@ -361,3 +372,113 @@ def test_is_replaying_is_false_only_the_first_time():
 def test_strict_is_no_option():
     with pytest.raises(BatonError, match="always strict"):
         durable(strict=True)
+
+
+def old_path(ctx):
+    return False
+
+
+def patch(ctx):
+    return ctx.patched("early")
+
+
+def retired(ctx):
+    return True
+
+
+@pytest.mark.parametrize(
+    ("form", "codes", "state", "booked", "reason"),
+    [
+        (durable, [patch, old_path], "paused", ["early"], 'removed=["(patch) early"]'),
+        (durable, [patch, retired], "succeeded", ["early"], ""),
+        (durable, [old_path, patch, retired], "paused", [], 'old path of ctx.patched("early")'),
+        (durable, [old_path, patch, old_path], "succeeded", ["late"], ""),
+        (workflow, [patch, old_path], "succeeded", ["early", "late"], ""),
+    ],
+)
+def test_code_that_ignores_a_patch_must_take_its_recorded_path(form, codes, state, booked, reason):
+    book = []
+
+    def version(is_early):
+        @form(removed=["(patch) early"] if is_early is retired else [])
+        async def order(ctx):
+            early = is_early(ctx)
+            await ctx.step("open", lambda: early and book.append("early"))
+            await ctx.wait_for("go")
+            await ctx.step("close", lambda: early or book.append("late"))
+
+        return order
+
+    run = MemoryRun(version(codes[0]).prepare())
+    for code in codes[1:]:
+        run.deploy(version(code))
+    run.signal("go")
+
+    assert (run.state, book) == (state, booked)
+    assert reason in (run.error.message if run.error else "")
+
+
+@pytest.mark.parametrize(("code", "is_advised"), [(int, True), (lost, False)])
+def test_a_pause_suggests_removed_unless_the_code_raises(code, is_advised):
+    @durable
+    async def order(ctx):
+        await ctx.step("charge", int)
+        await ctx.wait_for("go")
+
+    @durable(name="order")
+    async def changed(ctx):
+        code()
+
+    run = MemoryRun(order.prepare())
+    run.deploy(changed)
+
+    assert (run.state, "removed=" in run.error.message) == ("paused", is_advised)
+
+
+def test_a_refusal_after_a_lost_response_blocks_the_key():
+    answers, blocked = [lost, raising(Declined())], []
+
+    @durable
+    async def order(ctx):
+        undo = UndoByKey(lambda key: blocked.append(key) or {"settled": True})
+        options = {"compensate": undo, "idempotent": True, "fatal": Declined}
+        await ctx.step("charge", lambda: answers.pop(0)(), **options)
+
+    run = MemoryRun(order.prepare())
+
+    assert (run.state, run.unresolved, len(blocked)) == ("failed", [], 1)
+
+
+@pytest.mark.parametrize(
+    ("form", "times_out", "unresolved"),
+    [(durable, True, ["charge"]), (durable, False, []), (workflow, True, [])],
+)
+def test_a_refusal_settles_no_attempt_that_has_timed_out(form, times_out, unresolved):
+    async def charge():
+        if current_step().attempt > 1:
+            raise Fatal("no")
+        await asyncio.Event().wait() if times_out else lost()
+
+    @form
+    async def order(ctx):
+        timeout = "50ms" if times_out else "1h"
+        await ctx.step("charge", charge, compensate=print, idempotent=True, timeout=timeout)
+
+    run = MemoryRun(order.prepare())
+
+    assert (run.state, run.unresolved) == ("failed", unresolved)
+
+
+async def is_declined(error):
+    return True
+
+
+class AsyncPredicate:
+    async def __call__(self, error):
+        return True
+
+
+@pytest.mark.parametrize("fatal", [is_declined, partial(is_declined), AsyncPredicate()])
+def test_an_async_predicate_of_fatal_errors_is_refused(fatal):
+    with pytest.raises(BatonError, match="synchronous function"):
+        task(fatal=fatal)(lost)

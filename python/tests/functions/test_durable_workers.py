@@ -1,5 +1,6 @@
 """`@durable` on a real server: the options of workers, and `batonq workflows check`."""
 
+import asyncio
 import base64
 import subprocess
 import sys
@@ -122,3 +123,38 @@ def test_check_leaves_out_pinned_runs(baton, runs):
     runs.suspended(version("charge").start(), "signal:go")
 
     assert check_runs([version("payment")]) == []
+
+
+def test_a_worker_wakes_the_runs_that_wait_in_a_removed_step(baton, runs):
+    @durable
+    async def order(ctx):
+        await ctx.approval("review 7")
+
+    @durable(name="order", removed=["review *"])
+    async def changed(ctx):
+        return "shipped"
+
+    worker = baton.worker([order])
+    runs.suspended(run := order.start(), "review 7")
+    worker.stop()
+    baton.worker([changed])
+
+    assert run.result(20) == "shipped"
+
+
+def test_a_wait_for_a_signal_that_a_loser_has_read_gives_a_warning(baton, runs):
+    @durable
+    async def order(ctx):
+        async def both():
+            await asyncio.gather(ctx.wait_for("paid"), ctx.wait_for("packed"))
+
+        await ctx.race("ready", {"both": both(), "late": ctx.wait_for("late")})
+        await ctx.wait_for("paid", timeout="1ms", on_timeout=None)
+
+    baton.worker([order])
+    runs.suspended(run := order.start(), "signal:paid")
+    run.signal("paid")
+    run.signal("late")
+
+    [warning] = runs.end(run).warnings
+    assert "signal:paid was read by a function that then lost the race ready" in warning

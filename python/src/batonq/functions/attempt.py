@@ -46,6 +46,8 @@ class AttemptFacts(NamedTuple):
     workflow: str
     idempotency_key: str
     recorded: Recorded
+    #: Its run has the rules of `@durable`.
+    is_durable: bool
     #: Gets the attempt if no record may get its result.
     keep_result: Callable[[asyncio.Task[tuple[Any, ...]]], None]
     on_end: Callable[[Attempt, NewStepRecord | None], None]
@@ -231,8 +233,12 @@ class Attempt:
             return self._record_failure(outcome, was_in_doubt, is_retry_asked=True)
         if outcome.kind != "failed" or has_result:
             return self._record_failure(outcome, is_retry_asked=isinstance(error, RetryAfter))
-        # A refusal under a key answers for the earlier attempts under that key.
-        return self._record_failure(outcome, False if is_idempotent else was_in_doubt or None)
+        # A refusal under a key answers for the earlier attempts that have ended. `UndoByKey` also
+        # covers a request that arrives late.
+        may_come_late = self._facts.recorded.has_timed_out or self.step.spec.is_undone_by_key
+        if is_idempotent and not (was_in_doubt and may_come_late and self._facts.is_durable):
+            return self._record_failure(outcome, False)
+        return self._record_failure(outcome, was_in_doubt or None)
 
     def _record_failure(
         self, outcome: Outcome, is_in_doubt: bool | None = True, *, is_retry_asked: bool = False

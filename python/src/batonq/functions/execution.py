@@ -128,7 +128,12 @@ class Execution:
             else:
                 recorded, keep = self.replay.history.of(step.name), self.program.keep_result
                 facts = AttemptFacts(
-                    self._workflow, self._key_of(step), recorded, partial(keep, step), self._ended
+                    self._workflow,
+                    self._key_of(step),
+                    recorded,
+                    self.program.rules == "durable",
+                    partial(keep, step),
+                    self._ended,
                 )
                 attempt = self._attempts[step] = Attempt(command, self.activation, facts)
                 if reason := self.activation.stop_reason:

@@ -64,6 +64,9 @@ async def race(
     if winner not in runners:
         replay.reject(f"Race {name} was won by {winner}, but the code no longer has that branch.")
         await loop.create_future()
+    for key, one in runners.items():
+        if one.branch and key != winner and key not in keep:
+            lifecycle.branch_lost(one.branch.steps, name)
     step = runners[winner].step
     decisive = replay.history.steps.get(step.name if step else "") or lifecycle.delivered
     spec = Spec("race", Request(to_json("winner", winner)))

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from google.protobuf.json_format import ParseDict
@@ -45,12 +45,16 @@ def _with_wants(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 async def register(
-    host: Host, workflows: Mapping[str, object], schedules: wire.ApplySchedulesRequest
+    host: Host,
+    workflows: Mapping[str, object],
+    removed: Mapping[str, Sequence[str]],
+    schedules: wire.ApplySchedulesRequest,
 ) -> None:
     """A refusal is logged, and the worker goes on. Schedules need their workflows first."""
     for name, workflow in workflows.items():
         definition = to_json("definition", workflow).decode()
-        request = wire.PutWorkflowRequest(definition=definition, is_new_only=True)
+        steps = wire.RemovedSteps(names=removed.get(name))
+        request = wire.PutWorkflowRequest(definition=definition, is_new_only=True, removed=steps)
         await _call(host, "WorkflowService/Put", request, f'the workflow "{name}"')
     if schedules.schedules:
         reply = await _call(host, "ScheduleService/Apply", schedules, "the schedules")

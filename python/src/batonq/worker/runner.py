@@ -75,7 +75,8 @@ class Runner(ConnectedHost):
 
     def on_welcome(self, data: bytes) -> None:
         async def introduce() -> None:
-            await register(self, self.settings.workflows, self.settings.schedules)
+            settings = self.settings
+            await register(self, settings.workflows, settings.removed_steps, settings.schedules)
             self.registered.set()
             self._on_ready()
             names = ", ".join(task.name for task in self.settings.hello.tasks)

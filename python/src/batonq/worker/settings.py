@@ -119,6 +119,10 @@ class Settings:
             ],
         )
         self.workflows = {one.name: one.definition() for one in self.functions.values()}
+        #: The server wakes the runs that wait in these. Those of the older form keep waiting.
+        self.removed_steps = {
+            one.name: one.removed for one in self.functions.values() if one._rules == "durable"
+        }
         self.code_versions = {
             name: code_version(one.function, plain.get("codeVersion"))
             for name, one in self.functions.items()

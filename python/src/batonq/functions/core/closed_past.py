@@ -7,6 +7,7 @@ from itertools import zip_longest
 from typing import Any
 
 from ...gen.wire import StepRecord
+from .cursor import PATCH
 from .history import is_marker
 from .replay import Replay
 from .step import ACTIONS, Step
@@ -34,19 +35,24 @@ class ClosedPast:
         if recorded and step.turn > self._closed_turn and self._history.is_certain(recorded):
             self._closed_turn, self._closing = step.turn, step.name
 
-    def departure(self, instead: str, is_code_changed: Callable[[], bool]) -> str | None:
+    def departure(
+        self, instead: str, is_code_changed: Callable[[], bool], *, has_raised: bool
+    ) -> str | None:
         """Why the run must pause. `instead` is what the code does if it has no new step.
 
         Call it when no record is left to deliver.
         """
         history, unrecorded = self._history, self._replay.unrecorded.values()
         is_behind = self._cursor.first_missed() is not None
+        if not is_behind and (patch := self._cursor.ignored_patch()):
+            return _explain_patch(patch, self._cursor.is_removed(patch))
         may_intrude = unrecorded and next(iter(unrecorded)).turn < self._closed_turn
         if not (is_behind or may_intrude or history.resets):
             return None
         added = [s for s in unrecorded if not s.cancellation and s.name not in history.resets]
         if is_behind:
-            return _explain([one.first for one in self._cursor.missed()], added, instead)
+            missed = [one.first for one in self._cursor.missed()]
+            return _explain(missed, added, instead, may_be_removed=not has_raised)
         for step in added:
             if step.turn < self._closed_turn and not self._replaces(step):
                 return _explain([history.of(self._closing).first], [step], may_be_renamed=False)
@@ -82,12 +88,28 @@ class ClosedPast:
         return None
 
 
+def _explain_patch(marker: str, is_removed: bool) -> str:
+    call = f"ctx.patched({json.dumps(marker.removeprefix(PATCH), ensure_ascii=False)})"
+    if is_removed:
+        return (
+            f"The run has taken the old path of {call}, which the code has dropped. "
+            "Put it back until such runs have ended."
+        )
+    return (
+        f"The run has taken the new path of {call}, but the code does not ask for it. "
+        "Deploy code that does.\n"
+        "Only if the new path is now the only one: "
+        f"removed=[{json.dumps(marker, ensure_ascii=False)}]"
+    )
+
+
 def _explain(
     recorded: Sequence[StepRecord],
     added: Sequence[Step],
     instead: str = "",
     *,
     may_be_renamed: bool = True,
+    may_be_removed: bool = True,
 ) -> str:
     left = ["recorded", *(one.name[:_NAME_CHARACTERS_MAX] for one in recorded[:_ROWS_MAX])]
     right = [one.name[:_NAME_CHARACTERS_MAX] for one in added[:_ROWS_MAX]] or [instead]
@@ -105,9 +127,9 @@ def _explain(
         f"Roll back, or let older runs keep their path: if ctx.patched({now}): new code, "
         "else: old code",
     ]
-    if step is None:
+    if step is None and may_be_removed:
         lines.append(f"If {was} was dropped on purpose: removed=[{was}]")
-    elif may_be_renamed and step.spec.kind == old.kind != "signal" and was != now:
+    elif step and may_be_renamed and step.spec.kind == old.kind != "signal" and was != now:
         lines.append(
             f"Only if the code no longer has {was}, and {now} is that step: "
             f"renamed={{{was}: {now}}}"

@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from .history import History, Recorded, is_marker
 
+PATCH = "(patch) "
+
 
 class Cursor:
     """In `renamed` and `removed`, a name that ends with `*` is a prefix."""
@@ -23,6 +25,9 @@ class Cursor:
         self._counts: dict[str, int] = {}
         # Finding the first key of a plain dict takes longer with each key that was deleted.
         self._ahead: OrderedDict[str, None] = OrderedDict()
+        #: The patches for which the code has asked, and the recorded ones for which it has not.
+        self._asked: set[str] = set()
+        self._unasked: dict[str, None] = {}
 
     def unused(self) -> Iterator[Recorded]:
         """Recorded steps that the function has not created."""
@@ -43,6 +48,18 @@ class Cursor:
             del self._ahead[name]
         return None
 
+    def ignored_patch(self) -> str | None:
+        """A patch whose recorded answer is not the path that code without it takes.
+
+        That is the old path, or the new one if the patch is in `removed`.
+        """
+        for name in self._unasked:
+            patch = self._history.steps.get(name)
+            is_certain = patch is not None and self._history.is_certain(patch)
+            if is_certain and self.marker(name) != self.is_removed(name):
+                return name
+        return None
+
     def is_removed(self, name: str) -> bool:
         """Whether the run goes on without this step."""
         return self.marker(f"(removed) {name}") or any(
@@ -53,6 +70,8 @@ class Cursor:
         """Notes a step of the history."""
         if name not in self.reached and not is_marker(name):
             self._ahead[name] = None
+        elif name.startswith(PATCH) and name not in self._asked:
+            self._unasked[name] = None
 
     def name_of(self, given: str, offset: int = 0) -> str:
         """The recorded name of the next step that the code calls so; with -1, of the last one."""
@@ -78,7 +97,9 @@ class Cursor:
 
     def is_patched(self, name: str, after: int, *, is_past: bool = False) -> bool:
         """False if older code has taken the run past the record `after`, as `is_past` knows."""
-        marker = f"(patch) {name}"
+        marker = PATCH + name
+        self._asked.add(marker)
+        self._unasked.pop(marker, None)
         if self.marker(marker) is None:
             was_here = any(step.after >= after for step in self.unused()) or any(
                 reset.is_in_doubt and reset.name not in self.reached

@@ -43,12 +43,15 @@ class Recorded:
         self.due_ms: int = (before.due_ms if before else 0) or record.due_ms
         #: Attempts of a limited step that got their permits and have no outcome.
         self.losses: int = 0
+        #: An attempt has timed out, and its code may still run.
+        self.has_timed_out: bool = has("error") and record.error.code == "timed_out"
         if before:
             is_answer = self.state == "running" or self.has_queued
             self.losses = before.losses + (is_answer and before.state == "running")
             self.attempts = max(self.attempts, before.attempts)
             self.failures += before.failures
             self.has_queued |= before.has_queued
+            self.has_timed_out |= before.has_timed_out
             # A statement that it had no effect holds until it runs again.
             if self.is_in_doubt is None and (before.is_in_doubt or self.state != "running"):
                 self.is_in_doubt = before.is_in_doubt

@@ -146,6 +146,10 @@ class Lifecycle(Generic[Own]):
                     self._signals.lost(step, race)
                 self._cancel(step, "race")
 
+    def branch_lost(self, steps: Sequence[Step], race: str) -> None:
+        """`steps` are all those of a coroutine that has lost this race."""
+        self._signals.read_by_loser(steps, race)
+
     def ended(self, ending: Ending) -> None:
         """The first ending counts."""
         self.ending = self.ending or ending
@@ -188,12 +192,16 @@ class Lifecycle(Generic[Own]):
         # Waits that a function has left behind are not delivered.
         if upcoming and (upcoming.number < missed.first.number if missed else not self._is_done()):
             return self._deliver(upcoming)
+        if (missed or FAILURE in self._history.steps) and self._refuse_unrecorded():
+            return self._refuse()
         if self._undo:
             return self._close(Closing({"kind": "stopped"}, PlanRequest(undo=self._undo)))
         instead = "(returns)" if self.ending else "(leaves it out)"
         if failure := self._failure():
             instead = f"(raises: {_text_of(failure)[:150]})"
-        self.departure = self._past.departure(instead, self._is_code_changed)
+        self.departure = self._past.departure(
+            instead, self._is_code_changed, has_raised=failure is not None
+        )
         return None if self.departure else self._conclude()
 
     def intent_of(self, step: Step) -> Intent:
@@ -225,6 +233,18 @@ class Lifecycle(Generic[Own]):
             step.cancellation = why
         if step.state != "settled":
             self.replay.changed[step.name] = step
+
+    def _refuse_unrecorded(self) -> bool:
+        """Without a step that is `removed`, the next one is open at a stop that had refused it.
+
+        Returns whether there are such steps.
+        """
+        for step in list(self.replay.unrecorded.values()):
+            if step.cancellation and step.cancellation != "race":
+                self.replay.forget(step)
+                self._work.discard(step)
+                self._refused.append(step)
+        return bool(self._refused)
 
     def _refuse(self) -> Cancel:
         steps, self._refused = self._refused, []

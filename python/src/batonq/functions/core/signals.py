@@ -1,8 +1,10 @@
 """Which signals a function has read: those that it has awaited, unless the wait was cancelled."""
 
+from collections.abc import Sequence
+
 from ...gen.wire import ReturnedSignal
 from .history import History
-from .step import Step
+from .step import ACTIONS, Step
 
 _RIGHT_FORMS = (
     'To race, use ctx.race("name", {"key": ctx.wait_for(...), ...}). '
@@ -27,6 +29,8 @@ class Signals:
         self._awaited_turns: dict[Step, int] = {}
         #: Waits that the function went past, and to whose signals it has not reacted.
         self._doubtful: dict[str, Step] = {}
+        #: By name, the warning for the next wait after a signal that a loser has read.
+        self._spent: dict[str, str] = {}
 
     def doubt(self, given: str | None = None) -> str | None:
         """Why a further wait of this name, or without one the end, could lose a signal."""
@@ -45,6 +49,24 @@ class Signals:
             self._doubtful.pop(self._latest.given, None)
         if step and step.spec.kind == "signal":
             self.unread[step.name] = None
+            if warning := self._spent.pop(step.given, None):
+                step.attached = {**step.attached, "warning": warning}
+
+    def read_by_loser(self, steps: Sequence[Step], race: str) -> None:
+        """The code has seen these signals and may have kept them, so they cannot go back."""
+        # A branch that acts on a signal, or waits for the next one, has used it.
+        later: set[str] = set()
+        for step in reversed(steps):
+            if step.spec.kind in ACTIONS:
+                return
+            is_read = step.state == "settled" and self._history.of(step.name).state == "succeeded"
+            if step.spec.kind == "signal" and is_read and step.given not in later:
+                self._spent[step.given] = (
+                    f"{step.name} was read by a function that then lost the race {race}, so later "
+                    "waits do not get it. To use it again, create its wait before the race, and "
+                    "pass keep."
+                )
+            later.add(step.given)
 
     def awaited(self, step: Step, turn: int) -> None:
         """The code awaits a step, or reads its result."""
