@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { Fatal } from "../../jobs/control-errors.ts";
+import { durable } from "../../workflows/durable.ts";
 import { workflow } from "../../workflows/workflow-builder.ts";
 import type { StepFailed } from "../step-failed.ts";
 import type { WorkflowContext } from "../workflow-context.ts";
@@ -269,6 +270,26 @@ describe("the code of a function", () => {
     );
 
     assert.deepEqual(await run.result(), ["Declined undefined", "23505 23505", "TypeError x"]);
+  });
+
+  it("keeps the code of a pinned run until it continues as new", async () => {
+    const version = (number: number) =>
+      durable({
+        name: "f",
+        pin: true,
+        run: async (before: number[], ctx) => {
+          const seen = [...before, await ctx.step(`step ${number}`, () => number)];
+          await ctx.waitFor("go");
+          return seen.length === 2 ? seen : ctx.continueAsNew(seen);
+        },
+      });
+    const run = await testFunction(version(1), []);
+
+    await run.deploy(version(2));
+    await run.signal("go");
+    await run.signal("go");
+
+    assert.deepEqual(await run.result(), [1, 2]);
   });
 
   it("awaits a timer beside an approval, and keeps the approval across a race", async () => {

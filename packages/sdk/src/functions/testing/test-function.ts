@@ -73,7 +73,10 @@ class MemoryRun implements TestRun<never> {
   /** By message id. */
   readonly #sent = new Map<string, unknown>();
   readonly #replies = new Map<string, Promise<Buffer | undefined>>();
+  readonly #isPinned: boolean;
   #code: DurableFunction;
+  /** The code of the next generation. */
+  #deployed: DurableFunction;
   #isOriginal = true;
   #generation = 1;
   /** JSON text: the input, and at the end the output. */
@@ -85,6 +88,7 @@ class MemoryRun implements TestRun<never> {
   constructor(workflow: Workflow, input: string, options: TestFunctionOptions) {
     const nowMs = options.now?.getTime() ?? Date.now();
     [this.#code, this.#value, this.#options] = [functionOf(workflow), input, options];
+    [this.#deployed, this.#isPinned] = [this.#code, workflow.pin === true];
     this.#server = new MemoryHistory(nowMs, (...call) => this.#call(...call));
     this.#timeoutMs = workflow.timeoutMs ?? Infinity;
     this.#timeoutAtMs = nowMs + this.#timeoutMs;
@@ -165,7 +169,9 @@ class MemoryRun implements TestRun<never> {
 
   deploy(workflow: Workflow): Promise<void> {
     return this.#command(() => {
-      [this.#code, this.#isOriginal] = [functionOf(workflow), false];
+      this.#deployed = functionOf(workflow);
+      if (this.#isPinned) return;
+      [this.#code, this.#isOriginal] = [this.#deployed, false];
       this.#seen.clear();
     });
   }
@@ -250,6 +256,7 @@ class MemoryRun implements TestRun<never> {
     if (end.kind === "returned") return;
     server.beginAgain(end.unread ?? []);
     this.#seen.clear();
+    this.#code = this.#deployed;
     this.#generation += 1;
     [this.state, this.#timeoutAtMs] = ["running", server.nowMs + this.#timeoutMs];
   }

@@ -52,6 +52,6 @@ export interface TestRun<Output = unknown> {
   cancel(): Promise<void>;
   /** Moves the clock from each sleep or timeout to the next. @param duration a number is milliseconds */
   skipTime(duration: Duration | number): Promise<void>;
-  /** Goes on with other code. */
+  /** Goes on with other code. A pinned run keeps its code until it continues as new. */
   deploy(workflow: Workflow): Promise<void>;
 }
