@@ -108,6 +108,10 @@ class Function(Protocol):
     def schedules(self) -> Mapping[str, dict[str, Any]]:
         """By name, from `add_schedule`."""
 
+    @property
+    def _steps_to_wake(self) -> Sequence[str]:
+        """The server wakes the runs that wait in one of these."""
+
     def definition(self) -> dict[str, Any]:
         """The workflow's definition. The worker registers it before any job runs."""
 

@@ -119,10 +119,7 @@ class Settings:
             ],
         )
         self.workflows = {one.name: one.definition() for one in self.functions.values()}
-        #: The server wakes the runs that wait in these. Those of the older form keep waiting.
-        self.removed_steps = {
-            one.name: one.removed for one in self.functions.values() if one._rules == "durable"
-        }
+        self.removed_steps = {one.name: one._steps_to_wake for one in self.functions.values()}
         self.code_versions = {
             name: code_version(one.function, plain.get("codeVersion"))
             for name, one in self.functions.items()
