@@ -105,7 +105,9 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
           <td className={`${table.soft} ${styles.tasks}`}>
             {worker.tasks.join(", ")}
             {codeVersionsText(worker) !== "" && (
-              <div className={table.faint}>code {codeVersionsText(worker)}</div>
+              <div className={`${table.faint} ${styles.codeVersions}`}>
+                code {codeVersionsText(worker)}
+              </div>
             )}
             {worker.queues.length > 0 && (
               <div className={table.faint}>only from {worker.queues.join(", ")}</div>

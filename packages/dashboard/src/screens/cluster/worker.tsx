@@ -11,6 +11,7 @@ import { PauseButton } from "../queues/pause-button.tsx";
 import { codeVersionsText } from "./code-versions.ts";
 import { Presence } from "./presence.tsx";
 import filters from "../jobs/jobs.module.css";
+import styles from "./cluster.module.css";
 
 /** The running jobs of the namespace among which those of a worker are looked for. */
 const RUNNING_MAX = 1_000;
@@ -37,7 +38,9 @@ export function WorkerScreen() {
     Health: health,
     Process: `${visibleText(worker.host)}, pid ${worker.pid}`,
     SDK: visibleText(worker.sdk),
-    "Code version": codeVersionsText(worker) || "none",
+    "Code version": (
+      <span className={styles.codeVersions}>{codeVersionsText(worker) || "none"}</span>
+    ),
     Server: worker.server,
     Connected: <Time at={worker.connectedAt} />,
     Seen: <Time at={worker.seenAt} />,

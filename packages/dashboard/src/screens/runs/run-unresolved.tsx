@@ -8,6 +8,7 @@ import { numberText } from "../../parts/count-text.ts";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { Section } from "../../parts/page.tsx";
+import styles from "./run.module.css";
 
 const REASONS: Readonly<Record<Run["unresolved"][number]["reason"], string>> = {
   in_doubt: "It began and has no result.",
@@ -61,15 +62,21 @@ export function Unresolved({ run: { id, unresolved, unresolvedCount } }: { reado
         rows={rows}
         keyOf={({ step }) => step}
         columns={{
-          Step: ({ step }) => <strong>{visibleText(step)}</strong>,
-          Why: ({ reason, message, advice }) => (
-            <>
-              {REASONS[reason]} {visibleText(message ?? "")}
-              {advice && <p>{visibleText(advice)}</p>}
-            </>
+          Step: ({ step }) => (
+            <strong className={styles.unresolvedStep}>{visibleText(step)}</strong>
           ),
-          "Idempotency key": ({ idempotencyKey }) => (
-            <code>{visibleText(idempotencyKey ?? "")}</code>
+          Why: ({ reason, message, advice, canUndo, idempotencyKey }) => (
+            <>
+              <p>{REASONS[reason]}</p>
+              {message && <p className={styles.unresolvedError}>{visibleText(message)}</p>}
+              {!canUndo && <p>Baton cannot undo it. Check it yourself, then dismiss it.</p>}
+              {idempotencyKey && (
+                <p>
+                  Idempotency key: <code>{visibleText(idempotencyKey)}</code>
+                </p>
+              )}
+              {advice && <p className={styles.advice}>{visibleText(advice)}</p>}
+            </>
           ),
         }}
         actions={({ step, canUndo }) => (
