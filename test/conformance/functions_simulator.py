@@ -13,7 +13,7 @@ import histories_functions
 from bank_order import run_order
 
 from batonq import Cancelled, LeaseLost, durable, workflow
-from batonq.functions.host import activate
+from batonq.functions.host import _hosts, activate
 from batonq.gen.wire import Checkpoint, CheckpointAck
 from batonq.worker.outcome import Ended
 
@@ -85,6 +85,8 @@ class SimulatedWorker(asyncio.SelectorEventLoop):
                 task.cancel()
             self.settle()
         self.close()
+        # Its hosts refer to their loop, which is also their weak key here, so none would be freed.
+        _hosts.pop(self, None)
 
 
 class SimulatedJob:

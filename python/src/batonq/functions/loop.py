@@ -90,7 +90,8 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         """Calls `action` in this loop, and then all callbacks that follow from it."""
         outer = asyncio._get_running_loop()
         task = asyncio.current_task(outer) if outer else None
-        hooks = sys.get_asyncgen_hooks()
+        # The garbage collector does not track the original, and a traceback can keep this frame.
+        hooks = tuple(sys.get_asyncgen_hooks())
         self.outer_error, self.recent_errors = sys.exc_info()[1], []
         # From Python 3.14 on, a thread has one current task for all its loops.
         if outer and task:
