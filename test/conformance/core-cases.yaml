@@ -298,3 +298,16 @@
     - expect: [cancel next]
     - create: unlock cleanup
     - expect: [resolve unlock]
+
+- name: a signal that comes after continueAsNew is not delivered
+  script:
+    - expect: [start]
+    - create: slow
+    - create: signal:say signal
+    - end: continued
+    - expect: [commit signal:say waiting, run slow, wait]
+    - records: [signal:say signal succeeded]
+    - expect: [wait]
+    - attempted: slow succeeded
+    - expect: [commit slow succeeded, resolve slow]
+    - expect: [end continued unread signal:say]

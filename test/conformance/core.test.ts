@@ -29,7 +29,7 @@ interface Case {
 }
 
 interface Entry extends Partial<Record<"create" | "race" | "attempted", string>> {
-  end?: "returned" | Failure["kind"];
+  end?: "returned" | "continued" | Failure["kind"];
   records?: string[];
   planned?: string[];
   expect?: string[];
@@ -91,7 +91,8 @@ class Machine {
         step,
         state === undefined ? undefined : step.record({ state, attempts: 1 }),
       );
-    } else if (end === "returned") lifecycle.ended({ kind: end, value: null });
+    } else if (end === "returned" || end === "continued")
+      lifecycle.ended({ kind: end, value: null });
     else if (end !== undefined) lifecycle.ended({ kind: "threw", failure: misuse("", end) });
     else if (records !== undefined) replay.add(records.map((line) => this.#recordOf(line)));
     else
@@ -129,7 +130,7 @@ class Machine {
       if (next !== undefined) continue;
       const { end, departure } = lifecycle;
       const unread =
-        end?.kind === "returned" && end.unread?.length ? ` unread ${end.unread.join(" ")}` : "";
+        end && "unread" in end && end.unread?.length ? ` unread ${end.unread.join(" ")}` : "";
       if (end !== undefined)
         return yield end.kind === "mismatch" ? "pause" : `end ${end.kind}${unread}`;
       yield* text(scheduler.schedule());

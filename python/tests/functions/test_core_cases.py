@@ -91,7 +91,7 @@ class Machine:
         self.scheduler.attempted(step, state and step.record(state, attempts=1))
 
     def end(self, kind):
-        failure = None if kind == "returned" else Failure(JobError(), kind)
+        failure = None if kind in ("returned", "continued") else Failure(JobError(), kind)
         self.lifecycle.ended(Ending("raised" if failure else kind, None, failure))
 
     def records(self, lines):

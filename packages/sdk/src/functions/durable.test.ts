@@ -317,7 +317,7 @@ it("durable blocks the key of a step whose refusal has followed a lost response"
   const [outcomes, blocked] = [[new Error("reset"), new Declined()], new Array<string>()];
 
   const run = await start((ctx) =>
-    ctx.step("charge", () => Promise.reject(outcomes.shift()), {
+    ctx.step("charge", () => Promise.reject(outcomes.shift() ?? assert.fail()), {
       ...{ idempotent: true, fatal: [Declined] },
       compensate: { byKey: (key) => (blocked.push(key), { settled: true }) },
     }),

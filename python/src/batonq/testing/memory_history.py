@@ -58,9 +58,9 @@ class MemoryHistory:
             return
         self.records.append(record)
         self.history.add(record)
-        if record.kind == "publish":
+        if record.kind == "publish" and record.state == "succeeded":
             self.published[record.target] = record.output
-        if record.kind == "reply":
+        if record.kind == "reply" and record.state == "succeeded":
             self.replies.setdefault(record.arrival, record.output)
         if self.history.of(record.name).is_final:
             self._claims.pop(record.name, None)

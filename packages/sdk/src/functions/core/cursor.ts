@@ -78,9 +78,8 @@ export class Cursor {
 
   /** Tells of a step in the history. */
   expect(name: string): void {
-    if (this.#reached.has(name)) return;
-    if (!isMarker(name)) this.#ahead.add(name);
-    else if (name.startsWith(PATCH)) this.#unasked.add(name);
+    if (!this.#reached.has(name) && !isMarker(name)) this.#ahead.add(name);
+    else if (name.startsWith(PATCH) && !this.#markers.has(name)) this.#unasked.add(name);
   }
 
   /** The recorded name of the next step that the code calls so; with -1, of the one before. */
@@ -114,7 +113,6 @@ export class Cursor {
       isPast ||
       this.unused.some((step) => step.after >= after) ||
       [...this.#history.resets.values()].some((one) => one.isInDoubt && !this.hasReached(one.name));
-    this.#reached.add(PATCH + name);
     this.#unasked.delete(PATCH + name);
     return this.marker(PATCH + name) ?? this.mark(PATCH + name, !wasHere());
   }

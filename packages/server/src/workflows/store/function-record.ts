@@ -353,7 +353,7 @@ export async function runsWaitingIn(
 ): Promise<readonly { readonly id: string }[]> {
   const waits = steps.filter((step) => !step.startsWith("("));
   if (waits.length === 0) return [];
-  return await db.query(sql`
+  return db.query(sql`
     select id from baton.run
      where namespace_id = ${namespaceId} and workflow = ${workflow}
        and exists (

@@ -261,6 +261,11 @@ class Lifecycle(Generic[Own]):
     def _deliver(self, recorded: Recorded) -> Settle | Cancel:
         replay, error = self.replay, recorded.last.error
         step = replay.take()
+        is_continued = self.ending is not None and self.ending.kind == "continued"
+        is_wanted = step is not None and not step.is_cleanup and not step.cancellation
+        # No step could follow the signal any more, so it stays unread for the next generation.
+        if is_continued and is_wanted and recorded.kind == "signal":
+            return Cancel()
         replay.after, replay.turn, self.delivered = recorded.number, replay.turn + 1, recorded
         self._signals.delivered(step)
         if step is None:
