@@ -1,13 +1,13 @@
 /** `@baton/sdk/browser`: the streams, messages and state of one run, for the holder of a token. See docs/browser.md. */
-import { refuse } from "./base/errors.ts";
 import type { JsonOf } from "./base/json-type.ts";
+import { checkOptionNames } from "./base/option-names.ts";
 import type { ResultOptions } from "./jobs/job-handle.ts";
 import type { StreamEvent } from "./portable/stream-events.ts";
-import type { ReadStreamOptions, StreamDefinition } from "./streams/stream.ts";
+import { nameOf, type ReadStreamOptions, type StreamDefinition } from "./streams/stream.ts";
 import { readOptions } from "./time/time-options.ts";
-import { Http, type HttpOptions } from "./web/http.ts";
+import { connect, type TokenOptions } from "./web/connect.ts";
+import { readLive } from "./web/live-stream.ts";
 import { awaitReply, encodeMessage, messageBody, readState } from "./web/messages.ts";
-import { streamsAt } from "./web/read-stream.ts";
 import { subscribe, type StreamSnapshot } from "./web/subscribe.ts";
 import type { RunMessage } from "./workflows/run-address.ts";
 
@@ -15,10 +15,7 @@ export { BatonError } from "./base/errors.ts";
 export { stream } from "./streams/stream.ts";
 export type { StreamEvent, StreamSnapshot };
 
-export interface ConnectRunOptions extends HttpOptions {
-  /** From `client.tokens.create`. A function is called at the first request and after each expiry, and must keep to one run. */
-  readonly token: string | (() => string | Promise<string>);
-}
+export interface ConnectRunOptions extends TokenOptions {}
 
 /** Methods throw BatonError: `permission_denied` for a name that the token lacks, `unauthenticated` after its expiry. */
 export interface RunConnection {
@@ -43,21 +40,16 @@ export interface RunConnection {
 /** Requests nothing until it is used, and needs no closing. @throws BatonError invalid_argument */
 export function connectRun(given: ConnectRunOptions): RunConnection {
   const options = readOptions(given, ["url", "token", "fetch", "timeoutMs"]);
-  const { token } = options;
-  // Not the promise: one call of the function that hangs would block all later requests.
-  let current: string | undefined;
-  const http = new Http(options, {
-    headers: async () => {
-      current ??= checked(typeof token === "function" ? await token() : token);
-      return { authorization: `Bearer ${current}` };
-    },
-    renew: typeof token === "function" ? () => (current = undefined) : undefined,
-  });
-  const forEver = { outageMsMax: Infinity };
+  const http = connect(options);
+  // Browsers use HTTP/2 only with TLS.
+  const isRationed = /^http:/i.test(options.url);
   return {
-    read: streamsAt(http, "/live", forEver),
+    async *read(stream, own = {}) {
+      checkOptionNames(own, ["after", "signal", "follow"]);
+      yield* readLive(http, nameOf(stream), { after: own.after, signal: own.signal, isRationed });
+    },
     subscribe: (stream, listener) =>
-      subscribe((watch) => streamsAt(http, "/live", { ...forEver, ...watch })(stream), listener),
+      subscribe((watch) => readLive(http, nameOf(stream), { ...watch, isRationed }), listener),
     send: async (message) => {
       const body = messageBody(encodeMessage(message));
       await http.call("POST", "/live/messages", { body });
@@ -66,10 +58,4 @@ export function connectRun(given: ConnectRunOptions): RunConnection {
       awaitReply<Reply>(http, "/live/messages/ask", encodeMessage(message), wait),
     state: (name) => readState(http, "/live/state", name),
   };
-}
-
-/** The message does not show the value, which may hold a credential. */
-function checked(token: unknown): string {
-  if (typeof token === "string" && /^[\w.-]+$/.test(token)) return token;
-  return refuse("token must be the property token of what client.tokens.create returns");
 }

@@ -95,7 +95,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       list: async (owner) => listStreams(http, ownerPath(owner)),
     },
     tokens: makeRunTokens((runId, request) =>
-      http.call("POST", `${pathOf(runId)}/tokens`, { body: bodyOf(request) }),
+      http.call("POST", `${request.key ? "" : pathOf(runId)}/tokens`, { body: bodyOf(request) }),
     ),
   };
 }

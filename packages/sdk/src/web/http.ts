@@ -48,7 +48,7 @@ export interface Watch {
   readonly outageMsMax?: number;
   /** Asked when the server closes the stream. @default it is opened again */
   readonly isComplete?: () => boolean;
-  readonly onConnect?: () => void;
+  readonly onConnect?: (headers?: Headers) => void;
   readonly onDisconnect?: (error: BatonError) => void;
 }
 
@@ -160,9 +160,12 @@ export class Http {
       const watchdog = new Watchdog(signal);
       try {
         const open = () => this.#openEvents(path(), watchdog.signal);
-        const reader = await watchdog.within(Math.min(SILENCE_MS_MAX, outageMsMax), open);
+        const { reader, headers } = await watchdog.within(
+          Math.min(SILENCE_MS_MAX, outageMsMax),
+          open,
+        );
         isRenewed = false;
-        watch.onConnect?.();
+        watch.onConnect?.(headers);
         const openedAtMs = Date.now();
         const parse = eventParser();
         for (;;) {
@@ -198,10 +201,14 @@ export class Http {
   async #openEvents(
     path: string,
     signal: AbortSignal,
-  ): Promise<{ read(): Promise<{ readonly value?: Uint8Array | undefined }> }> {
+  ): Promise<{
+    readonly reader: { read(): Promise<{ readonly value?: Uint8Array | undefined }> };
+    readonly headers: Headers;
+  }> {
     const accept = "text/event-stream";
     const { body, headers } = await this.#open("GET", path, { headers: { accept } }, signal);
-    if (body && headers.get("content-type")?.startsWith(accept)) return body.getReader();
+    if (body && headers.get("content-type")?.startsWith(accept))
+      return { reader: body.getReader(), headers };
     throw new Error("the response is no event stream");
   }
 

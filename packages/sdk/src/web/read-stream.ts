@@ -9,17 +9,17 @@ import {
   type StreamDefinition,
 } from "../streams/stream.ts";
 import type { StreamInfo } from "../streams/streams.ts";
-import type { Http, Watch } from "./http.ts";
+import type { Http } from "./http.ts";
 import { queryOf, segment } from "./request-text.ts";
 
 /** @param owner the path of the job or run */
-export function streamsAt(http: Http, owner: string, watch: Watch = {}): ReadStream {
+export function streamsAt(http: Http, owner: string): ReadStream {
   return async function* <Chunk>(
     stream: StreamDefinition<Chunk> | string,
     options: ReadStreamOptions = {},
   ): AsyncGenerator<StreamEvent<JsonOf<Chunk>>, void, undefined> {
     checkOptionNames(options, ["after", "signal", "follow"]);
-    const { signal = watch.signal, follow } = options;
+    const { signal, follow } = options;
     const name = nameOf(stream);
     let { after = 0 } = options;
     // A server that stops also closes the response, so that alone does not say that all was read.
@@ -29,7 +29,7 @@ export function streamsAt(http: Http, owner: string, watch: Watch = {}): ReadStr
         : Infinity;
     const events = http.events<StreamEvent<JsonOf<Chunk>>>(
       () => `${owner}/streams/${segment("stream", name)}${queryOf({ after, follow })}`,
-      { ...watch, signal, isComplete: () => after >= last },
+      { signal, isComplete: () => after >= last },
     );
     for await (const event of events) {
       if (event.kind !== "end") after = event.position;

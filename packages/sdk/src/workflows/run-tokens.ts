@@ -1,12 +1,15 @@
-/** Tokens that let a browser use one run. See docs/browser.md. */
+/** Tokens that let a browser use one run, or the runs of one key. See docs/browser.md. */
 import { refuse } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
+import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type { Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkText } from "../transport/check-message.ts";
+import { readKeyAddress } from "./run-address.ts";
 
 export interface RunTokenOptions extends Durations<"expiresIn"> {
-  /** Streams that it can read. */
+  /** Streams that it can read. A final `*` matches any rest. */
   readonly streams?: readonly (string | { readonly name: string })[] | undefined;
   /** Names of messages that it can send and ask. */
   readonly messages?: readonly string[] | undefined;
@@ -16,6 +19,16 @@ export interface RunTokenOptions extends Durations<"expiresIn"> {
   readonly subject?: string | undefined;
   /** At most 24 hours. @default 15 minutes */
   readonly expiresInMs?: number | undefined;
+  /** Allows messages above the server's payload limit, such as uploads. */
+  readonly messageBytesMax?: number | undefined;
+}
+
+/** A unique key. Its token is for whichever run is the latest. */
+export interface TokenKey {
+  readonly workflow: string | { readonly name: string };
+  readonly key: string;
+  /** Lets a message start a run. The holder of the token can read the input. */
+  readonly start?: { readonly input?: unknown } | undefined;
 }
 
 export interface RunToken {
@@ -25,15 +38,21 @@ export interface RunToken {
 
 export interface RunTokens {
   /** It ends with the key that has made it. @throws BatonError run_not_found; permission_denied unless the caller may do all that it grants */
-  create(runId: string, options: RunTokenOptions): Promise<RunToken>;
+  create(runId: string | TokenKey, options: RunTokenOptions): Promise<RunToken>;
 }
 
 interface TokenRequest extends Record<"streams" | "messages" | "state", string[]> {
   readonly subject: string | undefined;
   readonly expiresInMs: number | undefined;
+  readonly messageBytesMax: number | undefined;
+  readonly key: WireKey | undefined;
 }
 
-const OPTION_NAMES = ["streams", "messages", "state", "subject", "expiresInMs"];
+interface WireKey extends Record<"workflow" | "key", string> {
+  readonly startInput: string | undefined;
+}
+
+const OPTION_NAMES = ["streams", "messages", "state", "subject", "expiresInMs", "messageBytesMax"];
 
 /** @param send makes the call, over gRPC or HTTP */
 export function makeRunTokens(
@@ -43,21 +62,35 @@ export function makeRunTokens(
   ) => Promise<{ readonly token: string; readonly expiresAt?: Date | string | undefined }>,
 ): RunTokens {
   return {
-    create: async (runId, options) => {
-      const { streams, messages, state, subject, expiresInMs } = readOptions(options, OPTION_NAMES);
+    create: async (to, options) => {
+      const { streams, messages, state, subject, expiresInMs, messageBytesMax } = readOptions(
+        options,
+        OPTION_NAMES,
+      );
+      const [runId, key] = typeof to === "object" && to !== null ? ["", keyOf(to)] : [to];
       checkText("runId", runId);
       if (subject !== undefined) checkText("subject", subject);
       if (expiresInMs !== undefined) checkInt32("expiresInMs", expiresInMs);
+      if (messageBytesMax !== undefined) checkInt32("messageBytesMax", messageBytesMax);
       const { token, expiresAt = 0 } = await send(runId, {
         streams: namesOf("streams", streams),
         messages: namesOf("messages", messages),
         state: namesOf("state", state),
         subject,
         expiresInMs,
+        messageBytesMax,
+        key,
       });
       return { token, expiresAt: new Date(expiresAt) };
     },
   };
+}
+
+function keyOf({ workflow, key, start }: TokenKey): WireKey {
+  checkOptionNames(start ?? {}, ["input"]);
+  const name = typeof workflow === "string" ? workflow : workflow?.name;
+  const startInput = start && jsonText("input", start.input ?? null);
+  return { ...readKeyAddress({ workflow: name, key }), startInput };
 }
 
 function namesOf(field: string, given: RunTokenOptions["streams"] = []): string[] {

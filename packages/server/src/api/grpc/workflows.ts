@@ -42,6 +42,7 @@ import {
   workflowMessage,
 } from "./workflow-message.ts";
 import { recordMessage } from "./workers/checkpoint-message.ts";
+import { tokenKeyOf } from "../token-key.ts";
 import { addressOf, messageOf } from "./messages.ts";
 
 const START_CALLS_MAX = 100;
@@ -176,7 +177,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         }),
       dismissMany: ({ steps }, operations) =>
         operations.runDismissMany(steps.map((step) => fromMessage(ListedStep, step, "steps."))),
-      createToken: (request, operations) => operations.runTokenCreate(request),
+      createToken: ({ key, ...request }, operations) =>
+        operations.runTokenCreate({ ...request, key: key && tokenKeyOf(key) }),
       getApprovalLink: ({ runId, step }, operations) => operations.runApprovalLink(runId, step),
     },
     custom,

@@ -43,6 +43,7 @@ const REQUIRED_QUERIES: Readonly<Record<string, string>> = {
   "/api/v1/search": "q=1",
   "/api/v1/state": `runId=${JOB_ID}`,
   "/api/v1/live/state": "name=t",
+  "/api/v1/live/streams": "name=t",
 };
 const AT = new Date("2026-11-22T10:00:00.000Z");
 const ERROR = { code: "Error", message: "no" };
@@ -223,7 +224,11 @@ function fullOperations(): Operations {
         },
       ],
     }),
-    stateGet: async () => ({ runId: JOB_ID, values: [{ name: "t", value: "1" }] }),
+    stateGet: async () => ({
+      state: "running",
+      runId: JOB_ID,
+      values: [{ name: "t", value: "1" }],
+    }),
     valueLimits: async () => ({ payloadBytesMax: 1, valueBytesMax: 2, isSupported: true }),
     streamList: async () => [{ name: "out", position: 1, bytes: 2 }],
     webhookList: async () => [WEBHOOK],

@@ -23,6 +23,8 @@ import { contentOf } from "../../base/json/fingerprints.ts";
 import { parsedBytesOf, payloadPlaces } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { TEXT_FACTOR } from "../memory-budget.ts";
+import { isLivePath } from "../rest/live/cors.ts";
+import { storedBytesOf } from "../rest/live/token-holder.ts";
 import { wantsReferences } from "./inline-values.ts";
 import { partsOf } from "./value-calls.ts";
 
@@ -76,10 +78,11 @@ export function hasPayloads({ method, headers, routeOptions }: FastifyRequest): 
   return isJson && method === "POST" && WITH_PAYLOADS.test(routeOptions.url ?? "");
 }
 
-/** The holder of a run token stores no values. */
-export function storesPayloads(request: FastifyRequest, limits: ValueLimits): boolean {
-  const isLive = request.routeOptions.url?.startsWith("/api/v1/live/") === true;
-  return limits.valueBytesMax > limits.payloadBytesMax && !isLive && hasPayloads(request);
+/** The most that a request may store by reference, or 0. The holder of a run token stores only what that allows. */
+export function storableBytes(request: FastifyRequest, limits: ValueLimits): number {
+  const isLive = isLivePath(request.routeOptions.url ?? "");
+  const bytes = Math.min(limits.valueBytesMax, isLive ? storedBytesOf(request) : Infinity);
+  return bytes > limits.payloadBytesMax && hasPayloads(request) ? bytes : 0;
 }
 
 /**
@@ -101,7 +104,7 @@ export async function setPayloadsAside(
     body.subarray(places.at(-1)?.end),
   ]);
   const { bodyLimit } = request.routeOptions;
-  const mayStore = storesPayloads(request, limits);
+  const mayStore = storableBytes(request, limits) > 0;
   const pieces = places.map(({ name, start, end }) => {
     const json = body.subarray(start, end);
     // A reference inside a stored value would become data.
@@ -168,6 +171,7 @@ async function stored(
   const namesSecrets = request.routeOptions.url?.includes("/jobs");
   const sealed = await seal(name, json, {
     ...limits,
+    valueBytesMax: storableBytes(request, limits),
     store: partsOf(request.operations),
     namesSecrets,
   });

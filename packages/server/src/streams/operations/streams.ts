@@ -42,10 +42,14 @@ export const STREAMS = {
   streamList: operation({
     ...READS,
     tasks: { owned: requireOwn },
-    object: idOf,
-    run: async (context: StreamContext, owner: StreamOwner): Promise<readonly StreamInfoView[]> => {
+    object: (owner) => idOf(owner),
+    run: async (
+      context: StreamContext,
+      owner: StreamOwner,
+      name?: string,
+    ): Promise<readonly StreamInfoView[]> => {
       await requireOwner(context, owner, "");
-      return withRetry(context.db, () => streamList(context.db, idOf(owner)));
+      return withRetry(context.db, () => streamList(context.db, idOf(owner), name));
     },
   }),
 

@@ -51,9 +51,14 @@ export async function streamOwner(
   return row;
 }
 
-export function streamList(db: Db, ownerId: string): Promise<readonly StreamInfoView[]> {
+export function streamList(
+  db: Db,
+  ownerId: string,
+  name?: string,
+): Promise<readonly StreamInfoView[]> {
+  const isNamed = name === undefined ? sql`true` : sql`name = ${name}`;
   return db.query(sql`
-    select name, position::float8, bytes::float8 from baton.stream where owner_id = ${ownerId} order by name`);
+    select name, position::float8, bytes::float8 from baton.stream where owner_id = ${ownerId} and ${isNamed} order by name`);
 }
 
 export interface StreamCursor {

@@ -1,4 +1,4 @@
-/** Tokens that open named streams, messages and state of one run. They are signed, and not stored. */
+/** Tokens that open named streams, messages and state of one run, or of the runs of one key. They are signed, and not stored. */
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 
 import { AppError } from "../../base/errors.ts";
@@ -6,13 +6,18 @@ import { isUuid } from "../../base/job-id.ts";
 import { show, type SpecProblem } from "../../base/names.ts";
 import type { Permission } from "../../base/scope.ts";
 import { approvedStep } from "./approvals/approval-link.ts";
+import type { Address, KeyAddress } from "./messages/message.ts";
 
 const KINDS = ["streams", "messages", "state"] as const;
 export type GrantKind = (typeof KINDS)[number];
 
 interface Names extends Readonly<Record<GrantKind, readonly string[]>> {
+  /** Empty if it has a key. */
   readonly runId: string;
+  readonly key?: KeyAddress | undefined;
   readonly subject?: string | undefined;
+  /** Absent: the payload limit. */
+  readonly messageBytesMax?: number | undefined;
 }
 
 export interface TokenRequest extends Names {
@@ -32,14 +37,19 @@ export const TOKEN_MS_DEFAULT = 15 * 60_000;
 const TOKEN_MS_MAX = 24 * 3_600_000;
 /** Keeps a token within the 8 KiB that proxies allow for a header or a URL. */
 const NAMES_BYTES_MAX = 4_096;
-const PREFIX = "run_";
+/** Servers of earlier releases refuse the second, as they do not know keys. */
+const [RUN_PREFIX, KEY_PREFIX] = ["run_", "key_"];
 
 export function checkTokenRequest(request: TokenRequest): SpecProblem | undefined {
-  const { expiresInMs = TOKEN_MS_DEFAULT, messages, subject } = request;
+  const { expiresInMs = TOKEN_MS_DEFAULT, messages, subject, key, messageBytesMax = 1 } = request;
   if (expiresInMs < 1 || expiresInMs > TOKEN_MS_MAX) {
     const message = `expiresInMs must be 1 to ${TOKEN_MS_MAX} (24 hours), got ${expiresInMs}`;
     return { field: "expiresInMs", message };
   }
+  if (messageBytesMax < 1)
+    return { field: "messageBytesMax", message: "messageBytesMax must be positive" };
+  if (key !== undefined && request.runId !== "")
+    return { field: "key", message: "A token has either a run or a key." };
   const names = KINDS.flatMap((kind) => request[kind]);
   if (names.length === 0)
     return { field: "streams", message: "A token needs a name in streams, messages or state." };
@@ -48,26 +58,45 @@ export function checkTokenRequest(request: TokenRequest): SpecProblem | undefine
   if (subject === "") return { field: "subject", message: "subject must not be empty" };
   if (messages.some((name) => approvedStep(name) !== undefined))
     return { field: "messages", message: "A token cannot approve. Use an approval link." };
-  const bytes = Buffer.byteLength(JSON.stringify([subject, names]));
-  const message = `streams, messages, state and subject must have at most ${NAMES_BYTES_MAX} bytes together, got ${bytes}`;
+  const bytes = Buffer.byteLength(JSON.stringify([subject, names, ...(key ? [key] : [])]));
+  const message = `streams, messages, state${key ? ", key, start" : ""} and subject must have at most ${NAMES_BYTES_MAX} bytes together, got ${bytes}`;
   return bytes > NAMES_BYTES_MAX ? { field: "streams", message } : undefined;
 }
 
 /** What the holder acts with, and so what the creator needs. */
-export function permissionsFor({ messages }: Names): readonly Permission[] {
+export function permissionsFor({ messages, key }: Names): readonly Permission[] {
   const reads = ["runs:read", "payloads:read"] as const;
-  return messages.length > 0 ? [...reads, "runs:change"] : reads;
+  if (messages.length === 0) return reads;
+  return [...reads, "runs:change", ...(key?.start ? ["runs:start" as const] : [])];
+}
+
+export function addressOf({ runId, key }: Names): Address {
+  return key ?? runId;
+}
+
+/** Tells its runs from all others. */
+export function scopeOf({ runId, key }: Names): string {
+  return key === undefined ? runId : `${key.workflow} ${key.key}`;
+}
+
+/** A final `*` in a stream matches any rest. */
+export function grants(grant: Names, kind: GrantKind, name: string): boolean {
+  return grant[kind].some((one) =>
+    kind === "streams" && one.endsWith("*") ? name.startsWith(one.slice(0, -1)) : one === name,
+  );
 }
 
 /** @param key only the servers of one database know it */
 export function sealToken(key: string, grant: RunGrant): string {
-  return signed(key, Buffer.from(JSON.stringify(grant)).toString("base64url"));
+  const said = Buffer.from(JSON.stringify(grant)).toString("base64url");
+  return signed(key, said, grant.key !== undefined);
 }
 
 /** @throws AppError unauthenticated */
 export function openToken(key: string, token: string, nowMs: number): RunGrant {
-  const [said = ""] = token.slice(PREFIX.length).split(".", 1);
-  const [given, right] = [Buffer.from(token), Buffer.from(signed(key, said))];
+  const [said = ""] = token.slice(RUN_PREFIX.length).split(".", 1);
+  const given = Buffer.from(token);
+  const right = Buffer.from(signed(key, said, token.startsWith(KEY_PREFIX)));
   if (given.length !== right.length || !timingSafeEqual(given, right)) {
     const message = "This route needs a run token of this server. Create one with tokens.create.";
     throw new AppError("unauthenticated", message, { reason: token ? "unknown" : "missing" });
@@ -88,17 +117,19 @@ export function tokenExpired(): AppError {
  *
  * @throws AppError invalid_argument
  */
-export function messageIdOf({ runId, subject }: RunGrant, name: string, id: string): string {
+export function messageIdOf(grant: RunGrant, name: string, id: string): string {
+  const { subject } = grant;
   if (id === "" || (subject === undefined && !isUuid(id))) {
     const message = `id must be a random UUID, or any text if the token has a subject, got ${show(id)}`;
     throw new AppError("invalid_argument", message, { field: "id" });
   }
-  const parts = JSON.stringify([runId, subject, name, id]);
+  const parts = JSON.stringify([scopeOf(grant), subject, name, id]);
   return `token:${createHash("sha256").update(parts).digest("base64url")}`;
 }
 
 /** With a key of its own, so that no approval link is a token, nor the reverse. */
-function signed(key: string, said: string): string {
-  const signature = createHmac("sha256", `run token ${key}`).update(said).digest("base64url");
-  return `${PREFIX}${said}.${signature}`;
+function signed(key: string, said: string, hasKey: boolean): string {
+  const secret = `${hasKey ? "key" : "run"} token ${key}`;
+  const signature = createHmac("sha256", secret).update(said).digest("base64url");
+  return `${hasKey ? KEY_PREFIX : RUN_PREFIX}${said}.${signature}`;
 }

@@ -69,9 +69,9 @@ export const MESSAGES = {
       refuse(checkText("name", name, KEY_CHARACTERS_MAX));
       return withRetry(db, async () => {
         const runId = await runIdFind(db, namespaceId, to);
-        if (runId === undefined || !(await runOutcome(db, namespaceId, runId)))
-          throw addressNotFound(to);
-        return { runId, values: await publishedList(db, runId, name) };
+        const state = runId === undefined ? undefined : await runOutcome(db, namespaceId, runId);
+        if (runId === undefined || state === undefined) throw addressNotFound(to);
+        return { runId, state, values: await publishedList(db, runId, name) };
       });
     },
   }),

@@ -6,11 +6,13 @@ import {
   checkTokenRequest,
   openToken,
   permissionsFor,
+  scopeOf,
   sealToken,
   TOKEN_MS_DEFAULT,
   type RunGrant,
   type TokenRequest,
 } from "../domain/run-token.ts";
+import { checkAddress } from "../domain/messages/message.ts";
 import type { WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
 
@@ -25,15 +27,18 @@ export const RUN_TOKENS = {
     permission: "runs:read",
     alsoNeeds: (_context, request) => permissionsFor(request),
     isChange: true,
-    object: ({ runId }) => runId,
+    object: (request) => scopeOf(request),
     payloads: "none",
     run: async (context: WorkflowContext, request: TokenRequest) => {
       refuse(checkTokenRequest(request));
-      const { id: runId } = await requireRun(context, request.runId, false);
+      const { key, messageBytesMax } = request;
+      if (key !== undefined) checkAddress(key);
+      const runId = key ? "" : (await requireRun(context, request.runId, false)).id;
       const { namespace, caller, signingKey } = context;
       const { streams, messages, state, subject, expiresInMs = TOKEN_MS_DEFAULT } = request;
       const expiresAtMs = Math.min(Date.now() + expiresInMs, caller.expiresAtMs ?? Infinity);
-      const grant = { namespace, runId, streams, messages, state, subject, expiresAtMs };
+      const names = { streams, messages, state };
+      const grant = { namespace, runId, key, ...names, subject, messageBytesMax, expiresAtMs };
       const needed = permissionsFor(request);
       const roles = caller.roles?.filter((role) =>
         needed.some((one) => context.permissionsNow([role]).permissions.has(one)),

@@ -638,7 +638,23 @@ export interface CreateRunTokenRequest {
     | string
     | undefined;
   /** Default: 15 minutes. At most 24 hours. */
-  expiresInMs?: number | undefined;
+  expiresInMs?:
+    | number
+    | undefined;
+  /** In place of run_id. */
+  key?:
+    | TokenKey
+    | undefined;
+  /** Allows messages above the payload limit. */
+  messageBytesMax?: number | undefined;
+}
+
+export interface TokenKey {
+  workflow: string;
+  /** The unique key. */
+  key: string;
+  /** JSON. With it, a message starts a run if the key has no unfinished one. */
+  startInput?: string | undefined;
 }
 
 export interface RunToken {
@@ -6382,7 +6398,16 @@ export const GetApprovalLinkResponse: MessageFns<GetApprovalLinkResponse> = {
 };
 
 function createBaseCreateRunTokenRequest(): CreateRunTokenRequest {
-  return { runId: "", streams: [], messages: [], state: [], subject: undefined, expiresInMs: undefined };
+  return {
+    runId: "",
+    streams: [],
+    messages: [],
+    state: [],
+    subject: undefined,
+    expiresInMs: undefined,
+    key: undefined,
+    messageBytesMax: undefined,
+  };
 }
 
 export const CreateRunTokenRequest: MessageFns<CreateRunTokenRequest> = {
@@ -6404,6 +6429,12 @@ export const CreateRunTokenRequest: MessageFns<CreateRunTokenRequest> = {
     }
     if (message.expiresInMs !== undefined) {
       writer.uint32(48).int64(message.expiresInMs);
+    }
+    if (message.key !== undefined) {
+      TokenKey.encode(message.key, writer.uint32(58).fork()).join();
+    }
+    if (message.messageBytesMax !== undefined) {
+      writer.uint32(64).int64(message.messageBytesMax);
     }
     return writer;
   },
@@ -6469,6 +6500,22 @@ export const CreateRunTokenRequest: MessageFns<CreateRunTokenRequest> = {
             message.expiresInMs = longToNumber(reader.int64());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.key = TokenKey.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.messageBytesMax = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6492,6 +6539,87 @@ export const CreateRunTokenRequest: MessageFns<CreateRunTokenRequest> = {
     message.state = object.state?.map((e) => e) || [];
     message.subject = object.subject ?? undefined;
     message.expiresInMs = object.expiresInMs ?? undefined;
+    message.key = (object.key !== undefined && object.key !== null) ? TokenKey.fromPartial(object.key) : undefined;
+    message.messageBytesMax = object.messageBytesMax ?? undefined;
+    return message;
+  },
+};
+
+function createBaseTokenKey(): TokenKey {
+  return { workflow: "", key: "", startInput: undefined };
+}
+
+export const TokenKey: MessageFns<TokenKey> = {
+  encode(message: TokenKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.workflow !== "") {
+      writer.uint32(10).string(message.workflow);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    if (message.startInput !== undefined) {
+      writer.uint32(26).string(message.startInput);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TokenKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTokenKey();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.startInput = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<TokenKey>, I>>(base?: I): TokenKey {
+    return TokenKey.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TokenKey>, I>>(object: I): TokenKey {
+    const message = createBaseTokenKey();
+    message.workflow = object.workflow ?? "";
+    message.key = object.key ?? "";
+    message.startInput = object.startInput ?? undefined;
     return message;
   },
 };

@@ -3,7 +3,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 
 const CORS_HEADERS = {
   "access-control-allow-origin": "*",
-  "access-control-expose-headers": "retry-after, x-request-id",
+  "access-control-expose-headers": "retry-after, x-request-id, baton-run-id",
   "cross-origin-resource-policy": "cross-origin",
 };
 const PREFLIGHT_HEADERS = {

@@ -3,9 +3,10 @@ import { Type, type Static } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 
 import type { Entrance } from "../../../app/entrance.ts";
+import { AppError } from "../../../base/errors.ts";
 import { jsonText, optional } from "../../../base/schema.ts";
 import { ASK_WAIT_MS, type Message } from "../../../workflows/domain/messages/message.ts";
-import { messageIdOf } from "../../../workflows/domain/run-token.ts";
+import { addressOf, messageIdOf } from "../../../workflows/domain/run-token.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { memberText } from "../../http/json-body.ts";
 import type { RouteOptions } from "../../http/routes.ts";
@@ -24,11 +25,35 @@ const MessageBody = closed({
   ),
 });
 
+const RUN_ID = Type.Optional(
+  Type.String({ description: "For the token of a key: the run to which your positions belong." }),
+);
+
 /** @param app a scope of their own */
 export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptions): void {
   admitHolders(app, entrance);
   const route = routesOf(app, "live");
   const refused = refusals(400, 404, 409, 413, 415, 429);
+
+  route("GET /live/streams", {
+    operationId: "getLiveStream",
+    summary: "Gives the latest position of a stream, and its run, with a run token",
+    calls: ["stateGet", "streamList"],
+    query: { name: Type.String(), runId: RUN_ID },
+    response: {
+      200: viewOf(
+        Type.Object({ runId: Type.String(), state: Type.String(), position: Type.Integer() }),
+      ),
+      ...refusals(400, 404),
+    },
+    handler: async (request) => {
+      const { name } = request.query;
+      // The state first: a run that has ended writes no more.
+      const { runId, state } = await runOf(request, name, request.query.runId);
+      const [stream] = await request.operations.streamList({ runId }, name);
+      return { runId, state, position: stream?.position ?? 0 };
+    },
+  });
 
   route("GET /live/streams/:name", {
     operationId: "readLiveStream",
@@ -36,6 +61,8 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     description: "As readRunStream. The expiry of the token ends it with a `problem` event.",
     query: {
       after: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
+      follow: Type.Optional(Type.Boolean({ description: "false: only what is stored now." })),
+      runId: RUN_ID,
       token: Type.Optional(Type.String({ description: "For EventSource, which sends no header." })),
     },
     response: {
@@ -47,8 +74,11 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     },
     handler: async (request, reply) => {
       const { name } = request.params;
-      const { runId } = holderOf(request, "streamRead", name);
-      const query = { owner: { runId }, name, after: request.query.after ?? 0 };
+      const { after = 0, follow } = request.query;
+      const holder = holderOf(request, "streamRead", name);
+      const { runId } = holder.key ? await runOf(request, name, request.query.runId) : holder;
+      if (holder.key) void reply.header("baton-run-id", runId);
+      const query = { owner: { runId }, name, after, follow };
       await sendStream(reply, request.operations, query, options);
       return reply;
     },
@@ -99,11 +129,25 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     },
     handler: async (request) => {
       const { name } = request.query;
-      const { runId } = holderOf(request, "stateGet", name);
-      const { values } = await request.operations.stateGet(runId, name);
+      const holder = holderOf(request, "stateGet", name);
+      const { values } = await request.operations.stateGet(addressOf(holder), name);
       const own = values.find((one) => one.name === name);
       return { values: own === undefined ? "{}" : `{${JSON.stringify(name)}:${own.value}}` };
     },
+  });
+}
+
+/** The latest run of the token. @throws AppError permission_denied, run_not_found */
+async function runOf(
+  request: Pick<FastifyRequest, "operations">,
+  stream: string,
+  expectedId: string | undefined,
+): Promise<{ readonly runId: string; readonly state: string }> {
+  const to = addressOf(holderOf(request, "streamRead", stream));
+  const run = await request.operations.stateGet(to, stream);
+  if (run.runId === (expectedId ?? run.runId)) return run;
+  throw new AppError("run_not_found", "The key of the token has a newer run.", {
+    runId: expectedId,
   });
 }
 
@@ -115,7 +159,7 @@ function messageOf(
   const { name, id } = request.body;
   const holder = holderOf(request, operation, name);
   return {
-    to: holder.runId,
+    to: addressOf(holder),
     name,
     payload: memberText(request, "payload") ?? "null",
     id: typeof id === "string" ? messageIdOf(holder, name, id) : undefined,

@@ -7,7 +7,9 @@ import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import type { Caller } from "../../../base/scope.ts";
 import {
+  grants,
   permissionsFor,
+  scopeOf,
   tokenExpired,
   type GrantKind,
   type RunGrant,
@@ -61,10 +63,15 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
       namespaces: new Set([namespace]),
       ended,
     };
-    request.claimant = `\nrun ${grant.runId}`;
+    request.claimant = `\nrun ${scopeOf(grant)}`;
     holders.set(request, { ...grant, ended });
     request.operations = await entrance.enter({ namespace, as, from: { address: request.ip } });
   });
+}
+
+/** Of a message that is stored by reference. @returns 0 unless the request has a token that allows more than the payload limit */
+export function storedBytesOf(request: FastifyRequest): number {
+  return holders.get(request)?.messageBytesMax ?? 0;
 }
 
 /** What each operation of these routes needs of a token. */
@@ -83,8 +90,8 @@ export function holderOf(
 ): Holder {
   const holder = holders.get(request);
   const kind = KINDS[operation];
-  if (holder?.[kind].includes(name) === true) return holder;
-  request.operations.noteDenied(operation, `${holder?.runId} ${show(name)}`);
+  if (holder !== undefined && grants(holder, kind, name)) return holder;
+  request.operations.noteDenied(operation, `${holder && scopeOf(holder)} ${show(name)}`);
   const message = `The token does not grant the name ${show(name)}. Add it to ${kind} when you create the token.`;
   throw new AppError("permission_denied", message);
 }
