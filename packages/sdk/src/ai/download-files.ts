@@ -1,10 +1,35 @@
 /** Downloads the files of a prompt inside its step. The library would do it in every replay, also after their links have expired. */
-import type { Experimental_DownloadFunction } from "ai";
+import { createDownload, type Experimental_DownloadFunction } from "ai";
 
+import { requireLibrary } from "./library-version.ts";
 import type { Model, ModelRequest } from "./model-interface.ts";
 
 type Prompt = ModelRequest["prompt"];
 type FilePart = Extract<Prompt[number]["content"][number], { type: "file" }>;
+
+/** The first bytes of the images that providers take. */
+const SIGNATURES = {
+  "image/gif": /^GIF8[79]a/,
+  "image/png": /^\u0089PNG/,
+  "image/jpeg": /^\u00FF\u00D8/,
+  "image/webp": /^RIFF.{4}WEBP/s,
+};
+
+export const downloadLinks: Experimental_DownloadFunction = async (links) => {
+  if (links.every((link) => link.isUrlSupportedByModel)) return links.map(() => null);
+  requireLibrary("A file that the model cannot download itself", "7.0.171");
+  return createDownload()(links);
+};
+
+/** JSON, as in `continueAsNew`, turns a `Uint8Array` into an object, which the library takes for the references of providers. */
+export function restoreBytes(prompt: Prompt): void {
+  for (const file of filesOf(prompt)) {
+    const bytes: unknown[] =
+      file.data.type === "reference" ? Object.values(file.data.reference) : [];
+    if (bytes.length > 0 && bytes.every((byte) => typeof byte === "number"))
+      file.data = { type: "data", data: Uint8Array.from(bytes) };
+  }
+}
 
 /** Replaces the URLs that the model cannot read with their content, in place: the library builds a prompt for each call. */
 export async function downloadFiles(
@@ -32,9 +57,12 @@ export async function downloadFiles(
     const content = contents[index];
     if (!content) continue;
     file.data = { type: "data", data: content.data };
-    // For a type such as `image`, providers detect the subtype from the bytes.
-    if (content.mediaType && covers(`${file.mediaType.replace("/*", "")}/*`, content.mediaType))
-      file.mediaType = content.mediaType;
+    // As the library does: a provider refuses an image whose type is wrong.
+    const start = Buffer.from(content.data.slice(0, 12)).toString("latin1");
+    const [detected] =
+      Object.entries(SIGNATURES).find(([, signature]) => signature.test(start)) ?? [];
+    const isOpen = covers(`${file.mediaType.replace("/*", "")}/*`, content.mediaType ?? "");
+    file.mediaType = detected ?? (isOpen ? content.mediaType : undefined) ?? file.mediaType;
   }
 }
 

@@ -1,6 +1,5 @@
 /** The library's option `toolApproval`. By itself it ends a call that needs a person, and the call looks finished. */
 import {
-  registerTelemetry,
   type Telemetry,
   type ToolApprovalConfiguration,
   type ToolApprovalStatus,
@@ -8,9 +7,13 @@ import {
 } from "ai";
 
 import { trusted } from "../base/trusted.ts";
+import { contextFacts } from "../functions/context-facts.ts";
+import type { ModelRequest, ModelResponse } from "./model-interface.ts";
+import { registerOwnTelemetry } from "./telemetry.ts";
 import type { FunctionApprovalOptions, WorkflowContext } from "../functions/workflow-context.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import type { AgentStream } from "./agent-chunk.ts";
+import { freeName, pastOf } from "./past-rounds.ts";
 import { numbered, toolStepName } from "./step-names.ts";
 import { askApproval, originalOf, type ToolCall } from "./tool-approval.ts";
 
@@ -34,8 +37,15 @@ export function durableApproval<Tools extends ToolSet, Context>(
   async function decide(given: ToolApprovalStatus, call: ToolCall): Promise<ToolApprovalStatus> {
     const { type, reason } = typeof given === "object" ? given : { type: given, reason: undefined };
     // Every call counts: where ids repeat, changed rules must not pass an approval to a later call.
-    const step = numbered(ctx, `allow ${toolStepName(call.toolName, call.toolCallId)}`);
-    if (type !== "user-approval") return given;
+    const step = freeName(ctx, `allow ${toolStepName(call.toolName, call.toolCallId)}`);
+    const { steps: past, isOver = false } =
+      pastOf(ctx)?.fateOf(call.toolName, call.toolCallId) ?? {};
+    if (past?.has("allow") !== true) {
+      const hasPassed = past?.has("") === true || past?.has("approve") === true;
+      if (hasPassed && (type === "denied" || type === "user-approval")) return "approved";
+      if (type !== "user-approval") return given;
+      if (isOver) return "denied";
+    }
     const refusal = await askApproval(ctx, step, call, { title: reason, ...options }, stream);
     return refusal ? { type: "denied", reason: originalOf(refusal).message } : "approved";
   }
@@ -57,6 +67,8 @@ export function durableApproval<Tools extends ToolSet, Context>(
   );
 }
 
+/** By `ctx`, the ids of those without an answer. */
+const providerRequests = new WeakMap<object, Set<string>>();
 /** By the input of a tool call. */
 const contexts = new WeakMap<object, WorkflowContext>();
 
@@ -81,4 +93,27 @@ export function guardApproval(ctx: WorkflowContext, input: unknown): void {
   if (typeof input === "object" && input !== null) contexts.set(input, ctx);
 }
 
-registerTelemetry(GUARD);
+/** A tool of the provider can ask for approval too. Unless the function answers that or passes it on, its call only looks finished. */
+export function guardProviderApprovals(
+  ctx: object,
+  { prompt }: ModelRequest,
+  { content }: ModelResponse,
+): void {
+  const open = providerRequests.get(ctx) ?? new Set<string>();
+  for (const message of open.size > 0 ? prompt : [])
+    for (const part of message.role === "tool" ? message.content : [])
+      if (part.type === "tool-approval-response") open.delete(part.approvalId);
+  for (const part of content) if (part.type === "tool-approval-request") open.add(part.approvalId);
+  if (open.size === 0 || providerRequests.has(ctx)) return;
+  providerRequests.set(ctx, open);
+  contextFacts.get(ctx)?.resultChecks.push((result) => {
+    const json = JSON.stringify(result) ?? "";
+    const id = [...open].find((one) => !json.includes(one));
+    if (id !== undefined)
+      throw new Fatal(
+        `Nothing has answered the provider's request for approval ${id}. Send a tool-approval-response, or use durableChat.`,
+      );
+  });
+}
+
+registerOwnTelemetry(GUARD);

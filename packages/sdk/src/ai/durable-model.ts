@@ -4,13 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 
-import {
-  createDownload,
-  gateway,
-  wrapLanguageModel,
-  type Experimental_DownloadFunction,
-  type LanguageModel,
-} from "ai";
+import type { Experimental_DownloadFunction, LanguageModel } from "ai";
 
 import { trusted } from "../base/trusted.ts";
 import type {
@@ -21,11 +15,22 @@ import type {
 import { Fatal } from "../jobs/control-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { writeChunk, type AgentChunk, type AgentStream } from "./agent-chunk.ts";
-import { downloadFiles } from "./download-files.ts";
+import { downloadFiles, downloadLinks, restoreBytes } from "./download-files.ts";
+import { guardProviderApprovals } from "./durable-approval.ts";
+import { describeModelCall } from "./gen-ai.ts";
 import { modelError } from "./model-error.ts";
 import type { Model, ModelPart, ModelRequest, ModelResponse } from "./model-interface.ts";
 import { collectResponse, partsOf } from "./response-parts.ts";
-import { modelStepName, numbered } from "./step-names.ts";
+import { freeName, pastOf } from "./past-rounds.ts";
+import { resolveModel } from "./resolve-model.ts";
+import { withSignedReasoning } from "./signed-reasoning.ts";
+import { modelStepName } from "./step-names.ts";
+import { chunkTimeout, quietReplays } from "./telemetry.ts";
+import { truePrompt } from "./true-prompt.ts";
+import { startTimer } from "../base/timeout.ts";
+import { contextFacts } from "../functions/context-facts.ts";
+import { isMarker } from "../functions/core/fold-record.ts";
+import { blamers } from "../functions/step-failed.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 
 export interface DurableModelOptions extends Omit<FunctionStepOptions<unknown>, "compensate"> {
@@ -37,7 +42,7 @@ export interface DurableModelOptions extends Omit<FunctionStepOptions<unknown>, 
   readonly download?: Experimental_DownloadFunction | undefined;
 }
 
-/** For a look-ahead, whose made-up result the library cannot read. */
+/** For a look-ahead, whose made-up result the library cannot read, and for a loop that has ended before. */
 const EMPTY: ModelResponse = {
   content: [],
   warnings: [],
@@ -47,6 +52,13 @@ const EMPTY: ModelResponse = {
     outputTokens: { total: 0, text: 0, reasoning: 0 },
   },
 };
+
+/** By the timestamp of a response, which the library's error for an unreadable output has too. */
+const stepsByTime = new WeakMap<object, string>();
+blamers.push((error) => {
+  const { timestamp } = Object(Reflect.get(error, "response"));
+  return error.name === "AI_NoObjectGeneratedError" ? stepsByTime.get(timestamp) : undefined;
+});
 
 /**
  * Wraps a model for `generateText`, `streamText` and agents in a durable function. Each call is a step that records only the response.
@@ -59,38 +71,62 @@ export function durableModel(
   given: LanguageModel,
   options: DurableModelOptions = {},
 ): Model {
-  const { stream, name: ownName, download = createDownload(), ...stepOptions } = options;
-  const provider = globalThis.AI_SDK_DEFAULT_PROVIDER ?? gateway;
-  // This also adapts models of older specifications.
-  const model = wrapLanguageModel({
-    model: typeof given === "string" ? provider.languageModel(given) : given,
-    middleware: [],
-  });
+  const { stream, name: ownName, download = downloadLinks, ...stepOptions } = options;
+  const model = resolveModel(given);
+  quietReplays();
 
   async function respond(request: ModelRequest, isStreamed: boolean): Promise<ModelResponse> {
-    const name = numbered(ctx, ownName ?? modelStepName(ctx.run.id, request));
+    const chunkMs = chunkTimeout.getStore();
+    if (mayBeOver(ctx, request) && (await isOver(ctx))) return EMPTY;
+    const name = freeName(ctx, ownName ?? modelStepName(ctx.run.id, request));
     const attempt = async (step: StepContext): Promise<unknown> => {
-      const abortSignal = AbortSignal.any([step.signal, request.abortSignal ?? step.signal]);
+      const silence = new AbortController();
+      const abortSignal = AbortSignal.any([
+        step.signal,
+        silence.signal,
+        request.abortSignal ?? step.signal,
+      ]);
+      let cancelTimer: (() => void) | undefined;
       const onPart = (part: ModelPart): Promise<void> | undefined => {
         const chunk = chunkOf(name, part);
+        cancelTimer?.();
+        if (chunkMs !== undefined && (chunk ?? cancelTimer) !== undefined)
+          cancelTimer = startTimer(chunkMs, () =>
+            silence.abort(new Error(`The model has sent nothing for ${chunkMs} ms.`)),
+          );
         return chunk && stream !== undefined ? writeChunk(step, stream, chunk) : undefined;
       };
+      const call = async (own: ModelRequest): Promise<ModelResponse> =>
+        isStreamed ? collectResponse(await model.doStream(own), onPart) : model.doGenerate(own);
       try {
+        restoreBytes(request.prompt);
         await downloadFiles(model, request.prompt, download, abortSignal);
-        return recordOf(
-          isStreamed
-            ? await collectResponse(await model.doStream({ ...request, abortSignal }), onPart)
-            : await model.doGenerate({ ...request, abortSignal }),
+        const response = await withSignedReasoning(
+          { ...request, prompt: truePrompt(ctx, request.prompt), abortSignal },
+          call,
         );
+        const { usage, finishReason } = response;
+        describeModelCall(ctx.run.id, {
+          ...{ provider: model.provider, model: model.modelId, finishReason: finishReason.unified },
+          ...{ inputTokens: usage?.inputTokens?.total, outputTokens: usage?.outputTokens?.total },
+        });
+        return recordOf(response);
       } catch (error) {
         if (request.abortSignal?.aborted) throw new Fatal(messageOf(error), { code: "aborted" });
         throw modelError(error, step.attempt);
+      } finally {
+        cancelTimer?.();
       }
     };
     const recorded: unknown = await ctx.step(name, attempt, stepOptions);
     if (recorded === undefined)
       throw new Fatal(`Step ${name} was skipped, so the model has no response.`);
-    return typeof recorded === "function" ? EMPTY : trusted(fromTagged(recorded));
+    if (typeof recorded === "function") return EMPTY;
+    const response: ModelResponse = trusted(fromTagged(recorded));
+    stepsByTime.set(response.response?.timestamp ?? {}, name);
+    pastOf(ctx)?.delivered(name);
+    guardProviderApprovals(ctx, request, response);
+    return response;
   }
 
   return {
@@ -117,6 +153,38 @@ export function durableModel(
         }),
       ),
   };
+}
+
+/** The library goes on after a recorded round that no model call has followed. `durable` pauses for that by itself. */
+function mayBeOver(ctx: object, { prompt }: ModelRequest): boolean {
+  const { role, content } = prompt.at(-1) ?? {};
+  const past = pastOf(ctx);
+  if (
+    role !== "tool" ||
+    past?.replay.isReplaying !== true ||
+    contextFacts.get(ctx)?.isDurable === true
+  )
+    return false;
+  const ids = new Set(
+    [content].flat().map((part): unknown => Reflect.get(Object(part), "toolCallId")),
+  );
+  const round = past.rounds.findLast(({ calls }) =>
+    calls.some(({ part }) => ids.has(part.toolCallId)),
+  );
+  return round !== undefined && round.next === undefined;
+}
+
+/** Whether the function has done something else here, as under a lower `stopWhen`. The call may also have been lost with its worker. */
+async function isOver(ctx: object): Promise<boolean> {
+  // After the function's other branches have reacted, and before the runtime goes on.
+  await new Promise((resolve) => process.nextTick(resolve));
+  const past = pastOf(ctx);
+  const { after = 0, cursor } = past?.replay ?? {};
+  return (
+    past
+      ?.reactionsTo(after)
+      .some(({ name }) => !isMarker(name) && cursor?.hasReached(name) === false) === true
+  );
 }
 
 /** Leaves out both HTTP bodies, which can repeat the conversation. Adds what the library would otherwise generate in each replay. */

@@ -8,6 +8,7 @@ import type { InferToolInput, InferToolOutput, Tool, ToolExecutionOptions, ToolS
 
 import { refuse } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
+import { describeSpan } from "../base/tracing.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import { trusted } from "../base/trusted.ts";
 import type {
@@ -18,7 +19,10 @@ import type {
 } from "../functions/workflow-context.ts";
 import type { AgentStream } from "./agent-chunk.ts";
 import { guardApproval } from "./durable-approval.ts";
-import { numbered, toolStepName } from "./step-names.ts";
+import { freeName, pastOf } from "./past-rounds.ts";
+import { toolStepName } from "./step-names.ts";
+import { NOT_RUN } from "./true-prompt.ts";
+import { wireError } from "../worker/job-error.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { askApproval, originalOf } from "./tool-approval.ts";
 
@@ -77,7 +81,7 @@ const interruptions = new WeakMap<object, Interruption>();
 export function toolStep(): StepContext {
   return (
     runningStep.getStore() ??
-    refuse("toolStep() works only in a tool that durableTools() runs as a step")
+    refuse("toolStep() works only in a tool that durableTools() or durableChat() runs as a step")
   );
 }
 
@@ -116,11 +120,19 @@ function durableTool(
   /** @returns a failure that the model is told of, or the output @throws what the function must see */
   async function run(input: unknown, call: Call): Promise<StepFailed | { output: unknown }> {
     const { toolCallId } = call;
-    const name = numbered(ctx, toolStepName(toolName, toolCallId));
     const given: ToolStepOptions = (typeof options === "function" ? options(input) : options) ?? {};
     const { approval = tool.needsApproval, inline = false, ...stepOptions } = given;
     if (inline) checkOptionNames(given, ["approval", "inline"]);
-    if (typeof approval === "function" ? await approval(input, call) : approval) {
+    const { steps: past, isOver = false } = pastOf(ctx)?.fateOf(toolName, toolCallId) ?? {};
+    const [wasAsked, hasRun] = [past?.has("approve"), past?.has("")];
+    if (isOver && !inline && wasAsked !== true && hasRun !== true)
+      return new StepFailed(toolName, wireError("Error", NOT_RUN), true);
+    const name = freeName(ctx, toolStepName(toolName, toolCallId));
+    const isSettled = hasRun === true || isOver;
+    if (
+      wasAsked === true ||
+      (!isSettled && (typeof approval === "function" ? await approval(input, call) : approval))
+    ) {
       const request = typeof approval === "object" ? approval : {};
       const refusal = await askApproval(
         ctx,
@@ -135,7 +147,7 @@ function durableTool(
       if (inline) return { output: await outputOf(tool, input, call) };
       const recorded: unknown = await ctx.step<unknown>(
         name,
-        (step) => runningStep.run(step, () => attempt(tool, input, call, step)),
+        (step) => attempt(toolName, tool, input, call, step),
         { ...stepOptions, compensate: withOutput(stepOptions.compensate) },
       );
       return { output: fromTagged(recorded) };
@@ -172,14 +184,31 @@ function durableTool(
   };
 }
 
+/** Runs a tool in its step. @param onPreliminary gets each value of a tool that yields several */
+export function runAsTool(
+  step: StepContext,
+  [toolName, tool]: readonly [string, PlainTool],
+  input: unknown,
+  call: Call,
+  onPreliminary?: (value: unknown) => Promise<void>,
+): Promise<unknown> {
+  describeSpan({
+    "gen_ai.operation.name": "execute_tool",
+    "gen_ai.tool.name": toolName,
+    "gen_ai.tool.call.id": call.toolCallId,
+  });
+  return runningStep.run(step, () => outputOf(tool, input, call, onPreliminary));
+}
+
 async function attempt(
+  toolName: string,
   tool: PlainTool,
   input: unknown,
   call: Call,
-  { signal }: StepContext,
+  step: StepContext,
 ): Promise<unknown> {
-  const abortSignal = AbortSignal.any([signal, call.abortSignal ?? signal]);
-  const output = await outputOf(tool, input, { ...call, abortSignal });
+  const abortSignal = AbortSignal.any([step.signal, call.abortSignal ?? step.signal]);
+  const output = await runAsTool(step, [toolName, tool], input, { ...call, abortSignal });
   try {
     return toTagged(output);
   } catch {
@@ -189,12 +218,17 @@ async function attempt(
 }
 
 /** The last value of a tool that yields several. */
-async function outputOf(tool: PlainTool, input: unknown, call: Call): Promise<unknown> {
+async function outputOf(
+  tool: PlainTool,
+  input: unknown,
+  call: Call,
+  onPreliminary?: (value: unknown) => Promise<void>,
+): Promise<unknown> {
   const result = tool.execute?.(input, call);
   if (!(Symbol.asyncIterator in Object(result))) return result;
   const values: AsyncIterable<unknown> = trusted(result);
   let last: unknown;
-  for await (const value of values) last = value;
+  for await (last of values) await onPreliminary?.(last);
   return last;
 }
 

@@ -1,5 +1,5 @@
 /** Decides whether a failed model call waits, is retried or fails at once. */
-import { controlOf, Fatal, RateLimited } from "../jobs/control-errors.ts";
+import { controlOf, Fatal, RateLimited, RetryAfter } from "../jobs/control-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
 
 /** Of the waits that no header sets. Providers count their rates per minute. */
@@ -18,36 +18,60 @@ const STATUSES = new Map<unknown, number>([
   ["rate_limit_exceeded", 429],
 ]);
 
+/** OpenAI's words for one request that exceeds the quota of a whole minute, which no wait cures. */
+const TOO_LARGE = /^Request too large/i;
+/** About an hour of waits. After that, a 429 uses an attempt. */
+const FREE_WAITS_MAX = 75;
+
 /** @param thrown an error, or the provider's JSON in an error part @returns what the step throws */
 export function modelError(thrown: unknown, attempt: number): Error {
   if (thrown instanceof Error && controlOf(thrown) !== undefined) return thrown;
-  const body = at(thrown, "data", "error") ?? at(thrown, "error") ?? thrown;
-  const labels = [at(thrown, "statusCode"), at(body, "code"), at(body, "type"), at(thrown, "name")];
-  const status = labels
-    .map((label) => STATUSES.get(label) ?? Number(label))
-    .find((number) => number >= 400 && number < 600);
-  const text = at(body, "message");
+  const status = statusOf(thrown);
+  const text = at(bodyOf(thrown), "message");
   const message = typeof text === "string" && text !== "" ? text : messageOf(thrown);
   const isRefused = status !== undefined && status < 500 && ![408, 409, 429].includes(status);
-  if (isRefused || labels.some((label) => typeof label === "string" && PERMANENT.test(label)))
+  const isPermanent = labelsOf(thrown).some(
+    (label) => typeof label === "string" && PERMANENT.test(label),
+  );
+  if (isRefused || isPermanent || TOO_LARGE.test(message))
     return new Fatal(message, { code: "model_refused", cause: thrown });
-  if (status === 429) return new RateLimited(waitMs(thrown, attempt), message);
-  return thrown instanceof Error ? thrown : new Error(message);
+  const askedMs = askedMsOf(thrown);
+  const backoffMs = (baseMs: number): number =>
+    Math.min(BACKOFF_MS_MAX, baseMs * 2 ** (attempt - 1));
+  // Each wait is recorded, so endless short ones would fill the history.
+  const waitMs = Math.min(RETRY_AFTER_MS_MAX, Math.max(askedMs ?? backoffMs(1_000), backoffMs(1)));
+  if (status === 429 && attempt <= FREE_WAITS_MAX) return new RateLimited(waitMs, message);
+  if (status !== 429 && askedMs === undefined)
+    return thrown instanceof Error ? thrown : new Error(message);
+  // The name is the code of the step's failure.
+  const { name = "Error" } = thrown instanceof Error ? thrown : {};
+  return Object.assign(new RetryAfter(waitMs, message, { cause: thrown }), { name });
+}
+
+export function statusOf(thrown: unknown): number | undefined {
+  return labelsOf(thrown)
+    .map((label) => STATUSES.get(label) ?? Number(label))
+    .find((number) => number >= 400 && number < 600);
+}
+
+function bodyOf(thrown: unknown): unknown {
+  return at(thrown, "data", "error") ?? at(thrown, "error") ?? thrown;
+}
+
+function labelsOf(thrown: unknown): readonly unknown[] {
+  const body = bodyOf(thrown);
+  return [at(thrown, "statusCode"), at(body, "code"), at(body, "type"), at(thrown, "name")];
 }
 
 /** `Retry-After` has seconds or a date (RFC 9110 §10.2.3). */
-function waitMs(thrown: unknown, attempt: number): number {
+function askedMsOf(thrown: unknown): number | undefined {
   const headers = at(thrown, "responseHeaders") ?? at(thrown, "cause", "responseHeaders");
   const after = String(at(headers, "retry-after"));
-  const askedMs = [
+  return [
     Number(at(headers, "retry-after-ms")),
     Number(after) * 1_000,
     Date.parse(after) - Date.now(),
   ].find((ms) => ms > 0);
-  const backoffMs = (baseMs: number): number =>
-    Math.min(BACKOFF_MS_MAX, baseMs * 2 ** (attempt - 1));
-  // Each wait is recorded, so endless short ones would fill the history.
-  return Math.min(RETRY_AFTER_MS_MAX, Math.max(askedMs ?? backoffMs(1_000), backoffMs(1)));
 }
 
 function at(value: unknown, ...path: readonly string[]): unknown {

@@ -12,11 +12,12 @@ const INSTANT =
 const counts = new WeakMap<object, Map<string, number>>();
 
 /** Numbers a name that repeats. The runtime does that only for steps in sequence. */
-export function numbered(ctx: object, name: string): string {
+export function numbered(ctx: object, name: string, isTaken?: (name: string) => boolean): string {
   const own = counts.get(ctx) ?? new Map<string, number>();
   const count = (own.get(name) ?? 0) + 1;
   counts.set(ctx, own.set(name, count));
-  return count === 1 ? name : `${name} #${count}`;
+  const next = count === 1 ? name : `${name} #${count}`;
+  return isTaken?.(next) === true ? numbered(ctx, name, isTaken) : next;
 }
 
 /**

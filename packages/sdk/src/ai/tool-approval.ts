@@ -1,6 +1,9 @@
 /** Asks a person before a tool runs, and tells the readers of a stream. */
 import { createHash } from "node:crypto";
 
+import { contextFacts } from "../functions/context-facts.ts";
+import { asCleanUp } from "../functions/program.ts";
+import { controlOf } from "../jobs/control-errors.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import type { FunctionApprovalOptions, WorkflowContext } from "../functions/workflow-context.ts";
 import {
@@ -22,23 +25,37 @@ export interface ToolCall {
 /** @returns the rejection or the timeout; undefined if the call is approved */
 export async function askApproval(
   ctx: WorkflowContext,
-  step: string,
+  name: string,
   { toolName, toolCallId, input }: ToolCall,
   options: FunctionApprovalOptions,
   stream: AgentStream | undefined,
 ): Promise<StepFailed | undefined> {
+  const step = uniqueInRun(ctx, name);
   const tell = async (what: string, chunk: AgentChunk): Promise<void> => {
     if (stream !== undefined)
       await ctx.step(`${step} ${what}`, (own) => writeChunk(own, stream, chunk));
   };
+  // So that a page takes the buttons away.
+  const withdraw = async (error: unknown): Promise<never> => {
+    const { history, isReplaying = false } = contextFacts.get(ctx)?.replay ?? {};
+    const isNew = !isReplaying || history?.steps.has(`${step} response`) === true;
+    if (stream !== undefined && controlOf(error)?.kind === "cancelled" && isNew)
+      await asCleanUp(() =>
+        tell("response", { type: "approval-response", step, isApproved: false }),
+      );
+    throw error;
+  };
   const json = toTagged(input ?? null);
   const isShort = JSON.stringify(json).length <= CHUNK_CHARACTERS_MAX;
   const { title = `Call ${toolName}?`, details: whole = json } = options;
-  const fits = title.length + JSON.stringify(whole).length <= CHUNK_CHARACTERS_MAX;
-  const details = fits ? whole : await storeDetails(ctx, `${step} details`, whole);
+  const details = detailsOf(title, whole, `${step} details`);
+  if (details !== whole) await ctx.step(`${step} details`, () => whole);
   // The runtime commits the approval before it starts the step beside it, so a reader can decide at once.
   const [refusal] = await Promise.all([
-    ctx.approval(step, { ...options, title, details }).then(() => undefined, refusalOf),
+    ctx
+      .approval(step, { ...options, title, details })
+      .then(() => undefined, refusalOf)
+      .catch(withdraw),
     tell("request", {
       type: "approval-request",
       step,
@@ -51,10 +68,19 @@ export async function askApproval(
   return refusal;
 }
 
-/** @returns details that point to the step. By their hash, an approval holds in a retry only for the same content. */
-async function storeDetails(ctx: WorkflowContext, step: string, whole: unknown): Promise<object> {
-  await ctx.step(step, () => whole);
+/** Ids of calls can repeat in the next generation, where an old button must not decide. Earlier releases have recorded the plain name. */
+function uniqueInRun(ctx: WorkflowContext, name: string): string {
+  const { steps, resets } = contextFacts.get(ctx)?.replay.history ?? {};
+  const isRecorded = [name, `${name} details`].some(
+    (one) => steps?.has(one) === true || resets?.has(one) === true,
+  );
+  return ctx.run.generation === 1 || isRecorded ? name : `${name} in ${ctx.run.generation}`;
+}
+
+/** @returns details that are too long point to the step that has them. By their hash, an approval holds in a retry only for the same content. */
+export function detailsOf(title: string, whole: unknown, step: string): unknown {
   const text = JSON.stringify(whole);
+  if (title.length + text.length <= CHUNK_CHARACTERS_MAX) return whole;
   return {
     note: `Too long to show. All ${text.length} characters are in the result of the step "${step}".`,
     beginning: text.slice(0, BEGINNING_CHARACTERS).toWellFormed(),

@@ -63,6 +63,13 @@ export function startStepSpan(name: string, runId: string, attempt: number): Ste
   };
 }
 
+/** Adds attributes to the active span, if there is one. */
+export function describeSpan(
+  attributes: Readonly<Record<string, string | number | string[] | undefined>>,
+): void {
+  openTelemetry()?.trace.getActiveSpan()?.setAttributes(attributes);
+}
+
 /** The span of one attempt's handler. */
 export interface HandlerSpan {
   /** Runs `work` inside of the span: spans that it starts, and jobs that it submits, are its children. */

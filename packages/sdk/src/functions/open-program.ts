@@ -2,10 +2,12 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import type { TaskLog } from "../jobs/context.ts";
+import { contextFacts, type ContextFacts } from "./context-facts.ts";
 import type { Changes } from "./core/cursor.ts";
 import type { History } from "./core/history.ts";
 import { DurableProgram } from "./durable-program.ts";
 import { makeContext } from "./make-context.ts";
+import { currentScope } from "./program.ts";
 import type { FunctionBody, Program, ProgramOptions, Steps } from "./program.ts";
 import { fixInput } from "./run-input.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
@@ -50,7 +52,16 @@ export async function openProgram(
     async run(steps) {
       const value = read(steps);
       const context = makeContext(steps, { id, generation }, open.logOf);
-      return code.run(value instanceof Promise ? await value : value, context);
+      const facts: ContextFacts = {
+        replay: steps.replay,
+        isDurable: steps.isDurable,
+        resultChecks: [],
+      };
+      contextFacts.set(context, facts);
+      const own: unknown = value instanceof Promise ? await value : value;
+      const result = await currentScope.run({ facts }, () => code.run(own, context));
+      for (const check of facts.resultChecks) check(result);
+      return result;
     },
   });
   if ((history.hasBegun ? history.rules : code.rules) === "durable")

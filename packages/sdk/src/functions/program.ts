@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 
 import type { PlannedUndo, PlanRequest } from "../gen/baton/v1/function.ts";
+import type { ContextFacts } from "./context-facts.ts";
 import type { Changes } from "./core/cursor.ts";
 import type { Replay } from "./core/replay.ts";
 import type { Intent } from "./core/scheduler.ts";
@@ -77,6 +78,8 @@ export interface Branch {
 
 /** Where in a function code runs, also after its awaits. */
 export interface Scope {
+  /** Absent inside a step. */
+  readonly facts?: ContextFacts | undefined;
   /** Inside the code of this step. */
   readonly step?: Step;
   /** Inside `ctx.cleanup`. */

@@ -51,7 +51,12 @@ export function causesOf(thrown: unknown): readonly Error[] {
   return [...errors];
 }
 
+/** Each names the step whose result an error of its library is about, so that a retry repeats it. */
+export const blamers: ((error: Error) => string | undefined)[] = [];
+
 /** The steps whose failures have caused an error. */
 export function stepsBehind(thrown: unknown): readonly string[] {
-  return causesOf(thrown).flatMap((error) => (error instanceof StepFailed ? error.step : []));
+  return causesOf(thrown).flatMap((error) =>
+    error instanceof StepFailed ? error.step : blamers.flatMap((blame) => blame(error) ?? []),
+  );
 }

@@ -1,0 +1,78 @@
+/** Tells the model what has happened, where changed tools or a changed `stopWhen` have made the library remember something else. */
+import { fromTagged } from "../base/tagged-json.ts";
+import { trusted } from "../base/trusted.ts";
+import type { ModelRequest } from "./model-interface.ts";
+import { pastOf, type PastCall, type Round } from "./past-rounds.ts";
+
+type Message = ModelRequest["prompt"][number];
+type Result = Extract<
+  Extract<Message, { role: "tool" }>["content"][number],
+  { type: "tool-result" }
+>;
+
+export const NOT_RUN = "The call was not run.";
+
+/** The prompt with the calls that have run, and that the library has left out in this replay. */
+export function truePrompt(ctx: object, prompt: ModelRequest["prompt"]): ModelRequest["prompt"] {
+  const past = pastOf(ctx);
+  if (past === undefined || past.rounds.length === 0) return prompt;
+  const isLeftOut = (name: string): boolean => !past.replay.cursor.hasReached(name);
+  const rounds = [...past.rounds];
+  const mend = (message: Message): Message[] => {
+    if (message.role !== "tool") return [message];
+    const callOf = ({ calls }: Round, part: Message["content"][number]): PastCall | undefined =>
+      calls.find((one) => one.part.toolCallId === Reflect.get(Object(part), "toolCallId"));
+    const index = rounds.findLastIndex((one) => message.content.some((part) => callOf(one, part)));
+    const [round] = index < 0 ? [] : rounds.splice(index, 1);
+    if (round === undefined) return [message];
+    const content = message.content.map((part) => {
+      const call = callOf(round, part);
+      const step = call?.steps.get("");
+      return call && step && isLeftOut(step.name) ? resultOf(call) : part;
+    });
+    const messages: Message[] = [{ ...message, content }];
+    for (let { next } = round; next?.state === "succeeded" && isLeftOut(next.name);) {
+      const later = past.roundOf(next);
+      messages.push(...messagesOf(later));
+      ({ next } = later);
+    }
+    return messages;
+  };
+  // From the end: ids can repeat, and programs drop the oldest messages.
+  return prompt.toReversed().map(mend).toReversed().flat();
+}
+
+function messagesOf({ response, calls }: Round): Message[] {
+  const content = response.content.flatMap(({ providerMetadata: providerOptions, ...part }) => {
+    if (part.type === "text" || part.type === "reasoning")
+      return { type: part.type, text: part.text, providerOptions };
+    return part.type === "tool-call" && part.providerExecuted !== true
+      ? { ...part, input: inputOf(part.input), providerOptions }
+      : [];
+  });
+  const results = calls.length > 0 ? [{ role: "tool" as const, content: calls.map(resultOf) }] : [];
+  return content.length > 0 ? [{ role: "assistant", content: trusted(content) }, ...results] : [];
+}
+
+function resultOf({ part: { toolCallId, toolName }, steps }: PastCall): Result {
+  const { state, output, error } = steps.get("") ?? {};
+  const result = { type: "tool-result", toolCallId, toolName } as const;
+  if (state !== "succeeded")
+    return { ...result, output: { type: "error-text", value: error?.message ?? NOT_RUN } };
+  const value: unknown = JSON.parse(
+    JSON.stringify(fromTagged(JSON.parse(String(output ?? "null")))),
+  );
+  return {
+    ...result,
+    output:
+      typeof value === "string" ? { type: "text", value } : { type: "json", value: trusted(value) },
+  };
+}
+
+function inputOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return {};
+  }
+}
