@@ -13,7 +13,7 @@ if (import.meta.url) globalThis.require ??= createRequire(import.meta.url);
 `;
 
 /** They also run without Node. Each becomes one ES module, which a page can load without a bundler too. */
-const WEB_ENTRIES: ReadonlySet<string> = new Set(["./browser", "./fetch", "./react"]);
+const WEB_ENTRIES: ReadonlySet<string> = new Set(["./browser", "./chat", "./fetch", "./react"]);
 
 /** The SDK is compiled to CommonJS alone, so `import` and `require` share one copy. Bundlers take the condition "module". */
 export async function writeSdkEntries(dist: string): Promise<void> {

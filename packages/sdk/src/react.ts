@@ -1,12 +1,14 @@
 "use client";
-/** `@baton/sdk/react`: the stream of a run as React state. See docs/browser.md. */
-import { useMemo, useSyncExternalStore } from "react";
+/** `@baton/sdk/react`: the stream of a run, and the history of a chat, as React state. See docs/browser.md and docs/chat.md. */
+import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
 
 import type { JsonOf } from "./base/json-type.ts";
+import { trusted } from "./base/trusted.ts";
 import type { RunConnection, StreamSnapshot } from "./browser.ts";
 import type { StreamDefinition } from "./streams/stream.ts";
 
 const CONNECTING: StreamSnapshot<never> = { chunks: [], status: "connecting", error: undefined };
+const LOADING: ChatHistoryState = { isLoaded: false, error: undefined };
 
 /**
  * Follows a stream while the component is mounted. On the server, and without a run, it is `connecting` and requests nothing.
@@ -30,4 +32,84 @@ export function useStream<Chunk = unknown>(
     };
   }, [run, name]);
   return useSyncExternalStore(store.subscribe, store.read, () => CONNECTING);
+}
+
+interface Identified {
+  readonly id: string;
+  readonly metadata?: unknown;
+}
+
+/** What it needs of the result of `useChat`. */
+interface Chat<Message> {
+  readonly status: string;
+  readonly messages: readonly Message[];
+  readonly setMessages: (change: (messages: Message[]) => Message[]) => void;
+  readonly resumeStream: () => Promise<void>;
+}
+
+export interface ChatHistoryState {
+  readonly isLoaded: boolean;
+  readonly error: Error | undefined;
+}
+
+/**
+ * Gives `useChat` the messages of its conversation, and resumes an unfinished turn. It does so again when the tab gets the focus.
+ *
+ * @param transport of `connectChat`; it must be the same object in each render
+ */
+export function useChatHistory<Message extends Identified>(
+  chat: Chat<Message>,
+  transport: { history(): Promise<NoInfer<Message>[] | readonly Identified[]> },
+): ChatHistoryState {
+  const [state, setState] = useState<ChatHistoryState & { readonly transport?: object }>(LOADING);
+  const latest = useRef(chat);
+  useEffect(() => void (latest.current = chat));
+  useEffect(() => {
+    const unmount = new AbortController();
+    let shown: unknown;
+    const show = (history: readonly Identified[]): void => {
+      const { status, setMessages, resumeStream } = latest.current;
+      const isBusy = status === "submitted" || status === "streaming";
+      if (
+        unmount.signal.aborted ||
+        history === shown ||
+        (shown !== undefined && status !== "ready")
+      )
+        return;
+      shown = history;
+      // A message that was sent before the history came stays after it.
+      const isEarlier = (own: readonly Message[]) => (one: Identified) =>
+        own.every(({ id }) => id !== one.id);
+      setMessages((own) =>
+        trusted(isBusy ? [...history.filter(isEarlier(own)), ...own] : [...history]),
+      );
+      setState({ transport, isLoaded: true, error: undefined });
+      if (!isBusy) void resumeStream();
+    };
+    const load = (): void =>
+      void transport.history().then(show, (cause: unknown) => {
+        const error = cause instanceof Error ? cause : new Error(String(cause));
+        if (!unmount.signal.aborted && shown === undefined)
+          setState({ transport, isLoaded: false, error });
+      });
+    load();
+    const page: Partial<EventTarget> = trusted(globalThis);
+    page.addEventListener?.("focus", load, { signal: unmount.signal });
+    return () => unmount.abort();
+  }, [transport]);
+  // A later message has ended these turns, whose buttons must go.
+  const waiting = chat.messages
+    .slice(0, -2)
+    .filter(({ metadata }) => Reflect.get(Object(metadata), "state") === "waiting");
+  const staleId = chat.status === "submitted" ? undefined : waiting.at(-1)?.id;
+  useEffect(() => {
+    const update = (history: readonly Identified[]): void =>
+      latest.current.setMessages((own) =>
+        own.map((one) =>
+          trusted((one.id === staleId && history.find(({ id }) => id === staleId)) || one),
+        ),
+      );
+    if (staleId !== undefined) transport.history().then(update, () => undefined);
+  }, [transport, staleId]);
+  return state.transport === transport ? state : LOADING;
 }

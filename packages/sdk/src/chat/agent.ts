@@ -1,0 +1,135 @@
+/** What the user of `durableChat` gives. Only the code of steps reads it, so it can change at any time. */
+import type {
+  Experimental_DownloadFunction,
+  LanguageModel,
+  LanguageModelCallOptions,
+  streamText,
+  ToolSet,
+  UIMessage,
+  InferToolInput,
+  Tool,
+} from "ai";
+
+import { refuse } from "../base/errors.ts";
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
+import { trusted } from "../base/trusted.ts";
+import type {
+  FunctionApprovalOptions,
+  FunctionStepOptions,
+  StepContext,
+} from "../functions/workflow-context.ts";
+
+type LibraryOptions<Tools extends ToolSet> = Partial<
+  Pick<
+    Parameters<typeof streamText<Tools>>[0],
+    | "instructions"
+    | "toolChoice"
+    | "activeTools"
+    | "toolApproval"
+    | "toolsContext"
+    | "repairToolCall"
+    | "prepareStep"
+    | "stopWhen"
+    | "providerOptions"
+    | "headers"
+    | "telemetry"
+    | "timeout"
+  >
+>;
+
+export interface ChatToolOptions extends Omit<
+  FunctionStepOptions<unknown>,
+  "compensate" | "idempotent"
+> {
+  /** It has its effect once for each `toolStep().idempotencyKey`, so it is retried, and a stop lets it finish. */
+  readonly idempotent?: boolean | undefined;
+  /** It has no effect, so it is retried, and regenerate and edit forget its calls. */
+  readonly readOnly?: boolean | undefined;
+  /** Of its approval, if `toolApproval` or `needsApproval` asks for one. With `approvers`, the page cannot decide. */
+  readonly approval?: Omit<FunctionApprovalOptions, "details"> | undefined;
+}
+
+/** The settings without a comment are those of `streamText`. */
+export type ChatAgent<Tools extends ToolSet = ToolSet> = LanguageModelCallOptions &
+  LibraryOptions<NoInfer<Tools>> & {
+    readonly model?: LanguageModel | undefined;
+    readonly tools?: Tools | undefined;
+    /** By tool: the options of its steps, or a function of its input that returns them. */
+    readonly steps?: {
+      readonly [Name in keyof NoInfer<Tools>]?:
+        | ChatToolOptions
+        | ((input: InferToolInput<Extract<Tools[Name], Tool>>) => ChatToolOptions);
+    };
+    /** In place of `experimental_download`. Each link is downloaded once. */
+    readonly download?: Experimental_DownloadFunction | undefined;
+    /** Whether the page gets the model's reasoning. @default true */
+    readonly sendReasoning?: boolean | undefined;
+  };
+
+export interface ChatFacts<Context = unknown> {
+  readonly runId: string;
+  /** As given to `chatToken`. */
+  readonly key: string | undefined;
+  readonly context: Context;
+  /** The message that the turn answers. Its metadata comes from the page. */
+  readonly question: UIMessage;
+}
+
+export type PreparedAgent = ChatAgent & {
+  /** Called when the step has ended. */
+  readonly close?: (() => unknown) | undefined;
+};
+
+export type Prepare<Context = unknown> = (
+  facts: ChatFacts<Context>,
+) => PreparedAgent | PromiseLike<PreparedAgent>;
+
+export const AGENT_OPTIONS = optionNames<ChatAgent>({
+  ...{ model: true, tools: true, steps: true, download: true, sendReasoning: true },
+  ...{ instructions: true, toolChoice: true, activeTools: true, toolApproval: true },
+  ...{ toolsContext: true, repairToolCall: true, prepareStep: true, stopWhen: true },
+  ...{ providerOptions: true, headers: true, telemetry: true, timeout: true },
+  ...{ maxOutputTokens: true, temperature: true, topP: true, topK: true, seed: true },
+  ...{ presencePenalty: true, frequencyPenalty: true, stopSequences: true, reasoning: true },
+});
+
+/** Gives the code of a step the settings of this moment. */
+export type WithAgent = <Result>(
+  step: StepContext,
+  use: (agent: ChatAgent) => Promise<Result>,
+) => Promise<Result>;
+
+export function withAgentOf(
+  fixed: ChatAgent,
+  prepare: Prepare | undefined,
+  facts: ChatFacts,
+): WithAgent {
+  return async ({ log }, use) => {
+    const { close, ...own } = (await prepare?.(facts)) ?? {};
+    try {
+      checkOptionNames(own, AGENT_OPTIONS);
+      const tools = { ...fixed.tools, ...own.tools };
+      return await use({ ...fixed, ...own, tools, steps: { ...fixed.steps, ...own.steps } });
+    } finally {
+      // The step has had its effect, and must not fail for this.
+      await Promise.resolve()
+        .then(close)
+        .catch((error: unknown) => log.warn(`close has failed: ${String(error)}`));
+    }
+  };
+}
+
+export function toolOf({ tools = {} }: ChatAgent, name: string): ToolSet[string] | undefined {
+  return Object.hasOwn(tools, name) ? tools[name] : undefined;
+}
+
+export function toolOptionsOf(
+  { steps = {} }: ChatAgent,
+  name: string,
+  input: unknown,
+): ChatToolOptions {
+  const given = Object.hasOwn(steps, name) ? steps[name] : undefined;
+  const options = (typeof given === "function" ? given(trusted(input)) : given) ?? {};
+  if (options instanceof Promise) refuse(`steps.${name} must return its options, not a promise`);
+  return options;
+}

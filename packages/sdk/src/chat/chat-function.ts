@@ -1,0 +1,141 @@
+/**
+ * The function of a chat. It depends on its records alone: all that the user's code decides, it decides inside a step. So no deployment
+ * changes its course. One branch reads messages, and the other runs their turns in order.
+ */
+import type { UIMessage } from "ai";
+
+import { StepFailed } from "../functions/step-failed.ts";
+import type { WorkflowContext } from "../functions/workflow-context.ts";
+import { withAgentOf, type ChatAgent, type Prepare } from "./agent.ts";
+import { readCommand, type Command } from "./commands.ts";
+import { Conversation, type CarriedInput } from "./conversation.ts";
+import { SAY, type ChatReply } from "./protocol.ts";
+import { Turn, type ModelPolicy } from "./turn.ts";
+
+export interface ChatSettings {
+  readonly agent: ChatAgent;
+  readonly prepare: Prepare | undefined;
+  readonly policy: ModelPolicy;
+  readonly idleMs: number | undefined;
+}
+
+/** A replay costs at most a generation, and each generation copies the conversation. Running chats depend on both numbers. */
+const GENERATION = { stepsMax: 60, charactersMax: 4 * 1024 * 1024 };
+/** With a message and its turn, it fits the 100 MiB of an input, also when it is escaped. */
+const CONVERSATION_CHARACTERS_MAX = 32 * 1024 * 1024;
+/** A run has 10,000 streams. */
+const TURNS_MAX = 9_900;
+const QUEUED_MAX = 10;
+
+type Refusal = NonNullable<ChatReply["error"]>;
+
+export class Chat {
+  readonly #ctx: WorkflowContext<CarriedInput>;
+  readonly #input: CarriedInput;
+  readonly #settings: ChatSettings;
+  readonly #conversation: Conversation;
+  /** The first is running. */
+  readonly #turns: Turn[] = [];
+  readonly #spent = { steps: 0, characters: 0 };
+  #isIdle = false;
+  #wake: () => void = () => undefined;
+
+  constructor(
+    ctx: WorkflowContext<CarriedInput>,
+    input: CarriedInput | null,
+    settings: ChatSettings,
+  ) {
+    [this.#ctx, this.#input, this.#settings] = [ctx, input ?? {}, settings];
+    this.#conversation = new Conversation(this.#input);
+  }
+
+  /** Resolves after the idle timeout. */
+  async run(): Promise<void> {
+    await Promise.all([this.#listen(), this.#answer()]);
+  }
+
+  async #listen(): Promise<void> {
+    const { idleMs } = this.#settings;
+    const timeout = idleMs === undefined ? {} : { timeoutMs: idleMs };
+    while (!this.#isIdle) {
+      const message = await this.#ctx.receive(SAY, timeout).catch(unlessTimedOut);
+      this.#spent.steps += 2;
+      if (message !== undefined) {
+        const outcome = this.#take(readCommand(message.payload, `${this.#nextId}?`));
+        void message.reply({ runId: this.#ctx.run.id, ...outcome });
+      } else if (this.#turns.every((turn) => turn.isWaiting)) {
+        this.#isIdle = true;
+        for (const turn of this.#turns) turn.yield();
+      }
+      this.#wake();
+    }
+  }
+
+  async #answer(): Promise<void> {
+    const { stepsMax, charactersMax } = GENERATION;
+    for (const spent = this.#spent; ;) {
+      const [turn] = this.#turns;
+      if (turn !== undefined) {
+        await turn.run();
+        this.#turns.shift();
+        spent.steps += turn.stepCount;
+        spent.characters += turn.characters;
+      } else if (this.#isIdle) return;
+      else if (spent.steps >= stepsMax || spent.characters >= charactersMax) {
+        const { key, context } = this.#input;
+        await this.#ctx.continueAsNew({ key, context, carried: this.#conversation.carried });
+      } else await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+
+  /** A restart repeats the numbers, but not the generation. */
+  get #nextId(): string {
+    return `${this.#ctx.run.generation}-${this.#conversation.turnCount + 1}`;
+  }
+
+  #take(command: Command): Omit<ChatReply, "runId"> {
+    if (command.kind === "invalid")
+      return { error: { code: "invalid_input", message: command.problem } };
+    if (command.kind === "question") {
+      const error = this.#refusalOf(command.question, command.runId);
+      return error ? { error } : { turn: this.#queue(command.question) };
+    }
+    const turn = this.#turns.find(({ id }) => id === command.turn);
+    if (command.kind === "stop") turn?.stop();
+    return { turn: command.turn, ...(command.kind === "answers" && turn?.answer(command)) };
+  }
+
+  #refusalOf(question: UIMessage, runId: unknown): Refusal | undefined {
+    const conversation = this.#conversation;
+    if (runId !== undefined && runId !== this.#ctx.run.id)
+      return {
+        code: "conversation_ended",
+        message: "The conversation has ended. Reload the page to begin a new one.",
+      };
+    if (this.#turns.length > QUEUED_MAX)
+      return {
+        code: "resource_exhausted",
+        message: `${QUEUED_MAX} messages already wait for their answers.`,
+      };
+    const queued = [question, ...this.#turns.map((turn) => turn.question)];
+    const characters = conversation.characters(question.id) + JSON.stringify(queued).length;
+    return characters > CONVERSATION_CHARACTERS_MAX || conversation.turnCount >= TURNS_MAX
+      ? { code: "conversation_full", message: "The conversation is too long. Begin a new one." }
+      : undefined;
+  }
+
+  #queue(question: UIMessage): string {
+    const [ctx, conversation, id] = [this.#ctx, this.#conversation, this.#nextId];
+    const { agent, prepare, policy } = this.#settings;
+    const { key, context } = this.#input;
+    const withAgent = withAgentOf(agent, prepare, { runId: ctx.run.id, key, context, question });
+    conversation.turnCount += 1;
+    for (const earlier of this.#turns) earlier.yield();
+    this.#turns.push(new Turn({ ctx, conversation, id, question, withAgent, policy }));
+    return id;
+  }
+}
+
+function unlessTimedOut(error: unknown): undefined {
+  if (!(error instanceof StepFailed) || error.code !== "signal_timed_out") throw error;
+}

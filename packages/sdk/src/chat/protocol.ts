@@ -1,0 +1,137 @@
+/** What the function of a chat and its readers exchange. Nothing here needs Node or the library. See docs/chat-reference.md. */
+import type { UIMessage, UIMessageChunk } from "ai";
+
+import { trusted } from "../base/trusted.ts";
+
+/** The name of all messages, so that they keep their order. */
+export const SAY = "say";
+/** The stream of `TurnEntry`. */
+export const TURNS = "chat:turns";
+/** The stream of `CallEntry`. Pages cannot read it. */
+export const CALLS = "chat:calls";
+/** Before the id of a turn, it is the stream of that turn's `UIMessageChunk`. */
+export const TURN = "chat:turn:";
+
+export type ChatCommand =
+  | string
+  /** @param runId of the latest answer that the sender has seen */
+  | { readonly message: UIMessage; readonly runId?: string | undefined }
+  | { readonly stop: string }
+  | Answers;
+
+/** What a user gives to the calls of a turn. */
+export interface Answers {
+  readonly turn: string;
+  readonly approvals?: readonly Decision[] | undefined;
+  readonly outputs?: readonly ToolOutput[] | undefined;
+}
+
+export interface Decision {
+  readonly id: string;
+  readonly approved: boolean;
+  readonly reason?: string | undefined;
+}
+
+export interface ToolOutput {
+  readonly toolCallId: string;
+  readonly output?: unknown;
+  readonly errorText?: string | undefined;
+}
+
+export interface ChatReply {
+  readonly runId: string;
+  readonly turn?: string | undefined;
+  /** To answers that leave a call open: the number of the wait in which the turn stays. */
+  readonly waits?: number | undefined;
+  readonly error?: { readonly code: string; readonly message: string } | undefined;
+}
+
+/** The metadata of an answer. */
+export interface ChatMetadata {
+  /** `waiting`: for an approval or a tool of the page. `retrying`: for the next attempt of the model. */
+  readonly state: "running" | "retrying" | "waiting" | "done" | "stopped" | "failed";
+  /** How often the turn has waited for the page. Each wait ends a response. */
+  readonly waits: number;
+  /** While it is retrying: the time of the next attempt. */
+  readonly retryAt?: string;
+}
+
+/** A change of a turn. Its later entries add to the earlier ones. */
+export interface TurnEntry extends Pick<ChatMetadata, "state" | "waits"> {
+  readonly turn: string;
+  /** This turn, and all after it, are discarded. */
+  readonly replaces?: string | undefined;
+  readonly question?: UIMessage | undefined;
+  readonly answer?: UIMessage | undefined;
+}
+
+/** One attempt of a model call. */
+export interface CallEntry {
+  readonly turn: string;
+  readonly step: string;
+  readonly provider: string;
+  readonly model: string;
+  /** Only if they differ from those of the call before. */
+  readonly instructions?: string | undefined;
+  readonly inputTokens?: number | undefined;
+  readonly outputTokens?: number | undefined;
+  readonly finishReason?: string | undefined;
+  readonly error?: string | undefined;
+  readonly durationMs: number;
+}
+
+/** A part of the JSON of a value that exceeds the limit of a chunk. */
+interface Piece {
+  readonly type: "data-piece";
+  readonly transient: true;
+  readonly data: { readonly text: string; readonly index: number; readonly count: number };
+}
+
+/** Escaped again, and encrypted, they stay below 1 MiB. */
+const PIECE_CHARACTERS = 100_000;
+
+export function* piecesOf<Value>(value: Value): Generator<Value | Piece, undefined> {
+  const json = JSON.stringify(value);
+  const count = Math.ceil(json.length / PIECE_CHARACTERS);
+  if (count === 1) return void (yield value);
+  for (let index = 0; index < count; index += 1) {
+    const text = json.slice(index * PIECE_CHARACTERS, (index + 1) * PIECE_CHARACTERS);
+    yield { type: "data-piece", transient: true, data: { text, index, count } };
+  }
+}
+
+/** @returns takes the chunks of a stream in their order, and gives each value when it is whole */
+export function joinPieces<Value>(): (source: string, chunk: unknown) => Value | undefined {
+  const begun = new Map<string, string>();
+  return (source, chunk) => {
+    if (!isPiece(chunk)) return trusted(chunk);
+    const { text, index, count } = chunk.data;
+    const json = (index === 0 ? "" : begun.get(source)) + text;
+    if (index + 1 < count) return void begun.set(source, json);
+    begun.delete(source);
+    return trusted(JSON.parse(json));
+  };
+}
+
+function isPiece(chunk: unknown): chunk is Piece {
+  return Reflect.get(Object(chunk), "type") === "data-piece";
+}
+
+/** The same chunk in a form for which `useChat` does not call `onToolCall`. */
+export function withoutCallback(chunk: UIMessageChunk): readonly UIMessageChunk[] {
+  if (chunk.type !== "tool-input-available") return [chunk];
+  const { input, ...call } = chunk;
+  const inputTextDelta = JSON.stringify(input ?? null);
+  return [
+    { ...call, type: "tool-input-start" },
+    { type: "tool-input-delta", toolCallId: call.toolCallId, inputTextDelta },
+  ];
+}
+
+/** The turns that no later one has replaced, each with its latest entry. A repeated entry changes nothing. */
+export function addEntry(turns: Map<string, TurnEntry>, entry: TurnEntry): void {
+  const { turn, replaces } = entry;
+  const ids = replaces !== undefined && turns.has(replaces) ? [...turns.keys()] : [];
+  for (const id of ids.slice(ids.indexOf(replaces ?? ""))) turns.delete(id);
+  turns.set(turn, { ...turns.get(turn), ...entry });
+}

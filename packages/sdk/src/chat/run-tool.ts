@@ -1,0 +1,148 @@
+/** The code of the steps that run a tool. They get the input that was recorded, and so the one that was approved. */
+import { isDeepStrictEqual } from "node:util";
+
+import { asSchema, type ModelMessage, type ToolSet } from "ai";
+
+import { runAsTool } from "../ai/durable-tools.ts";
+import { fromTagged, toTagged } from "../base/tagged-json.ts";
+import { trusted } from "../base/trusted.ts";
+import type { FunctionStepOptions, StepContext } from "../functions/workflow-context.ts";
+import { isFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
+import { messageOf } from "../worker/job-error.ts";
+import { toolOf, toolOptionsOf, type ChatAgent, type WithAgent } from "./agent.ts";
+import { isTooDeep } from "./commands.ts";
+import { schemaHashOf, type CallPlan } from "./plan-calls.ts";
+import type { ToolOutput } from "./protocol.ts";
+import type { TurnSteps } from "./turn-steps.ts";
+
+export interface ToolResult {
+  /** For the model, and for the page. */
+  readonly error?: string | undefined;
+  readonly isUnrun?: boolean | undefined;
+  readonly output?: unknown;
+  /** Tagged, from `toModelOutput`. */
+  readonly forModel?: unknown;
+}
+
+export interface Call {
+  readonly plan: CallPlan;
+  readonly steps: TurnSteps;
+  readonly withAgent: WithAgent;
+  /** The prompt of the response that has made it. */
+  readonly messages: () => ModelMessage[];
+}
+
+const OUTPUT_CHARACTERS_MAX = 8 * 1024 * 1024;
+const CHANGED = "The tool has changed since this call";
+
+export function runTool(call: Call): {
+  readonly code: (step: StepContext) => Promise<ToolResult>;
+  readonly options: FunctionStepOptions<unknown>;
+} {
+  const { plan, steps } = call;
+  const { toolName, toolCallId, pageId, idempotent = false, readOnly = false } = plan;
+  let fatal: FatalErrors | undefined;
+  const run = async (step: StepContext, agent: ChatAgent): Promise<ToolResult> => {
+    const { tool, input } = (await resolve(agent, plan)) ?? {};
+    // An earlier attempt of an idempotent call may have had the effect.
+    if (tool === undefined && idempotent)
+      return { error: `${CHANGED}. It may have taken effect, so check that before you repeat it.` };
+    if (tool === undefined) return { error: `${CHANGED}, which was not run.`, isUnrun: true };
+    if (steps.signal.aborted && !idempotent)
+      return { error: "The call was stopped before it began.", isUnrun: true };
+    ({ fatal } = toolOptionsOf(agent, toolName, input));
+    const abortSignal = AbortSignal.any([step.signal, ...(idempotent ? [] : [steps.signal])]);
+    const context: unknown = Reflect.get(agent.toolsContext ?? {}, toolName);
+    const options = { toolCallId, messages: call.messages(), abortSignal, context };
+    const show = (value: unknown): Promise<void> =>
+      steps.write(step, [
+        {
+          type: "tool-output-available",
+          toolCallId: pageId,
+          output: value ?? null,
+          preliminary: true,
+        },
+      ]);
+    try {
+      return await resultOf(
+        tool,
+        plan,
+        input,
+        await runAsTool(step, [toolName, trusted(tool)], input, options, show),
+      );
+    } catch (error) {
+      if (abortSignal.aborted)
+        throw Object.assign(new Error(messageOf(error)), { name: "timed_out" });
+      if (error instanceof Error) throw error;
+      const text =
+        typeof error === "string" ? error : (JSON.stringify(error ?? undefined) ?? "unknown error");
+      throw Object.assign(new Error(text), { name: "thrown" });
+    }
+  };
+  return {
+    code: (step) => call.withAgent(step, (agent) => run(step, agent)),
+    options: {
+      ...plan.options,
+      idempotent: idempotent || readOnly,
+      fatal: (error) => isFatal(error, fatal),
+    },
+  };
+}
+
+export function checkTool(step: StepContext, { plan, withAgent }: Call): Promise<ToolResult> {
+  return withAgent(step, async (agent) =>
+    (await resolve(agent, plan)) ? {} : { error: `${CHANGED}, which was not run.` },
+  );
+}
+
+/** Of a tool that runs in the page, which can send anything. */
+export function acceptOutput(
+  step: StepContext,
+  { plan, withAgent }: Call,
+  given: ToolOutput,
+): Promise<ToolResult> {
+  return withAgent(step, async (agent) => {
+    if (given.errorText !== undefined) return { error: given.errorText };
+    const tool = toolOf(agent, plan.toolName);
+    const checked =
+      tool?.outputSchema && (await asSchema(tool.outputSchema).validate?.(given.output));
+    if (checked?.success === false)
+      return { error: `The page has given an invalid result: ${checked.error.message}` };
+    return resultOf(tool, plan, fromTagged(plan.input), given.output);
+  });
+}
+
+/** @returns undefined if the tool is gone, or would now read the call as another input */
+async function resolve(
+  agent: ChatAgent,
+  plan: CallPlan,
+): Promise<{ readonly tool: ToolSet[string]; readonly input: unknown } | undefined> {
+  const tool = toolOf(agent, plan.toolName);
+  if (tool?.execute === undefined) return undefined;
+  if (plan.schemaHash === (await schemaHashOf(tool)))
+    return { tool, input: fromTagged(plan.input) };
+  const value: unknown = plan.rawInput;
+  const read = (await asSchema(tool.inputSchema).validate?.(value)) ?? { success: true, value };
+  const isSame =
+    read.success && isDeepStrictEqual(JSON.parse(JSON.stringify(toTagged(read.value))), plan.input);
+  return isSame ? { tool, input: read.value } : undefined;
+}
+
+/** Never throws, since that would repeat the effect. */
+async function resultOf(
+  tool: ToolSet[string] | undefined,
+  { toolCallId }: CallPlan,
+  input: unknown,
+  output: unknown,
+): Promise<ToolResult> {
+  try {
+    const json = JSON.stringify(output) ?? "null";
+    const forModel = toTagged(await tool?.toModelOutput?.(trusted({ toolCallId, input, output })));
+    const result: ToolResult = { output: JSON.parse(json), forModel };
+    if (JSON.stringify(result).length > OUTPUT_CHARACTERS_MAX || isTooDeep(result))
+      throw new Error("It is too large.");
+    return result;
+  } catch (error) {
+    return { error: `The tool has run, but its result cannot be stored: ${messageOf(error)}` };
+  }
+}
