@@ -102,6 +102,38 @@ export const AGENT: Scenario = {
   },
 };
 
+export const CHAT: Scenario = {
+  ...ON_BATON,
+  name: "chat",
+  summary: "time from a message to its model call, early and late in a conversation",
+  async run(turn) {
+    await using stack = new AsyncDisposableStack();
+    const site = stack.use(await turn.system.start(turn.house));
+    const chat = await startParty(stack, "chat", [site.target]);
+    await chat.ask("work");
+    await chat.ask("converse", { last: 499 });
+    for (const [isCold, kind] of ["kept function", "new worker"].entries()) {
+      // A generation has twelve turns, so each place in it counts once.
+      const median = async (conversation: number, first: number): Promise<number> =>
+        percentile(
+          await chat.ask("converse", {
+            conversation,
+            first,
+            last: first + 11,
+            pauseMs: 200,
+            isCold,
+          }),
+          50,
+        );
+      await chat.ask("converse", { conversation: 1 + isCold, last: 4, pauseMs: 200 });
+      const [early, late] = [await median(1 + isCold, 5), await median(0, 500 + 12 * isCold)];
+      turn.record(cost(`${kind}, turn 5`, "ms"), early);
+      turn.record(cost(`${kind}, turn 500`, "ms"), late);
+      turn.record(cost(`${kind}, ratio`, "×"), late / early);
+    }
+  },
+};
+
 async function agentBytes(turn: Turn, turns: number): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const site = stack.use(await turn.system.start(turn.house));

@@ -1,4 +1,4 @@
-import { AGENT, ASK, LARGE_VALUES, STREAMS } from "../live/scenarios.ts";
+import { AGENT, CHAT, ASK, LARGE_VALUES, STREAMS } from "../live/scenarios.ts";
 import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
 import { BURN_DOWN } from "./burn-down.ts";
@@ -64,6 +64,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ASK,
   LARGE_VALUES,
   AGENT,
+  CHAT,
   DASHBOARD,
   SEARCH,
   HISTORY,

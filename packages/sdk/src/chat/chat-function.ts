@@ -8,7 +8,7 @@ import { StepFailed } from "../functions/step-failed.ts";
 import type { WorkflowContext } from "../functions/workflow-context.ts";
 import { withAgentOf, type ChatAgent, type Prepare } from "./agent.ts";
 import { readCommand, type Command } from "./commands.ts";
-import { Conversation, type CarriedInput } from "./conversation.ts";
+import { Conversation, type CarriedInput, type QueuedTurn } from "./conversation.ts";
 import { SAY, type ChatReply } from "./protocol.ts";
 import { Turn, type ModelPolicy } from "./turn.ts";
 
@@ -47,6 +47,7 @@ export class Chat {
   ) {
     [this.#ctx, this.#input, this.#settings] = [ctx, input ?? {}, settings];
     this.#conversation = new Conversation(this.#input);
+    for (const queued of this.#input.queued ?? []) this.#queue(queued);
   }
 
   /** Resolves after the idle timeout. */
@@ -75,15 +76,27 @@ export class Chat {
     const { stepsMax, charactersMax } = GENERATION;
     for (const spent = this.#spent; ;) {
       const [turn] = this.#turns;
-      if (turn !== undefined) {
+      const isDue = spent.steps >= stepsMax || spent.characters >= charactersMax;
+      if (isDue && !this.#isIdle) {
+        const { key, context } = this.#input;
+        const queued = this.#turns.map(({ id, question, isStopped }) => ({
+          id,
+          question,
+          isStopped,
+        }));
+        await this.#ctx.continueAsNew({
+          key,
+          context,
+          queued,
+          carried: this.#conversation.carried,
+        });
+      } else if (turn !== undefined) {
         await turn.run();
         this.#turns.shift();
         spent.steps += turn.stepCount;
         spent.characters += turn.characters;
-      } else if (this.#isIdle) return;
-      else if (spent.steps >= stepsMax || spent.characters >= charactersMax) {
-        const { key, context } = this.#input;
-        await this.#ctx.continueAsNew({ key, context, carried: this.#conversation.carried });
+      } else if (this.#isIdle) {
+        return;
       } else await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
@@ -98,7 +111,11 @@ export class Chat {
       return { error: { code: "invalid_input", message: command.problem } };
     if (command.kind === "question") {
       const error = this.#refusalOf(command.question, command.runId);
-      return error ? { error } : { turn: this.#queue(command.question) };
+      if (error !== undefined) return { error };
+      const id = this.#nextId;
+      this.#conversation.turnCount += 1;
+      this.#queue({ id, question: command.question, isStopped: false });
+      return { turn: id };
     }
     const turn = this.#turns.find(({ id }) => id === command.turn);
     if (command.kind === "stop") turn?.stop();
@@ -124,15 +141,15 @@ export class Chat {
       : undefined;
   }
 
-  #queue(question: UIMessage): string {
-    const [ctx, conversation, id] = [this.#ctx, this.#conversation, this.#nextId];
+  #queue({ id, question, isStopped }: QueuedTurn): void {
+    const [ctx, conversation] = [this.#ctx, this.#conversation];
     const { agent, prepare, policy } = this.#settings;
     const { key, context } = this.#input;
     const withAgent = withAgentOf(agent, prepare, { runId: ctx.run.id, key, context, question });
-    conversation.turnCount += 1;
+    const turn = new Turn({ ctx, conversation, id, question, withAgent, policy });
+    if (isStopped) turn.stop();
     for (const earlier of this.#turns) earlier.yield();
-    this.#turns.push(new Turn({ ctx, conversation, id, question, withAgent, policy }));
-    return id;
+    this.#turns.push(turn);
   }
 }
 

@@ -15,6 +15,14 @@ export interface ChatInput<Context = unknown> {
 
 export interface CarriedInput extends ChatInput {
   readonly carried?: Carried | undefined;
+  /** Turns that have got their ids, and have not begun. */
+  readonly queued?: readonly QueuedTurn[] | undefined;
+}
+
+export interface QueuedTurn {
+  readonly id: string;
+  readonly question: UIMessage;
+  readonly isStopped: boolean;
 }
 
 interface Carried extends Notes {

@@ -119,13 +119,35 @@ async function resolve(
 ): Promise<{ readonly tool: ToolSet[string]; readonly input: unknown } | undefined> {
   const tool = toolOf(agent, plan.toolName);
   if (tool?.execute === undefined) return undefined;
-  if (plan.schemaHash === (await schemaHashOf(tool)))
-    return { tool, input: fromTagged(plan.input) };
-  const value: unknown = plan.rawInput;
-  const read = (await asSchema(tool.inputSchema).validate?.(value)) ?? { success: true, value };
+  const read = async (): Promise<
+    { readonly value: unknown; readonly json: unknown } | undefined
+  > => {
+    const value: unknown = structuredClone(plan.rawInput);
+    const result = (await asSchema(tool.inputSchema).validate?.(value)) ?? { success: true, value };
+    return result.success
+      ? { value: result.value, json: JSON.parse(JSON.stringify(toTagged(result.value ?? null))) }
+      : undefined;
+  };
+  const now = await read();
+  if (now !== undefined && isDeepStrictEqual(now.json, plan.input))
+    return { tool, input: now.value };
+  if (plan.schemaHash !== (await schemaHashOf(tool))) return undefined;
+  // The input was repaired, or its schema computes a part of it.
   const isSame =
-    read.success && isDeepStrictEqual(JSON.parse(JSON.stringify(toTagged(read.value))), plan.input);
-  return isSame ? { tool, input: read.value } : undefined;
+    now === undefined || isOnlyComputed(plan.rawInput, plan.input, now.json, (await read())?.json);
+  return isSame ? { tool, input: fromTagged(plan.input) } : undefined;
+}
+
+/** Whether two readings of an input differ only in defaults, and in values that a third reading changes again. */
+function isOnlyComputed(raw: unknown, was: unknown, is: unknown, again: unknown): boolean {
+  if (raw === undefined || isDeepStrictEqual(was, is)) return true;
+  const all = [raw, was, is, again];
+  if (!all.every((one) => typeof one === "object" && one !== null))
+    return !isDeepStrictEqual(is, again);
+  return Object.keys({ ...Object(was), ...Object(is) }).every((key) => {
+    const [own, ...readings] = all.map((one): unknown => Reflect.get(one, key));
+    return isOnlyComputed(own, readings[0], readings[1], readings[2]);
+  });
 }
 
 /** Never throws, since that would repeat the effect. */

@@ -120,10 +120,18 @@ export class Transport implements DurableChatTransport {
     for await (const event of events) {
       if (event.kind === "end") break;
       [read.position, read.messages] = [event.position, undefined];
-      const entry = event.kind === "chunk" ? read.join(event.source, event.value) : undefined;
-      if (entry !== undefined) addEntry(read.turns, entry);
+      const { source, position } = event;
+      const entry = event.kind === "chunk" ? read.join(source, event.value) : undefined;
+      if (entry !== undefined) read.entries.push({ source, position, entry });
+      // A restart of the run discards turns.
+      if (event.kind === "reset")
+        read.entries = read.entries.filter(
+          (one) => one.source !== source || one.position < event.from,
+        );
     }
-    const turns = [...read.turns.values()];
+    const byId = new Map<string, TurnEntry>();
+    for (const { entry } of read.entries) addEntry(byId, entry);
+    const turns = [...byId.values()];
     const { turn = "", state, waits = 0 } = turns.at(-1) ?? {};
     const isOpen = state === "running" || state === "waiting";
     this.#unfinished = isOpen
@@ -140,14 +148,14 @@ const OUTAGE_MS_MAX = 30_000;
 /** What is known of the history of one run. */
 interface History {
   readonly runId: string;
-  readonly turns: Map<string, TurnEntry>;
+  entries: { readonly source: string; readonly position: number; readonly entry: TurnEntry }[];
   readonly join: ReturnType<typeof joinPieces<TurnEntry>>;
   position: number;
   messages: UIMessage[] | undefined;
 }
 
 function unread(runId: string): History {
-  return { runId, turns: new Map(), join: joinPieces(), position: 0, messages: undefined };
+  return { runId, entries: [], join: joinPieces(), position: 0, messages: undefined };
 }
 
 /** The request goes on, so that its turn can be stopped. */

@@ -57,6 +57,10 @@ export class Turn {
     return this.#steps.count;
   }
 
+  get isStopped(): boolean {
+    return this.#steps.signal.aborted;
+  }
+
   stop(): void {
     this.#steps.stop();
     this.#wake();
