@@ -21,7 +21,7 @@ const PODMAN = ["runc", "podman", "busybox-static"];
 /** How Baton is built. The gate `packages` always builds it, but installs nothing. */
 const PACKAGING = [
   "packages/*/tsconfig.build.json",
-  "scripts/build/{dashboard,entries,root-package,vendor}.ts",
+  "scripts/build/{dashboard,root-package,vendor}.ts",
   "scripts/{build.ts,baton.mjs,pack-manifest.mjs,prepare-*.mjs}",
 ];
 
@@ -34,6 +34,7 @@ export const INSTALL_SUITE: Suite = {
   tests: [],
   inputs: [
     ...PACKAGING,
+    "scripts/build/entries.ts",
     "package.json",
     "{packages,scripts/bundled}/*/package.json",
     "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",

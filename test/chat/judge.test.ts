@@ -89,7 +89,7 @@ async function converse(number: number, isDurable: boolean) {
           ? await convertToModelMessages(messages.slice(-1))
           : [answersOf(page)]),
       );
-      const { fullStream: stream } = streamText({
+      const { stream } = streamText({
         ...agent,
         messages: [...history],
         onEnd: ({ responseMessages }) => void history.push(...responseMessages),

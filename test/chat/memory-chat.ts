@@ -22,12 +22,12 @@ export class MemoryChat {
   onMoment: () => void = quiet;
   readonly #streams = new Map<string, { source: string; value: unknown }[]>();
   readonly #changes = new EventEmitter().setMaxListeners(0);
-  #chat: Workflow<never>;
+  #chat: Workflow;
   #input: unknown;
   #worker = new AbortController();
   #working: Promise<void> = Promise.resolve();
 
-  constructor(chat: Workflow<never>, input: unknown = null) {
+  constructor(chat: Workflow, input: unknown = null) {
     [this.#chat, this.#input] = [chat, input];
   }
 

@@ -199,7 +199,7 @@ function comparable(json: string): unknown {
   const isEmptyStep = (part: { type: string }, index: number, parts: unknown[]) =>
     part.type === "step-start" && index === parts.length - 1;
   return JSON.parse(json, (key, value) => {
-    if (key === "parts")
+    if (key === "parts" && Array.isArray(value))
       return value.filter((...place: Parameters<typeof isEmptyStep>) => !isEmptyStep(...place));
     return key === "retryAt" || key === "rawInput" ? undefined : value;
   });

@@ -16,9 +16,9 @@ type Options = ChatAgent & Partial<ChatOptions<unknown>>;
 
 const call = (name: string, input = {}): Said => ({ calls: [{ id: "call_0", name, input }] });
 const aTool = (
-  execute: (input: never, options: { abortSignal?: AbortSignal }) => unknown,
+  execute: (input: unknown, options: { abortSignal?: AbortSignal }) => unknown,
   inputSchema = z.object({}),
-) => tool({ inputSchema, execute: (input, options) => execute(Object(input), options) });
+) => tool({ inputSchema, execute: (input, options) => execute(input, options) });
 
 /** The model says these things in turn, and then "Done." */
 async function aChat(t: TestContext, said: Said[], options: Options = {}) {

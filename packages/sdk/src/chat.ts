@@ -1,6 +1,7 @@
 /** `@baton/sdk/chat`: connects `useChat` of the AI SDK to a `durableChat`. It needs neither Node nor a package. See docs/chat.md. */
 import type { UIMessage } from "ai";
 
+import { memberAt } from "./base/member-at.ts";
 import { refuse } from "./base/errors.ts";
 import { trusted } from "./base/trusted.ts";
 import { SAY, TURN, TURNS } from "./chat/protocol.ts";
@@ -74,5 +75,5 @@ async function fetchToken(url: string, { fetch: given = fetch }: HttpOptions): P
   const problem = `${url} has answered with the status ${response.status} in place of a token.`;
   if (response.status >= 500 || response.status === 429) throw new Error(problem);
   if (!response.ok) refuse(problem);
-  return Reflect.get(Object(await response.json()), "token");
+  return trusted(memberAt(await response.json(), "token"));
 }

@@ -2,6 +2,7 @@
 /** `@baton/sdk/react`: the stream of a run, and the history of a chat, as React state. See docs/browser.md and docs/chat.md. */
 import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
 
+import { memberAt } from "./base/member-at.ts";
 import type { JsonOf } from "./base/json-type.ts";
 import { trusted } from "./base/trusted.ts";
 import type { RunConnection, StreamSnapshot } from "./browser.ts";
@@ -100,7 +101,7 @@ export function useChatHistory<Message extends Identified>(
   // A later message has ended these turns, whose buttons must go.
   const waiting = chat.messages
     .slice(0, -2)
-    .filter(({ metadata }) => Reflect.get(Object(metadata), "state") === "waiting");
+    .filter(({ metadata }) => memberAt(metadata, "state") === "waiting");
   const staleId = chat.status === "submitted" ? undefined : waiting.at(-1)?.id;
   useEffect(() => {
     const update = (history: readonly Identified[]): void =>

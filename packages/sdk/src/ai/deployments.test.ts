@@ -118,7 +118,7 @@ describe("a finished turn", () => {
         const run = await testFunction(version(before), null);
         await run.signal("say", "refund");
         for (const { name, state } of run.steps)
-          if (state === "waiting" && /^a/.test(name)) await run.reject(name);
+          if (state === "waiting" && name.startsWith("a")) await run.reject(name);
         const earlier = [...paid];
 
         await run.deploy(version(after));
@@ -163,7 +163,7 @@ describe("the wrappers", () => {
 
   it("give an approval a new name in each generation, keep bytes, and close it at a stop", async () => {
     const model = modelOf((prompt) => (prompt.at(-1)?.role === "user" ? refundOf(5) : text("ok")));
-    const refund = tool({ inputSchema: Dollars, needsApproval: true, execute: () => "paid" });
+    const refund = tool({ inputSchema: Dollars, execute: () => "paid" });
     const photo = {
       role: "user",
       content: [{ type: "file", mediaType: "image/png", data: new Uint8Array([1, 2]) }],
@@ -174,7 +174,11 @@ describe("the wrappers", () => {
         const messages = past ?? [Object(photo)];
         await generateText({
           model: durableModel(ctx, model),
-          tools: durableTools(ctx, { refund }, { stream: "chat" }),
+          tools: durableTools(
+            ctx,
+            { refund },
+            { stream: "chat", steps: { refund: { approval: true } } },
+          ),
           messages,
         });
         return ctx.continueAsNew(messages);

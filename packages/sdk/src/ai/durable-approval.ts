@@ -1,10 +1,5 @@
 /** The library's option `toolApproval`. By itself it ends a call that needs a person, and the call looks finished. */
-import {
-  type Telemetry,
-  type ToolApprovalConfiguration,
-  type ToolApprovalStatus,
-  type ToolSet,
-} from "ai";
+import type { Telemetry, ToolApprovalConfiguration, ToolApprovalStatus, ToolSet } from "ai";
 
 import { trusted } from "../base/trusted.ts";
 import { contextFacts } from "../functions/context-facts.ts";

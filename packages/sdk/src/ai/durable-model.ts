@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 
 import type { Experimental_DownloadFunction, LanguageModel } from "ai";
 
+import { memberAt } from "../base/member-at.ts";
 import { trusted } from "../base/trusted.ts";
 import type {
   FunctionStepOptions,
@@ -56,7 +57,7 @@ const EMPTY: ModelResponse = {
 /** By the timestamp of a response, which the library's error for an unreadable output has too. */
 const stepsByTime = new WeakMap<object, string>();
 blamers.push((error) => {
-  const { timestamp } = Object(Reflect.get(error, "response"));
+  const timestamp = memberAt(error, "response", "timestamp") ?? {};
   return error.name === "AI_NoObjectGeneratedError" ? stepsByTime.get(timestamp) : undefined;
 });
 
@@ -165,9 +166,7 @@ function mayBeOver(ctx: object, { prompt }: ModelRequest): boolean {
     contextFacts.get(ctx)?.isDurable === true
   )
     return false;
-  const ids = new Set(
-    [content].flat().map((part): unknown => Reflect.get(Object(part), "toolCallId")),
-  );
+  const ids = new Set([content].flat().map((part): unknown => memberAt(part, "toolCallId")));
   const round = past.rounds.findLast(({ calls }) =>
     calls.some(({ part }) => ids.has(part.toolCallId)),
   );

@@ -1,4 +1,4 @@
-/** The version of `ai` that the program has. Import this before the library's own functions are used. */
+/** The version of `ai` that the program has. */
 import { refuse } from "../base/errors.ts";
 import { installedVersion } from "./installed-version.cjs";
 
@@ -9,5 +9,3 @@ export function requireLibrary(what: string, least: string): void {
       `${what} needs the package ai in version ${least} or later, got ${installedVersion}. Run npm install ai@latest.`,
     );
 }
-
-requireLibrary("@baton/sdk/ai", "7");

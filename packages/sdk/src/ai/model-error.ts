@@ -1,4 +1,5 @@
 /** Decides whether a failed model call waits, is retried or fails at once. */
+import { memberAt } from "../base/member-at.ts";
 import { controlOf, Fatal, RateLimited, RetryAfter } from "../jobs/control-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
 
@@ -27,7 +28,7 @@ const FREE_WAITS_MAX = 75;
 export function modelError(thrown: unknown, attempt: number): Error {
   if (thrown instanceof Error && controlOf(thrown) !== undefined) return thrown;
   const status = statusOf(thrown);
-  const text = at(bodyOf(thrown), "message");
+  const text = memberAt(bodyOf(thrown), "message");
   const message = typeof text === "string" && text !== "" ? text : messageOf(thrown);
   const isRefused = status !== undefined && status < 500 && ![408, 409, 429].includes(status);
   const isPermanent = labelsOf(thrown).some(
@@ -55,25 +56,27 @@ export function statusOf(thrown: unknown): number | undefined {
 }
 
 function bodyOf(thrown: unknown): unknown {
-  return at(thrown, "data", "error") ?? at(thrown, "error") ?? thrown;
+  return memberAt(thrown, "data", "error") ?? memberAt(thrown, "error") ?? thrown;
 }
 
 function labelsOf(thrown: unknown): readonly unknown[] {
   const body = bodyOf(thrown);
-  return [at(thrown, "statusCode"), at(body, "code"), at(body, "type"), at(thrown, "name")];
+  return [
+    memberAt(thrown, "statusCode"),
+    memberAt(body, "code"),
+    memberAt(body, "type"),
+    memberAt(thrown, "name"),
+  ];
 }
 
 /** `Retry-After` has seconds or a date (RFC 9110 §10.2.3). */
 function askedMsOf(thrown: unknown): number | undefined {
-  const headers = at(thrown, "responseHeaders") ?? at(thrown, "cause", "responseHeaders");
-  const after = String(at(headers, "retry-after"));
+  const headers =
+    memberAt(thrown, "responseHeaders") ?? memberAt(thrown, "cause", "responseHeaders");
+  const after = String(memberAt(headers, "retry-after"));
   return [
-    Number(at(headers, "retry-after-ms")),
+    Number(memberAt(headers, "retry-after-ms")),
     Number(after) * 1_000,
     Date.parse(after) - Date.now(),
   ].find((ms) => ms > 0);
-}
-
-function at(value: unknown, ...path: readonly string[]): unknown {
-  return path.reduce<unknown>((outer, key): unknown => Reflect.get(Object(outer), key), value);
 }

@@ -47,8 +47,9 @@ export async function withSignedReasoning<Answer>(
 
 function withDropBlock(request: ModelRequest): ModelRequest {
   const { anthropic, ...others } = request.providerOptions ?? {};
+  const given = anthropic?.["thinking"];
   const thinking = {
-    ...Object(anthropic?.["thinking"]),
+    ...(typeof given === "object" && given),
     blockBinding: { prefixMismatchBehavior: "drop_block" },
   };
   return { ...request, providerOptions: { ...others, anthropic: { ...anthropic, thinking } } };

@@ -5,6 +5,7 @@ import { getChunkTimeoutMs, registerTelemetry, type Telemetry } from "ai";
 
 import { trusted } from "../base/trusted.ts";
 import { currentScope } from "../functions/program.ts";
+import { requireLibrary } from "./library-version.ts";
 
 type Callback = (event: { readonly callId?: string; readonly execute?: () => unknown }) => unknown;
 /** Of one call of the library: the latest start of each kind that a replay has held back. */
@@ -19,7 +20,9 @@ const ENDS: Readonly<Record<string, readonly string[]>> = {
   onStepFinish: ["onStepStart"],
 };
 
+/** Modules call it when they are loaded. */
 export function registerOwnTelemetry(integration: Telemetry): void {
+  requireLibrary("@baton/sdk/ai", "7");
   seeing.add(integration);
   registerTelemetry(integration);
 }

@@ -1,4 +1,5 @@
 /** Tells the model what has happened, where changed tools or a changed `stopWhen` have made the library remember something else. */
+import { memberAt } from "../base/member-at.ts";
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import type { ModelRequest } from "./model-interface.ts";
@@ -21,7 +22,7 @@ export function truePrompt(ctx: object, prompt: ModelRequest["prompt"]): ModelRe
   const mend = (message: Message): Message[] => {
     if (message.role !== "tool") return [message];
     const callOf = ({ calls }: Round, part: Message["content"][number]): PastCall | undefined =>
-      calls.find((one) => one.part.toolCallId === Reflect.get(Object(part), "toolCallId"));
+      calls.find((one) => one.part.toolCallId === memberAt(part, "toolCallId"));
     const index = rounds.findLastIndex((one) => message.content.some((part) => callOf(one, part)));
     const [round] = index < 0 ? [] : rounds.splice(index, 1);
     if (round === undefined) return [message];

@@ -139,7 +139,7 @@ class ModelAttempt {
       }),
       abortSignal: AbortSignal.any([this.#step.signal, steps.signal]),
     });
-    for await (const part of result.fullStream) {
+    for await (const part of result.stream) {
       if (part.type === "error") throw part.error;
       if (part.type === "abort")
         throw new Error(`The model has not answered in time. ${part.reason ?? ""}`.trim());

@@ -113,7 +113,7 @@ export class Conversation {
     if (again?.effects === undefined)
       return { replaces: first?.id, messages: [modelMessageOf(question)], chunks: [] };
     const messages = this.#messagesOf(again).slice(0, again.effects.count);
-    return { replaces: again.id, messages, chunks: JSON.parse(again.effects.chunks) };
+    return { replaces: again.id, messages, chunks: trusted(JSON.parse(again.effects.chunks)) };
   }
 
   add(turn: PastTurn): void {

@@ -13,6 +13,7 @@ import type {
 import type { ModelPart } from "../ai/model-interface.ts";
 import { resolveModel } from "../ai/resolve-model.ts";
 import { withSignedReasoning } from "../ai/signed-reasoning.ts";
+import { trusted } from "../base/trusted.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import type { ChatAgent } from "./agent.ts";
 import type { Notes } from "./conversation.ts";
@@ -51,14 +52,13 @@ export function librarySettings(
   } = agent;
   const others: object = settings;
   const { messages, steps } = facts;
-  const declared = Object.entries(tools).map(([name, { execute: _execute, ...tool }]) => [
-    name,
-    tool,
-  ]);
+  const declared = Object.entries(tools).map(
+    ([name, { execute: _execute, ...tool }]) => [name, tool] as const,
+  );
   return {
     ...others,
     model,
-    tools: Object.fromEntries(declared),
+    tools: trusted(Object.fromEntries(declared)),
     timeout: { ...TIMEOUTS, ...(typeof timeout === "number" ? { totalMs: timeout } : timeout) },
     experimental_download: downloadOnce(
       download ?? createDownload({ maxBytes: DOWNLOAD_BYTES_MAX }),

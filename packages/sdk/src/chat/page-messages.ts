@@ -1,6 +1,7 @@
 /** What the messages of a page say about their turns. */
 import type { UIMessage } from "ai";
 
+import { memberAt } from "../base/member-at.ts";
 import type { Answers, Decision, ToolOutput } from "./protocol.ts";
 import type { ResponseStart } from "./read-response.ts";
 
@@ -9,7 +10,7 @@ type ToolPart = Extract<UIMessage["parts"][number], { readonly toolCallId: strin
 /** Undefined unless it is an answer of a chat, whose id is `<run>:<turn>`. */
 export function turnOf({ id, role, metadata }: UIMessage): ResponseStart | undefined {
   const [runId = "", turn] = id.split(":");
-  const waits: unknown = Reflect.get(Object(metadata), "waits");
+  const waits: unknown = memberAt(metadata, "waits");
   const isAnswer = role === "assistant" && turn !== undefined && typeof waits === "number";
   return isAnswer ? { runId, turn, waits } : undefined;
 }
@@ -26,7 +27,7 @@ export function isAnswered({ messages }: { readonly messages: readonly UIMessage
 }
 
 export function isWaiting(message: UIMessage | undefined): boolean {
-  return Reflect.get(Object(message?.metadata), "state") === "waiting";
+  return memberAt(message?.metadata, "state") === "waiting";
 }
 
 export function answersIn(message: UIMessage): Omit<Answers, "turn"> {

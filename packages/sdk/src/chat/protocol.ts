@@ -1,6 +1,7 @@
 /** What the function of a chat and its readers exchange. Nothing here needs Node or the library. See docs/chat-reference.md. */
 import type { UIMessage, UIMessageChunk } from "ai";
 
+import { memberAt } from "../base/member-at.ts";
 import { trusted } from "../base/trusted.ts";
 
 /** The name of all messages, so that they keep their order. */
@@ -100,8 +101,10 @@ export function* piecesOf<Value>(value: Value): Generator<Value | Piece, undefin
   }
 }
 
-/** @returns takes the chunks of a stream in their order, and gives each value when it is whole */
-export function joinPieces<Value>(): (source: string, chunk: unknown) => Value | undefined {
+/** Takes the chunks of a stream in their order, and gives each value when it is whole. */
+export type Joiner<Value> = (source: string, chunk: unknown) => Value | undefined;
+
+export function joinPieces<Value>(): Joiner<Value> {
   const begun = new Map<string, string>();
   return (source, chunk) => {
     if (!isPiece(chunk)) return trusted(chunk);
@@ -114,7 +117,7 @@ export function joinPieces<Value>(): (source: string, chunk: unknown) => Value |
 }
 
 function isPiece(chunk: unknown): chunk is Piece {
-  return Reflect.get(Object(chunk), "type") === "data-piece";
+  return memberAt(chunk, "type") === "data-piece";
 }
 
 /** The same chunk in a form for which `useChat` does not call `onToolCall`. */

@@ -2,9 +2,10 @@
 import type { UIMessageChunk } from "ai";
 
 import { BatonError } from "../base/errors.ts";
+import { trusted } from "../base/trusted.ts";
 import type { Http } from "../web/http.ts";
 import { readLive } from "../web/live-stream.ts";
-import { joinPieces, TURN, withoutCallback } from "./protocol.ts";
+import { joinPieces, TURN, withoutCallback, type ChatMetadata } from "./protocol.ts";
 
 export interface ResponseStart {
   readonly runId: string;
@@ -47,7 +48,9 @@ async function* responseOf(
 ): AsyncGenerator<UIMessageChunk, undefined> {
   let isPast = passedWaits > 0;
   for await (const chunk of chunks) {
-    const { state, waits } = Object(chunk.type === "finish" && chunk.messageMetadata);
+    const { state, waits = 0 }: Partial<ChatMetadata> = trusted(
+      (chunk.type === "finish" && chunk.messageMetadata) || {},
+    );
     if (state === "waiting" && waits <= passedWaits) isPast = waits < passedWaits;
     else if (!isPast || chunk.type === "finish" || chunk.type === "error") {
       yield chunk;

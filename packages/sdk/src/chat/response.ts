@@ -63,7 +63,7 @@ export class Response {
       );
       return [];
     }
-    if ("providerExecuted" in part && part.providerExecuted === true) {
+    if ("providerExecuted" in part && part.providerExecuted) {
       if (part.type === "tool-call")
         this.calls.push({ part, pageId: part.toolCallId, rawInput: this.rawInputs.shift() });
       return part.type === "tool-input-start" || part.type === "tool-output-denied"

@@ -144,10 +144,12 @@ function isOnlyComputed(raw: unknown, was: unknown, is: unknown, again: unknown)
   const all = [raw, was, is, again];
   if (!all.every((one) => typeof one === "object" && one !== null))
     return !isDeepStrictEqual(is, again);
-  return Object.keys({ ...Object(was), ...Object(is) }).every((key) => {
-    const [own, ...readings] = all.map((one): unknown => Reflect.get(one, key));
-    return isOnlyComputed(own, readings[0], readings[1], readings[2]);
-  });
+  return [was, is]
+    .flatMap((one) => Object.keys(one ?? {}))
+    .every((key) => {
+      const [own, ...readings] = all.map((one): unknown => Reflect.get(one, key));
+      return isOnlyComputed(own, readings[0], readings[1], readings[2]);
+    });
 }
 
 /** Never throws, since that would repeat the effect. */

@@ -7,7 +7,7 @@ import { headOf, readLive } from "../web/live-stream.ts";
 import { awaitReply, encodeMessage } from "../web/messages.ts";
 import { answersIn, isWaiting, turnOf } from "./page-messages.ts";
 import { addEntry, joinPieces, SAY, TURNS } from "./protocol.ts";
-import type { ChatCommand, ChatReply, TurnEntry } from "./protocol.ts";
+import type { ChatCommand, ChatReply, Joiner, TurnEntry } from "./protocol.ts";
 import { readResponse, type ResponseStart } from "./read-response.ts";
 
 export interface DurableChatTransport<
@@ -149,7 +149,7 @@ const OUTAGE_MS_MAX = 30_000;
 interface History {
   readonly runId: string;
   entries: { readonly source: string; readonly position: number; readonly entry: TurnEntry }[];
-  readonly join: ReturnType<typeof joinPieces<TurnEntry>>;
+  readonly join: Joiner<TurnEntry>;
   position: number;
   messages: UIMessage[] | undefined;
 }
@@ -164,7 +164,9 @@ function unlessAborted<Value>(
   signal: AbortSignal | undefined,
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
-    signal?.addEventListener("abort", () => reject(signal.reason));
+    signal?.addEventListener("abort", () =>
+      reject(new DOMException("It was stopped.", "AbortError")),
+    );
     promise.then(resolve, reject);
   });
 }

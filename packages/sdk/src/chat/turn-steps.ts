@@ -18,7 +18,7 @@ export type Attempted<Result> =
   | { readonly result?: undefined; readonly error: Pick<StepFailed, "code" | "message"> };
 
 export class TurnSteps {
-  readonly ctx: WorkflowContext<never>;
+  readonly ctx: WorkflowContext;
   readonly turn: string;
   /** All that the page has got, with each text in one piece. */
   readonly chunks: UIMessageChunk[] = [];
@@ -26,7 +26,7 @@ export class TurnSteps {
   count = 0;
   readonly #stop = new AbortController();
 
-  constructor(ctx: WorkflowContext<never>, turn: string) {
+  constructor(ctx: WorkflowContext, turn: string) {
     [this.ctx, this.turn] = [ctx, turn];
     this.stopped = new Promise((resolve) => this.signal.addEventListener("abort", () => resolve()));
   }

@@ -14,7 +14,7 @@ import { TurnSteps } from "./turn-steps.ts";
 export interface ModelPolicy extends RetryRule, Pick<FunctionStepOptions<unknown>, "limit"> {}
 
 interface TurnFacts {
-  readonly ctx: WorkflowContext<never>;
+  readonly ctx: WorkflowContext;
   readonly conversation: Conversation;
   readonly id: string;
   readonly question: UIMessage;

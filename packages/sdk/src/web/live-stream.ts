@@ -1,6 +1,8 @@
 /** Reads a stream with a token. Over HTTP/1.1 a browser has six connections to a host for all its tabs, so further readers poll. */
+import { memberAt } from "../base/member-at.ts";
 import { BatonError } from "../base/errors.ts";
 import { pause } from "../base/timeout.ts";
+import { trusted } from "../base/trusted.ts";
 import type { StreamEvent } from "../portable/stream-events.ts";
 import type { Http, Watch } from "./http.ts";
 import { queryOf, segment } from "./request-text.ts";
@@ -48,7 +50,8 @@ export async function* readLive<Chunk>(
     runId ??= headers?.get("baton-run-id") ?? undefined;
     read.onConnect?.();
   };
-  while (after < end && signal?.aborted !== true) {
+  while (after < end) {
+    if (signal?.aborted === true) return;
     const release = read.isRationed === true ? await takeConnection() : ignore;
     try {
       // A stream has the better errors, and ends at once if its run has.
@@ -79,10 +82,7 @@ export async function* readLive<Chunk>(
 
 /** @returns what gives it back; undefined if all are taken */
 async function takeConnection(): Promise<(() => void) | undefined> {
-  const page: { readonly document?: unknown; readonly navigator?: object } = globalThis;
-  const locks: Locks | undefined = page.document
-    ? Reflect.get(page.navigator ?? {}, "locks")
-    : undefined;
+  const locks = locksOfPage();
   if (locks === undefined) return ignore;
   for (let number = 0; number < CONNECTIONS_MAX; number += 1) {
     const release = await new Promise<(() => void) | undefined>((resolve) => {
@@ -96,4 +96,9 @@ async function takeConnection(): Promise<(() => void) | undefined> {
     if (release !== undefined) return release;
   }
   return undefined;
+}
+
+function locksOfPage(): Locks | undefined {
+  const isPage = memberAt(globalThis, "document") !== undefined;
+  return isPage ? trusted(memberAt(globalThis, "navigator", "locks")) : undefined;
 }

@@ -24,7 +24,6 @@ import { parsedBytesOf, payloadPlaces } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { TEXT_FACTOR } from "../memory-budget.ts";
 import { isLivePath } from "../rest/live/cors.ts";
-import { storedBytesOf } from "../rest/live/token-holder.ts";
 import { wantsReferences } from "./inline-values.ts";
 import { partsOf } from "./value-calls.ts";
 
@@ -78,10 +77,16 @@ export function hasPayloads({ method, headers, routeOptions }: FastifyRequest): 
   return isJson && method === "POST" && WITH_PAYLOADS.test(routeOptions.url ?? "");
 }
 
+/** By request, the `messageBytesMax` of its run token. */
+export const grantedBytes = new WeakMap<object, number>();
+
 /** The most that a request may store by reference, or 0. The holder of a run token stores only what that allows. */
 export function storableBytes(request: FastifyRequest, limits: ValueLimits): number {
   const isLive = isLivePath(request.routeOptions.url ?? "");
-  const bytes = Math.min(limits.valueBytesMax, isLive ? storedBytesOf(request) : Infinity);
+  const bytes = Math.min(
+    limits.valueBytesMax,
+    isLive ? (grantedBytes.get(request) ?? 0) : Infinity,
+  );
   return bytes > limits.payloadBytesMax && hasPayloads(request) ? bytes : 0;
 }
 

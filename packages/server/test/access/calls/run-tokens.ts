@@ -6,6 +6,7 @@ import { aRun, type BusyTenant, type Tenant } from "../two-namespaces.ts";
 import { httpAnswer, issuing, rest, rpc, type Call, type Cases } from "./call.ts";
 
 const NAMES = { streams: ["out"], messages: ["live"], state: ["status"] };
+const KEY = { workflow: "live", key: "7", startInput: "null" };
 const NEEDS = ["runs:read", "payloads:read", "runs:change"] as const;
 
 /** Over the network: tests that alter injected requests must alter only the call with the token. */
@@ -46,6 +47,12 @@ export const RUN_TOKEN_CASES = {
         CreateRunTokenRequest.create({ ...NAMES, runId: waiting(theirs) }),
       ),
     ].map((call) => ({ ...issuing(call), alsoNeeds: NEEDS, sign: () => "run_eyJ" })),
+    others: [
+      {
+        ...issuing(rest("POST /api/v1/tokens", { body: { ...NAMES, key: KEY } })),
+        alsoNeeds: [...NEEDS, "runs:start"],
+      },
+    ],
   },
   runTokenOpen: {
     shows: [
@@ -58,6 +65,7 @@ export const RUN_TOKEN_CASES = {
         },
         ({ operations }) => aRun(operations, "failed"),
       ),
+      withToken(rest("GET /api/v1/live/streams", { query: "?name=out" }), waiting),
       withToken(rest("GET /api/v1/live/state", { query: "?name=status" }), waiting),
       withToken(rest("POST /api/v1/live/messages", { body: { name: "live" } }), aFunctionRun),
       withToken(

@@ -16,6 +16,7 @@ import {
 } from "../../../workflows/domain/run-token.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { memberOf } from "../../http/json-body.ts";
+import { grantedBytes } from "../../values/body-payloads.ts";
 
 interface Holder extends RunGrant {
   /** Aborts when the token expires, the key that has made it ends, or roles change. */
@@ -64,14 +65,10 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
       ended,
     };
     request.claimant = `\nrun ${scopeOf(grant)}`;
+    grantedBytes.set(request, grant.messageBytesMax ?? 0);
     holders.set(request, { ...grant, ended });
     request.operations = await entrance.enter({ namespace, as, from: { address: request.ip } });
   });
-}
-
-/** Of a message that is stored by reference. @returns 0 unless the request has a token that allows more than the payload limit */
-export function storedBytesOf(request: FastifyRequest): number {
-  return holders.get(request)?.messageBytesMax ?? 0;
 }
 
 /** What each operation of these routes needs of a token. */
