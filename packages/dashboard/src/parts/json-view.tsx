@@ -113,7 +113,9 @@ function coloured(text: string) {
   return parts;
 }
 
-function sizeText(characters: number): string {
+/** "12 kB", for bytes or characters. */
+export function sizeText(characters: number): string {
+  if (characters < 1_000) return `${characters} B`;
   return characters < 1_000_000
     ? `${Math.round(characters / 1_000)} kB`
     : `${(characters / 1_000_000).toFixed(1)} MB`;

@@ -23,7 +23,7 @@ interface Look {
   readonly colour: string | undefined;
 }
 
-/** States of jobs, runs, steps and bulk changes, and outcomes of attempts. A newer server may know more of them. */
+/** States of jobs, runs, steps, bulk changes, turns and tool calls, and outcomes of attempts. A newer server may know more of them. */
 const LOOKS: Readonly<Record<string, Look>> = {
   waiting: { icon: Hourglass, colour: styles.grey },
   scheduled: { icon: CalendarClock, colour: styles.violet },
@@ -48,6 +48,11 @@ const LOOKS: Readonly<Record<string, Look>> = {
   retry: { icon: CircleAlert, colour: styles.amber },
   stopped: { icon: CircleSlash, colour: styles.grey },
   stopping: { icon: CircleStop, colour: styles.amber },
+  retrying: { icon: CircleAlert, colour: styles.amber },
+  interrupted: { icon: Unplug, colour: styles.amber },
+  run: { icon: CircleCheck, colour: styles.green },
+  invalid: { icon: CircleAlert, colour: styles.red },
+  denied: { icon: Ban, colour: styles.red },
   paused: { icon: CirclePause, colour: styles.amber },
 };
 const UNKNOWN: Look = { icon: CircleHelp, colour: styles.grey };

@@ -20,10 +20,10 @@ const FILTER_NAMES = [
 /** The same names and values as in the REST API. */
 export type RunFilter = { readonly [Name in (typeof FILTER_NAMES)[number]]?: string };
 
-export const RUN_VIEWS = ["time", "graph", "table"] as const;
+export const RUN_VIEWS = ["conversation", "time", "graph", "table"] as const;
 
 export interface RunView {
-  /** Default: time. */
+  /** Default: the conversation of a chat, otherwise time. */
   readonly view?: (typeof RUN_VIEWS)[number];
   /** The name of the selected step. */
   readonly step?: string;

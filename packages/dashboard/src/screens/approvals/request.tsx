@@ -38,7 +38,7 @@ export function RequestDetails({ text }: { readonly text: string | null }) {
   );
 }
 
-interface RequestCardProps {
+export interface RequestCardProps {
   readonly request: Pick<
     Approval,
     "runId" | "step" | "title" | "details" | "approvers" | "dueAt"
@@ -46,11 +46,13 @@ interface RequestCardProps {
     readonly execution: number | null;
     readonly since: string | null;
   };
+  /** What follows from a rejection, if that is known. */
+  readonly rejection?: string | undefined;
   /** What it belongs to. */
   readonly children?: ReactNode;
 }
 
-export function RequestCard({ request, children }: RequestCardProps) {
+export function RequestCard({ request, rejection, children }: RequestCardProps) {
   const { step, title, details, approvers, since, dueAt } = request;
   const allowed =
     approvers && [...approvers.names, ...approvers.roles.map((role) => `role ${role}`)].join(", ");
@@ -76,13 +78,14 @@ export function RequestCard({ request, children }: RequestCardProps) {
         </p>
         <RequestDetails text={details} />
       </div>
-      <Decide request={request} />
+      <Decide request={request} rejection={rejection} />
     </li>
   );
 }
 
 function Decide({
   request: { runId, step, execution, title, details, approvers },
+  rejection = "The step fails. Unless the workflow handles that, the run fails too.",
 }: RequestCardProps) {
   const [asked, setAsked] = useState<"Approve" | "Reject">();
   const [comment, setComment] = useState("");
@@ -120,11 +123,7 @@ function Decide({
           }
         >
           <RequestDetails text={details} />
-          <p>
-            {isApproved
-              ? "The run continues. This cannot be undone."
-              : "The step fails. Unless the workflow handles that, the run fails too."}
-          </p>
+          <p>{isApproved ? "The run continues. This cannot be undone." : rejection}</p>
           <Field label="Comment (optional)" value={comment} onChange={setComment} />
         </FormDialog>
       )}

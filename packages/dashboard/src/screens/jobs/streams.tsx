@@ -1,8 +1,6 @@
-import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { memo, useLayoutEffect, useRef, useState } from "react";
 
-import { get } from "../../api/client.ts";
-import { useLacks } from "../../api/identity.ts";
+import { type StreamOwner, useStreams } from "../../api/streams.ts";
 import type { StreamInfo } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import type { ShownChunk } from "../../live/stream-tail.ts";
@@ -12,33 +10,21 @@ import { Section } from "../../parts/page.tsx";
 import { Select } from "../../parts/select.tsx";
 import styles from "./streams.module.css";
 
-const WATCH_MS = 1_500;
 /** A view that is scrolled this close to its end follows new chunks. */
 const END_PIXELS = 24;
 
-interface StreamList {
+/** The streams of a run or job, one at a time; nothing when it has none. */
+export function Streams(props: StreamOwner) {
+  return <StreamChoice owner={props.owner} items={useStreams(props) ?? []} />;
+}
+
+interface StreamChoiceProps extends Pick<StreamOwner, "owner"> {
   readonly items: readonly StreamInfo[];
 }
 
-export interface StreamsProps {
-  /** Such as `runs/<id>`. */
-  readonly owner: string;
-  readonly finishedAt: string | null;
-}
-
-/** The streams of a run or job, one at a time; nothing when it has none. */
-export function Streams({ owner, finishedAt }: StreamsProps) {
-  const mayRead = !useLacks("payloads:read");
-  const { data } = useQuery({
-    // Read once more at the end, for the last chunks.
-    queryKey: ["streams", owner, finishedAt],
-    queryFn: ({ signal }) => get<StreamList>(`${owner}/streams`, { signal }),
-    placeholderData: keepPreviousData,
-    refetchInterval: ({ state }) => (finishedAt === null || state.status === "error") && WATCH_MS,
-    enabled: mayRead,
-  });
+/** The same for streams that are already listed. */
+export function StreamChoice({ owner, items }: StreamChoiceProps) {
   const [chosen, setChosen] = useState<string>();
-  const items = data?.items ?? [];
   const stream = items.find(({ name }) => name === chosen) ?? items[0];
   if (stream === undefined) return null;
   // A stream that begins later must not replace the one that is being read.

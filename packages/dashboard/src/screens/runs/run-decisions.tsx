@@ -3,21 +3,27 @@ import { Link } from "@tanstack/react-router";
 
 import { rawMembers } from "../../api/raw-members.ts";
 import { hasItemRuns, itemRuns, type RunDetails } from "../../api/runs.ts";
-import type { Run } from "../../gen/api.ts";
+import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import styles from "../approvals/request.module.css";
-import { RequestCard } from "../approvals/request.tsx";
+import { RequestCard, type RequestCardProps } from "../approvals/request.tsx";
 
 const SHOWN_MAX = 20;
 
+interface DecisionsProps {
+  readonly run: Run;
+  /** Steps whose decision is offered elsewhere on the page. */
+  readonly except?: readonly string[];
+}
+
 /** Steps that wait for people come first: the run cannot continue without them. */
-export function Decisions({ run }: { readonly run: Run }) {
+export function Decisions({ run, except }: DecisionsProps) {
   const { data } = useQuery({ ...itemRuns(run.id), enabled: hasItemRuns(run) });
   const items = hasItemRuns(run) ? (data ?? []) : [];
   const waiting = [undefined, ...items].flatMap((item) => {
     const { id, steps } = item?.run ?? run;
     return steps
-      .filter(({ kind, state }) => kind === "approval" && state === "running")
+      .filter((step) => isOpenApproval(step) && except?.includes(step.name) !== true)
       .map((step) => ({ id, item, step }));
   });
   if (waiting.length === 0) return null;
@@ -25,10 +31,7 @@ export function Decisions({ run }: { readonly run: Run }) {
     <ul className={styles.cards} aria-label="Waits for a decision">
       {waiting.slice(0, SHOWN_MAX).map(({ id, item, step }) => (
         // A new request closes the dialog of the one before.
-        <RequestCard
-          key={`${id} ${step.name} ${step.execution}`}
-          request={{ ...step, runId: id, step: step.name, since: step.startedAt }}
-        >
+        <RequestCard key={`${id} ${step.name} ${step.execution}`} request={requestOf(id, step)}>
           {item !== undefined && (
             <>
               for{" "}
@@ -47,6 +50,14 @@ export function Decisions({ run }: { readonly run: Run }) {
       )}
     </ul>
   );
+}
+
+export function isOpenApproval({ kind, state }: RunStep): boolean {
+  return kind === "approval" && state === "running";
+}
+
+export function requestOf(runId: string, step: RunStep): RequestCardProps["request"] {
+  return { ...step, runId, step: step.name, since: step.startedAt };
 }
 
 const ITEM_CHARACTERS_MAX = 80;

@@ -1,11 +1,15 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
-import { ChartGantt, type LucideIcon, Table2, Workflow } from "lucide-react";
-import { lazy, Suspense, useMemo } from "react";
+import { ChartGantt, type LucideIcon, MessagesSquare, Table2, Workflow } from "lucide-react";
+import { lazy, type ReactNode, Suspense, useMemo } from "react";
 
+import { TURNS } from "../../../../sdk/src/chat/protocol.ts";
 import { activityText, FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import { isGone } from "../../api/client.ts";
+import { useLacks } from "../../api/identity.ts";
 import { run as runQuery, type RunDetails } from "../../api/runs.ts";
+import { useStreams } from "../../api/streams.ts";
+import { isChatStream, isTurnStream, looksLikeChat } from "../../chat/chat-run.ts";
 import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { CopyAs } from "../../parts/copy-as.tsx";
@@ -19,7 +23,7 @@ import { ExactTime, Time, Took } from "../../parts/time.tsx";
 import { failureText } from "../../run/failure-text.ts";
 import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
 import { stepTree } from "../../run/step-tree.ts";
-import { Streams } from "../jobs/streams.tsx";
+import { StreamChoice } from "../jobs/streams.tsx";
 import { UnknownId } from "../jobs/unknown-id.tsx";
 import { RunHolds } from "../queues/holds.tsx";
 import { nameOf } from "../workflows/run-list.tsx";
@@ -37,8 +41,11 @@ import facts from "../jobs/job.module.css";
 import styles from "./run.module.css";
 
 const StepGraph = lazy(async () => ({ default: (await import("./step-graph.tsx")).StepGraph }));
+const Conversation = lazy(async () => ({
+  default: (await import("../conversation/conversation.tsx")).Conversation,
+}));
 
-/** One run: three views of its steps, and everything about the selected one. */
+/** One run: its conversation, three views of its steps, and everything about the selected one. */
 export function RunScreen() {
   const { id } = useParams({ from: "/runs/$id" });
   const { skip = "" } = useSearch({ from: "/runs/$id" });
@@ -60,14 +67,68 @@ export function RunScreen() {
         <Note key={text} look="warning" title={visibleText(text)} />
       ))}
       {run.parentId !== null && <ParentNote runId={run.id} />}
-      <Decisions run={run} />
-      <RunHolds run={run} />
-      <StepPages run={run} offset={offset} />
-      <Unresolved run={run} />
-      <Streams key={run.id} owner={`runs/${run.id}`} finishedAt={run.finishedAt} />
-      <Views details={data} />
+      <Work key={run.id} details={data} offset={offset} />
     </Page>
   );
+}
+
+interface WorkProps {
+  readonly details: RunDetails;
+  readonly offset: number | undefined;
+}
+
+function Work({ details, offset }: WorkProps) {
+  const { run } = details;
+  const search = useSearch({ from: "/runs/$id" });
+  const owner = `runs/${run.id}`;
+  const streams = useStreams({ owner, finishedAt: run.finishedAt });
+  const isHidden = useLacks("payloads:read");
+  const isChat = streams?.some(({ name }) => name === TURNS) ?? (!isHidden && looksLikeChat(run));
+  const view = viewOf(search, isChat);
+  const isTalk = view === "conversation";
+  const isLeftOut = isTalk ? isChatStream : isTurnStream;
+  const others = streams?.filter(({ name }) => !isChat || !isLeftOut(name)) ?? [];
+  const tabs = <ViewTabs view={view} isChat={isChat} />;
+  return (
+    <>
+      {isHidden && looksLikeChat(run) && (
+        <Note look="plain" title="The conversation is hidden">
+          <p>You need the permission payloads:read.</p>
+        </Note>
+      )}
+      {!isTalk && <Decisions run={run} />}
+      <RunHolds run={run} />
+      {!isTalk && <StepPages run={run} offset={offset} />}
+      <Unresolved run={run} />
+      {!isChat && <StreamChoice owner={owner} items={others} />}
+      {isTalk ? (
+        <div className={styles.talk}>
+          <div className={styles.bar}>{tabs}</div>
+          <Suspense>
+            <Conversation run={run} streams={streams} />
+          </Suspense>
+          <History run={run} />
+        </div>
+      ) : (
+        <StepViews
+          details={details}
+          search={isChat ? { ...search, view } : search}
+          view={view}
+          tabs={tabs}
+        />
+      )}
+      {isChat && <StreamChoice owner={owner} items={others} />}
+    </>
+  );
+}
+
+type ViewName = (typeof RUN_VIEWS)[number];
+
+/** A link to steps opens them, in a chat too. */
+function viewOf({ view, step, only, find, skip }: RunView, isChat: boolean): ViewName {
+  if (view !== undefined && view !== "conversation") return view;
+  const isAboutSteps = view === undefined && (step ?? only ?? find ?? skip) !== undefined;
+  return isChat && !isAboutSteps ? "conversation" : "time";
 }
 
 function Facts({ run }: { readonly run: Run }) {
@@ -176,19 +237,48 @@ function Trouble({ run }: { readonly run: Run }) {
   );
 }
 
-const VIEW_LOOKS: Readonly<
-  Record<(typeof RUN_VIEWS)[number], { readonly name: string; readonly icon: LucideIcon }>
-> = {
-  time: { name: "Timeline", icon: ChartGantt },
-  graph: { name: "Graph", icon: Workflow },
-  table: { name: "Table", icon: Table2 },
-};
+const VIEW_LOOKS: Readonly<Record<ViewName, { readonly name: string; readonly icon: LucideIcon }>> =
+  {
+    conversation: { name: "Conversation", icon: MessagesSquare },
+    time: { name: "Timeline", icon: ChartGantt },
+    graph: { name: "Graph", icon: Workflow },
+    table: { name: "Table", icon: Table2 },
+  };
 
-function Views({ details }: { readonly details: RunDetails }) {
-  const { run } = details;
+function ViewTabs({ view, isChat }: { readonly view: ViewName; readonly isChat: boolean }) {
   const search = useSearch({ from: "/runs/$id" });
   const navigate = useNavigate({ from: "/runs/$id" });
-  const { view = "time", step: selected } = search;
+  return (
+    <div className={styles.tabs} role="group" aria-label="View">
+      {RUN_VIEWS.filter((name) => isChat || name !== "conversation").map((name) => {
+        const { name: words, icon: Icon } = VIEW_LOOKS[name];
+        return (
+          <button
+            key={name}
+            type="button"
+            aria-pressed={view === name}
+            onClick={() => void navigate({ search: { ...search, view: name }, resetScroll: false })}
+          >
+            <Icon size={16} aria-hidden="true" />
+            {words}
+          </button>
+        );
+      })}
+    </div>
+  );
+}
+
+interface StepViewsProps {
+  readonly details: RunDetails;
+  readonly search: RunView;
+  readonly view: ViewName;
+  readonly tabs: ReactNode;
+}
+
+function StepViews({ details, search, view, tabs }: StepViewsProps) {
+  const { run } = details;
+  const navigate = useNavigate({ from: "/runs/$id" });
+  const { step: selected } = search;
   const tree = useMemo(() => stepTree(run.steps), [run.steps]);
   const shown = useShownSteps(tree.steps, search);
   // Each selection is a step of the browser's history; each letter of a search is not.
@@ -204,22 +294,7 @@ function Views({ details }: { readonly details: RunDetails }) {
     <div className={styles.views}>
       <div className={styles.view}>
         <div className={styles.bar}>
-          <div className={styles.tabs} role="group" aria-label="View">
-            {RUN_VIEWS.map((name) => {
-              const { name: words, icon: Icon } = VIEW_LOOKS[name];
-              return (
-                <button
-                  key={name}
-                  type="button"
-                  aria-pressed={view === name}
-                  onClick={() => change({ ...search, view: name })}
-                >
-                  <Icon size={16} aria-hidden="true" />
-                  {words}
-                </button>
-              );
-            })}
-          </div>
+          {tabs}
           <StepFilter steps={run.steps} view={search} onChange={(next) => change(next, true)} />
         </div>
         {view === "time" && <Timeline run={run} tree={tree} {...props} />}
