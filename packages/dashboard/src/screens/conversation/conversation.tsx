@@ -1,4 +1,4 @@
-import { useMemo, useState } from "react";
+import { useCallback, useMemo, useState } from "react";
 
 import { CALLS, TURN, TURNS } from "../../../../sdk/src/chat/protocol.ts";
 import { foldAnswer, readChunk } from "../../chat/fold-answer.ts";
@@ -41,6 +41,14 @@ export function Conversation({ run, streams }: ConversationProps) {
     [chunks.values],
   );
   const [revealedFrom, setRevealedFrom] = useState(Infinity);
+  // On a phone the newest turn is below the screen. The reason of a failure or pause matters more.
+  const [isCalm] = useState(run.error === null && run.pause === null);
+  const reveal = useCallback(
+    (frame: HTMLElement | null): void => {
+      if (isCalm) frame?.scrollIntoView({ block: "nearest" });
+    },
+    [isCalm],
+  );
 
   if (streams === undefined || changes.isLoading) return <p className={styles.soft}>Loading …</p>;
   const from = Math.max(0, Math.min(revealedFrom, turns.length - PAGE_TURNS));
@@ -63,7 +71,13 @@ export function Conversation({ run, streams }: ConversationProps) {
             {numberText(turns.length)} {turns.length === 1 ? "turn" : "turns"}
             {tokens !== undefined && ` · ${tokensText(tokens)}`}
           </p>
-          <div className={styles.frame} tabIndex={0} role="region" aria-label="Conversation">
+          <div
+            ref={reveal}
+            className={styles.frame}
+            tabIndex={0}
+            role="region"
+            aria-label="Conversation"
+          >
             <div>
               {from > 0 && (
                 <p className={styles.earlier}>

@@ -65,11 +65,18 @@ export function JobHolds({ job }: { readonly job: Job }) {
   );
 }
 
+interface RunHoldsProps {
+  readonly run: Run;
+  /** A kind that is no news for this run, and is left out. */
+  readonly usual?: Hold["kind"] | undefined;
+}
+
 /** Why a run does not go on, except for what the page of the run says elsewhere. */
-export function RunHolds({ run }: { readonly run: Run }) {
+export function RunHolds({ run, usual }: RunHoldsProps) {
   const isOn = run.state === "running" && run.pause === null && !run.isWaiting;
   const { data } = useQuery({ ...explanation("runs", run.id), enabled: isOn });
-  const holds = data?.holds.filter(({ kind }) => kind !== "approval_awaited") ?? [];
+  const holds =
+    data?.holds.filter(({ kind }) => kind !== "approval_awaited" && kind !== usual) ?? [];
   return (
     <HoldList
       title="Wait reasons"

@@ -97,7 +97,7 @@ function Work({ details, offset }: WorkProps) {
         </Note>
       )}
       {!isTalk && <Decisions run={run} />}
-      <RunHolds run={run} />
+      <RunHolds run={run} usual={isTalk ? "signal_awaited" : undefined} />
       {!isTalk && <StepPages run={run} offset={offset} />}
       <Unresolved run={run} />
       {!isChat && <StreamChoice owner={owner} items={others} />}
