@@ -4,7 +4,7 @@ import { ChartGantt, type LucideIcon, MessagesSquare, Table2, Workflow } from "l
 import { lazy, type ReactNode, Suspense, useMemo } from "react";
 
 import { TURNS } from "../../../../sdk/src/chat/protocol.ts";
-import { activityText, FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
+import { activityText } from "../../../../sdk/src/portable/run-text.ts";
 import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
 import { run as runQuery, type RunDetails } from "../../api/runs.ts";
@@ -15,11 +15,11 @@ import { visibleText } from "../../json/format-json.ts";
 import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { StackTrace } from "../../parts/stack-trace.tsx";
 import { Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { ExactTime, Time, Took } from "../../parts/time.tsx";
+import { failedStepOf } from "../../run/failed-step.ts";
 import { failureText } from "../../run/failure-text.ts";
 import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
 import { stepTree } from "../../run/step-tree.ts";
@@ -193,12 +193,12 @@ function Facts({ run }: { readonly run: Run }) {
 
 /** Why it failed or does not go on, before anything else. */
 function Trouble({ run }: { readonly run: Run }) {
-  const { error, pause, steps } = run;
+  const { error, pause } = run;
   if (pause !== null) {
     const [title = "", ...lines] = visibleText(pause.reason ?? "Paused").split("\n");
     return (
       <Note look="warning" title={title}>
-        {lines.length > 0 && <StackTrace stack={lines.join("\n")} />}
+        <Reason text={lines.join("\n")} />
         <p>
           Paused by {visibleText(pause.by)} <Time at={pause.at} />. Running steps continue; no other
           step starts.
@@ -217,23 +217,32 @@ function Trouble({ run }: { readonly run: Run }) {
     );
   }
   if (error === null) return null;
-  const failures = steps.filter(({ state, kind }) => state === "failed" && kind !== "group");
-  // A function can have handled earlier failures.
-  const failed =
-    failures[0]?.name === FUNCTION_STEP || steps.length < run.stepCount
-      ? (failures.find(({ name }) => error.message.startsWith(`Step ${name} failed`)) ??
-        failures[0])
-      : failures[0];
+  const failed = failedStepOf(run, error.message);
   return (
     <Note look={run.state === "failed" ? "bad" : "plain"} title={failureText(error.message)}>
       {failed !== undefined && (
         <p>
-          <Link to="/runs/$id" params={{ id: run.id }} search={{ step: failed.name }}>
-            Show {visibleText(failed.name)}
+          <Link to="/runs/$id" params={{ id: run.id }} search={{ step: failed }}>
+            Show {visibleText(failed)}
           </Link>
         </p>
       )}
     </Note>
+  );
+}
+
+/** Indented lines are a table, which scrolls sideways. Other lines wrap. */
+function Reason({ text }: { readonly text: string }) {
+  const blocks = text.match(/(?:^ .*\n?)+|^.+/gm) ?? [];
+  return blocks.map((block, index) =>
+    block.startsWith(" ") ? (
+      // Focusable, so that the keyboard can scroll it.
+      <pre key={index} className={styles.reasonTable} tabIndex={0}>
+        {block}
+      </pre>
+    ) : (
+      <p key={index}>{block}</p>
+    ),
   );
 }
 
