@@ -125,7 +125,8 @@ describe("a conversation in the dashboard", { skip: whyNoBrowser() }, () => {
 
     await page.getByText("2 malformed chunks are left out").waitFor();
     await shows(turn(page, 500), "Question 500");
-    const bottom = await turn(page, 500).evaluate((one) => one.getBoundingClientRect().bottom);
+    const { y = Infinity, height = 0 } = (await turn(page, 500).boundingBox()) ?? {};
+    const bottom = y + height;
     assert.ok(bottom <= (page.viewportSize()?.height ?? 0), `its bottom is at ${bottom}`);
     assert.equal(await page.getByRole("article").count(), 20);
     await page.getByRole("button", { name: "Show earlier turns (480)" }).click();

@@ -8,6 +8,7 @@ import { useLacks } from "../../api/identity.ts";
 import { forgetLeftLists } from "../../api/job-list.ts";
 import { cancelJob, FINAL_STATES, job as jobQuery, redriveJob } from "../../api/queries.ts";
 import { run as runQuery } from "../../api/runs.ts";
+import type { StreamOwner } from "../../api/streams.ts";
 import type { Job, JobWithAttempts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
@@ -28,11 +29,10 @@ import { JobLog } from "./job-log.tsx";
 import { ParentNote } from "../runs/parent-note.tsx";
 import { originalOf, RepairNote, useRepair, type Repair } from "./job-repair.tsx";
 import styles from "./job.module.css";
-import type { StreamsProps } from "./streams.tsx";
 import { UnknownId } from "./unknown-id.tsx";
 
 // The rest of the page must stay if this cannot be loaded, as after an upgrade of the server.
-const Streams = lazy<ComponentType<StreamsProps>>(() =>
+const Streams = lazy<ComponentType<StreamOwner>>(() =>
   import("./streams.tsx").then(
     (loaded) => ({ default: loaded.Streams }),
     () => ({ default: () => <p>Reload the page to see streams.</p> }),
