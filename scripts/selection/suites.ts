@@ -304,7 +304,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["packages/dashboard/test/*.slow.test.ts"],
     inputs: [
       "packages/dashboard/**",
-      "packages/sdk/src/{portable,web}/**",
+      "packages/sdk/src/{portable,web,chat}/**",
       "packages/sdk/src/{browser,react}.ts",
       "packages/sdk/src/values/opaque.ts",
       `${SERVER}/api/{rest,http}/**`,

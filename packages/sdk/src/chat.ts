@@ -64,7 +64,7 @@ export function chatToken(
   key: string,
   { context, messageBytesMax = MESSAGE_BYTES_MAX, ...options }: ChatTokenOptions = {},
 ): Promise<RunToken> {
-  return client.tokens.create(
+  return client.tokens.createForKey(
     { workflow: chat, key, start: { input: { key, context } } },
     { ...options, messageBytesMax, messages: [SAY], streams: [TURNS, `${TURN}*`] },
   );

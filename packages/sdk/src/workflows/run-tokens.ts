@@ -3,6 +3,7 @@ import { refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
+import type { Omittable } from "../jobs/context.ts";
 import type { Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkText } from "../transport/check-message.ts";
@@ -36,9 +37,12 @@ export interface RunToken {
   readonly expiresAt: Date;
 }
 
-export interface RunTokens {
+export interface RunTokens extends Omittable<{
+  /** Like `create`, for all runs of a key, also before the first. */
+  readonly createForKey?: (key: TokenKey, options: RunTokenOptions) => Promise<RunToken>;
+}> {
   /** It ends with the key that has made it. @throws BatonError run_not_found; permission_denied unless the caller may do all that it grants */
-  create(runId: string | TokenKey, options: RunTokenOptions): Promise<RunToken>;
+  create(runId: string, options: RunTokenOptions): Promise<RunToken>;
 }
 
 interface TokenRequest extends Record<"streams" | "messages" | "state", string[]> {
@@ -61,28 +65,33 @@ export function makeRunTokens(
     request: TokenRequest,
   ) => Promise<{ readonly token: string; readonly expiresAt?: Date | string | undefined }>,
 ): RunTokens {
+  const create = async (
+    runId: string,
+    key: WireKey | undefined,
+    options: RunTokenOptions,
+  ): Promise<RunToken> => {
+    const { streams, messages, state, subject, expiresInMs, messageBytesMax } = readOptions(
+      options,
+      OPTION_NAMES,
+    );
+    checkText("runId", runId);
+    if (subject !== undefined) checkText("subject", subject);
+    if (expiresInMs !== undefined) checkInt32("expiresInMs", expiresInMs);
+    if (messageBytesMax !== undefined) checkInt32("messageBytesMax", messageBytesMax);
+    const { token, expiresAt = 0 } = await send(runId, {
+      streams: namesOf("streams", streams),
+      messages: namesOf("messages", messages),
+      state: namesOf("state", state),
+      subject,
+      expiresInMs,
+      messageBytesMax,
+      key,
+    });
+    return { token, expiresAt: new Date(expiresAt) };
+  };
   return {
-    create: async (to, options) => {
-      const { streams, messages, state, subject, expiresInMs, messageBytesMax } = readOptions(
-        options,
-        OPTION_NAMES,
-      );
-      const [runId, key] = typeof to === "object" && to !== null ? ["", keyOf(to)] : [to];
-      checkText("runId", runId);
-      if (subject !== undefined) checkText("subject", subject);
-      if (expiresInMs !== undefined) checkInt32("expiresInMs", expiresInMs);
-      if (messageBytesMax !== undefined) checkInt32("messageBytesMax", messageBytesMax);
-      const { token, expiresAt = 0 } = await send(runId, {
-        streams: namesOf("streams", streams),
-        messages: namesOf("messages", messages),
-        state: namesOf("state", state),
-        subject,
-        expiresInMs,
-        messageBytesMax,
-        key,
-      });
-      return { token, expiresAt: new Date(expiresAt) };
-    },
+    create: (runId, options) => create(runId, undefined, options),
+    createForKey: async (key, options) => create("", keyOf(key), options),
   };
 }
 
