@@ -3,12 +3,17 @@
 import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
 
 import type { JsonOf } from "./base/json-type.ts";
+import { pause } from "./base/timeout.ts";
 import { trusted } from "./base/trusted.ts";
 import type { RunConnection, StreamSnapshot } from "./browser.ts";
 import type { StreamDefinition } from "./streams/stream.ts";
 
 const CONNECTING: StreamSnapshot<never> = { chunks: [], status: "connecting", error: undefined };
 const LOADING: ChatHistoryState = { isLoaded: false, error: undefined };
+const ACTIVE = ["running", "retrying"];
+/** Each pause is longer by this much. They add up to a minute, and a stop takes at most 30 seconds. */
+const POLL_MS = 200;
+const POLLS_MAX = 25;
 
 /**
  * Follows a stream while the component is mounted. On the server, and without a run, it is `connecting` and requests nothing.
@@ -97,19 +102,40 @@ export function useChatHistory<Message extends Identified>(
     page.addEventListener?.("focus", load, { signal: unmount.signal });
     return () => unmount.abort();
   }, [transport]);
-  // A later message has ended these turns, whose buttons must go.
-  const waiting = chat.messages
-    .slice(0, -2)
-    .filter(({ metadata }) => Reflect.get(Object(metadata), "state") === "waiting");
-  const staleId = chat.status === "submitted" ? undefined : waiting.at(-1)?.id;
+  const staleId = staleIdOf(chat);
   useEffect(() => {
-    const update = (history: readonly Identified[]): void =>
-      latest.current.setMessages((own) =>
-        own.map((one) =>
-          trusted((one.id === staleId && history.find(({ id }) => id === staleId)) || one),
-        ),
-      );
-    if (staleId !== undefined) transport.history().then(update, () => undefined);
+    const unmount = new AbortController();
+    const update = async (): Promise<void> => {
+      for (let count = 1; count <= POLLS_MAX && !unmount.signal.aborted; count += 1) {
+        const ended = (await transport.history()).find(
+          (one) => one.id === staleId && !["waiting", ...ACTIVE].includes(stateOf(one)),
+        );
+        if (ended !== undefined && !unmount.signal.aborted)
+          return latest.current.setMessages((own) =>
+            own.map((one) => (one.id === staleId ? trusted(ended) : one)),
+          );
+        await pause(count * POLL_MS, unmount.signal);
+      }
+    };
+    if (staleId !== undefined) update().catch(() => undefined);
+    return () => unmount.abort();
   }, [transport, staleId]);
   return state.transport === transport ? state : LOADING;
+}
+
+/** An answer whose end `useChat` does not read: it has stopped reading, or a later message has withdrawn what the turn waited for. */
+function staleIdOf({
+  messages,
+  status,
+}: Pick<Chat<Identified>, "messages" | "status">): string | undefined {
+  const isBusy = status === "submitted" || status === "streaming";
+  return messages.findLast((message, index) => {
+    const laterCount = messages.length - 1 - index;
+    if (stateOf(message) === "waiting") return laterCount >= 2;
+    return ACTIVE.includes(stateOf(message)) && (laterCount > 0 || !isBusy);
+  })?.id;
+}
+
+function stateOf({ metadata }: Identified): string {
+  return String(Reflect.get(Object(metadata), "state"));
 }
