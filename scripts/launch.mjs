@@ -58,6 +58,7 @@ if (!isSupported) {
   try {
     await ensureInstalled(root);
     (await import("./launch/foreign-source.mjs")).removeForeignSource(root);
+    if (name === "agent") await ensureInstalled(join(root, "examples/agent/web"));
     const node = findNode(root);
     if (
       name === "agent" ||

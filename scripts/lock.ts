@@ -1,5 +1,5 @@
 /**
- * `npm run lock`: adds to package-lock.json the packages of other platforms that npm left out; `--check` only names them.
+ * `npm run lock`: adds to each package-lock.json the packages of other platforms that npm left out; `--check` only names them.
  *
  * npm writes no entry for an optional package that it could not see when it wrote the lock, and later `npm ci` refuses
  * such a lock on every machine. The parent package pins the version, and the name tells the platform, so the entry can
@@ -51,21 +51,24 @@ const LIBRARIES: Readonly<Record<string, string>> = {
   musleabihf: "musl",
 };
 
-const path = join(dirname(import.meta.dirname), "package-lock.json");
-const lock: Lock = JSON.parse(readFileSync(path, "utf8"));
-const missing = missingEntries(lock);
+const LOCK_FILES = ["package-lock.json", "examples/agent/web/package-lock.json"];
 
-if (!process.argv.includes("--check")) {
-  const packages = { ...lock.packages, ...Object.fromEntries(missing) };
-  const sorted = Object.entries(packages).sort(([a], [b]) => a.localeCompare(b, "en"));
-  writeFileSync(
-    path,
-    `${JSON.stringify({ ...lock, packages: Object.fromEntries(sorted) }, null, 2)}\n`,
-  );
-} else if (missing.length > 0) {
-  const names = missing.map(([name]) => name);
-  console.error(`package-lock.json has no entry for ${names.join(", ")}. Run npm run lock.`);
-  process.exitCode = 1;
+for (const file of LOCK_FILES) {
+  const path = join(dirname(import.meta.dirname), file);
+  const lock: Lock = JSON.parse(readFileSync(path, "utf8"));
+  const missing = missingEntries(lock);
+  if (!process.argv.includes("--check")) {
+    const packages = { ...lock.packages, ...Object.fromEntries(missing) };
+    const sorted = Object.entries(packages).sort(([a], [b]) => a.localeCompare(b, "en"));
+    writeFileSync(
+      path,
+      `${JSON.stringify({ ...lock, packages: Object.fromEntries(sorted) }, null, 2)}\n`,
+    );
+  } else if (missing.length > 0) {
+    const names = missing.map(([name]) => name);
+    console.error(`${file} has no entry for ${names.join(", ")}. Run npm run lock.`);
+    process.exitCode = 1;
+  }
 }
 
 /** Entries for optional dependencies that have none. */

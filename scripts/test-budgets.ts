@@ -23,6 +23,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "test/torture/workflows.test.ts": 120,
   "test/conformance/tasks.slow.test.ts": 110,
   "packages/server/test/kafka.slow.test.ts": 105,
+  "test/agent/chat.slow.test.ts": 100,
   "test/conformance/wire.slow.test.ts": 95,
   "packages/server/test/access/isolation.slow.test.ts": 90,
   "packages/dashboard/test/manage.slow.test.ts": 85,

@@ -1,69 +1,44 @@
 /** The agent: one run for each conversation. It needs no worker while it waits for a message or an approval. */
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import { durable, StepFailed, stream } from "@baton/sdk";
-import { durableModel, durableTools, toolStep } from "@baton/sdk/ai";
-import { generateText, isStepCount, tool, type LanguageModel, type ModelMessage } from "ai";
+import { durableChat, toolStep } from "@baton/sdk/ai";
+import { tool, type LanguageModel } from "ai";
 import { z } from "zod";
 
-import type { ChatEvent } from "./page/transcript.ts";
+const Order = z.object({ order: z.string() });
 
-/** Keeps replays short. */
-const TURNS_PER_GENERATION = 50;
-const Question = z.string().min(1).max(4_000);
-const events = stream<ChatEvent>("chat");
-
-const shopTools = {
+export const tools = {
   findOrder: tool({
     description: "Looks up an order.",
-    inputSchema: z.object({ order: z.string() }),
-    execute: ({ order }) => ({ order, item: "desk lamp", dollars: 49, arrives: "Friday" }),
+    inputSchema: Order,
+    execute({ order }) {
+      if (order.startsWith("X")) throw new Error(`There is no order ${order}.`);
+      return { item: "desk lamp", dollars: 49, arrives: "Friday" };
+    },
   }),
   refund: tool({
     description: "Refunds an order.",
-    inputSchema: z.object({ order: z.string() }),
+    inputSchema: Order,
     // A real tool passes the key to its payment provider.
     execute: ({ order }) => ({ refunded: order, receipt: toolStep().idempotencyKey }),
   }),
+  // Without `execute`, it runs in the browser.
+  localTime: tool({
+    description: "Reads the customer's clock.",
+    inputSchema: z.object({}),
+    outputSchema: z.object({ time: z.string().max(40) }),
+  }),
 };
 
-export const chat = durable({
+export const chat = durableChat({
   name: "chat",
-  async run(input: { readonly messages: readonly ModelMessage[] }, ctx) {
-    const messages = [...input.messages];
-    const show = (event: ChatEvent) =>
-      ctx.step(`show ${event.type}`, (step) => step.stream(events).write(event));
-    const model = durableModel(ctx, configuredModel(), { stream: events, timeout: "5m" });
-    const tools = durableTools(ctx, shopTools, {
-      stream: events,
-      steps: { refund: { approval: { timeout: "1d" } } },
-    });
-
-    for (let turn = 0; turn < TURNS_PER_GENERATION; turn += 1) {
-      // A browser can send anything, and the message that opens a conversation is empty.
-      const { data: text } = Question.safeParse(await ctx.waitFor("say"));
-      if (text === undefined) continue;
-      messages.push({ role: "user", content: text });
-      await show({ type: "question", text });
-      try {
-        const { responseMessages } = await generateText({
-          model,
-          tools,
-          messages,
-          instructions: "You help the customers of a shop. Answer briefly, in plain text.",
-          stopWhen: isStepCount(10),
-        });
-        messages.push(...responseMessages);
-      } catch (error) {
-        if (!(error instanceof StepFailed)) throw error;
-        await show({ type: "failure", text: error.message });
-      }
-      await show({ type: "done" });
-    }
-    return ctx.continueAsNew({ messages });
-  },
+  instructions: "You help the customers of a shop. Answer briefly, in plain text.",
+  tools,
+  toolApproval: { refund: "user-approval" },
+  steps: { findOrder: { readOnly: true, maxAttempts: 1 }, refund: { idempotent: true } },
+  prepare: () => ({ model: configuredModel() }),
 });
 
-function configuredModel(): LanguageModel {
+export function configuredModel(): LanguageModel {
   const { MODEL_URL: baseURL = "", MODEL_KEY: apiKey = "", MODEL = "scripted" } = process.env;
   return createOpenAICompatible({ name: "model", baseURL, apiKey })(MODEL);
 }

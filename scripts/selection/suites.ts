@@ -319,6 +319,7 @@ export const SUITES: readonly Suite[] = [
       "{examples,test}/agent/**",
       "packages/sdk/src/**",
       `${SERVER}/{api,streams}/**`,
+      "scripts/launch/{install,dependencies}.mjs",
       "node_modules/{ai,@ai-sdk/*,react*,playwright-core}",
     ],
     debianPackages: ["chromium-headless-shell"],
