@@ -1,7 +1,9 @@
 /** A tab with the page of the example agent. */
 import assert from "node:assert/strict";
 
-import type { Page } from "playwright-core";
+import type { aBrowser } from "../../packages/dashboard/test/a-browser.ts";
+
+type Page = Awaited<ReturnType<Awaited<ReturnType<typeof aBrowser>>["newPage"]>>;
 
 export class ChatPage {
   readonly page: Page;
