@@ -72,6 +72,7 @@ async function startBaton(stack: AsyncDisposableStack): Promise<string> {
   return new Promise((resolve, reject) => {
     void stopped.then(() => reject(INTERRUPTED));
     baton.stderr?.on("data", (text: Buffer) => {
+      if (stop.signal.aborted) return;
       // Its banner is left out, since it says that the data stay.
       if (BANNER.test(output)) return void process.stderr.write(text);
       output += text.toString();
