@@ -173,6 +173,9 @@ export class Story {
     const [live = "", history = ""] = [messages, stored].map((own) =>
       JSON.stringify(own.filter((_, index) => waits[index] !== true)),
     );
+    for (const answer of stored)
+      if (Object(answer.metadata).state === "done" && JSON.stringify(answer).includes("Half an"))
+        this.faults.push("a response that broke off counts as an answer");
     if (!isDeepStrictEqual(comparable(live), comparable(history)))
       this.faults.push(`the page shows ${live}, and its history ${history}`);
     if (waits.includes(true) || this.#isStopped || this.#draw(3) === 0) await this.#reload();

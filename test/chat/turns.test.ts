@@ -68,6 +68,32 @@ describe("a turn", () => {
     assert.match(JSON.stringify(site.chunks("chat:calls")), /not answered in time/);
   });
 
+  it("repeats a response that has broken off", async (t) => {
+    const { page } = await aChat(t, [{ text: "Half an", breaks: "close" }]);
+
+    await page.sendMessage({ text: "one" });
+
+    assert.deepEqual(page.shown, ["one", "Done."]);
+  });
+
+  it("that is queued is in the history, and its stop reaches the running one", async (t) => {
+    const { page, open, site, provider } = await aChat(t, [{ text: "Half an", breaks: "hang" }]);
+    const sent = page.sendMessage({ text: "one" });
+    await until(() => page.shown[1] === "Half an");
+    await site.ask("two");
+    await until(async () => (await open()).page.shown.includes("two"));
+
+    const other = await open();
+    await other.transport.reconnectToStream({ chatId: "" }).then((stream) => stream?.cancel());
+    await Promise.all([other.transport.stop(), sent]);
+    await site.idle();
+
+    assert.deepEqual(
+      [(await open()).page.shown, provider.requests.length],
+      [["one", "Half an", "two", ""], 1],
+    );
+  });
+
   it("fails at once for a wait that is too long, and keeps its message", async (t) => {
     const { page, prompt, provider } = await aChat(t, [
       { status: 429, headers: { "retry-after": "3600" } },
@@ -184,6 +210,38 @@ describe("a call", () => {
     assert.deepEqual(
       [paid, prompt()?.at(-1)],
       [[], "The tool has changed since this call, which was not run."],
+    );
+  });
+
+  it("does not run if a deployment denies it before its approval", async (t) => {
+    const tools = { refund: aTool(() => assert.fail()) };
+    const { page, site, version, prompt } = await aChat(t, [call("refund")], {
+      tools,
+      toolApproval,
+    });
+    await page.sendMessage({ text: "refund" });
+
+    site.deploy(version({ tools, toolApproval: { refund: "denied" } }));
+    await page.addToolApprovalResponse({ id: page.calls[0]?.approval?.id ?? "", approved: true });
+    await page.answer();
+
+    assert.match(prompt()?.at(-1) ?? "", /^A rule has denied/);
+  });
+
+  it("gets an id of its own beside another with the same, and outlasts an error of prepare", async (t) => {
+    let [count, prepared] = [0, 0];
+    const twice = { calls: [1, 2].map(() => ({ id: "c", name: "count", input: {} })) };
+    const prepare = () => ((prepared += 1) === 2 ? Promise.reject(new Error("reset")) : {});
+    const { page, provider } = await aChat(t, [twice], {
+      tools: { count: aTool(() => (count += 1)) },
+      prepare,
+    });
+
+    await page.sendMessage({ text: "count" });
+
+    assert.deepEqual(
+      [page.shown[1], count, provider.faults],
+      ["[output-available] [output-available] Done.", 2, []],
     );
   });
 

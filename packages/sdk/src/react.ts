@@ -4,12 +4,17 @@ import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "reac
 
 import { memberAt } from "./base/member-at.ts";
 import type { JsonOf } from "./base/json-type.ts";
+import { pause } from "./base/timeout.ts";
 import { trusted } from "./base/trusted.ts";
 import type { RunConnection, StreamSnapshot } from "./browser.ts";
 import type { StreamDefinition } from "./streams/stream.ts";
 
 const CONNECTING: StreamSnapshot<never> = { chunks: [], status: "connecting", error: undefined };
 const LOADING: ChatHistoryState = { isLoaded: false, error: undefined };
+const ACTIVE = ["running", "retrying"];
+/** Each pause is longer by this much. They add up to a minute, and a stop takes at most 30 seconds. */
+const POLL_MS = 200;
+const POLLS_MAX = 25;
 
 /**
  * Follows a stream while the component is mounted. On the server, and without a run, it is `connecting` and requests nothing.
@@ -37,6 +42,7 @@ export function useStream<Chunk = unknown>(
 
 interface Identified {
   readonly id: string;
+  readonly role?: string;
   readonly metadata?: unknown;
 }
 
@@ -64,6 +70,7 @@ export function useChatHistory<Message extends Identified>(
 ): ChatHistoryState {
   const [state, setState] = useState<ChatHistoryState & { readonly transport?: object }>(LOADING);
   const latest = useRef(chat);
+  const reload = useRef<() => void>(() => undefined);
   useEffect(() => void (latest.current = chat));
   useEffect(() => {
     const unmount = new AbortController();
@@ -93,24 +100,51 @@ export function useChatHistory<Message extends Identified>(
         if (!unmount.signal.aborted && shown === undefined)
           setState({ transport, isLoaded: false, error });
       });
-    load();
+    (reload.current = load)();
     const page: Partial<EventTarget> = trusted(globalThis);
     page.addEventListener?.("focus", load, { signal: unmount.signal });
     return () => unmount.abort();
   }, [transport]);
-  // A later message has ended these turns, whose buttons must go.
-  const waiting = chat.messages
-    .slice(0, -2)
-    .filter(({ metadata }) => memberAt(metadata, "state") === "waiting");
-  const staleId = chat.status === "submitted" ? undefined : waiting.at(-1)?.id;
+  // Answers to queued messages come out of place, or to another page.
+  const questionIds = chat.messages.flatMap(({ id, role }, index) =>
+    role === "user" && chat.messages[index + 1]?.role === "user" ? id : [],
+  );
+  const unansweredId = chat.status === "ready" ? questionIds.at(-1) : undefined;
+  useEffect(() => (unansweredId === undefined ? undefined : reload.current()), [unansweredId]);
+  const staleId = staleIdOf(chat);
   useEffect(() => {
-    const update = (history: readonly Identified[]): void =>
-      latest.current.setMessages((own) =>
-        own.map((one) =>
-          trusted((one.id === staleId && history.find(({ id }) => id === staleId)) || one),
-        ),
-      );
-    if (staleId !== undefined) transport.history().then(update, () => undefined);
+    const unmount = new AbortController();
+    const update = async (): Promise<void> => {
+      for (let count = 1; count <= POLLS_MAX && !unmount.signal.aborted; count += 1) {
+        const ended = (await transport.history()).find(
+          (one) => one.id === staleId && !["waiting", ...ACTIVE].includes(stateOf(one)),
+        );
+        if (ended !== undefined && !unmount.signal.aborted)
+          return latest.current.setMessages((own) =>
+            own.map((one) => (one.id === staleId ? trusted(ended) : one)),
+          );
+        await pause(count * POLL_MS, unmount.signal);
+      }
+    };
+    if (staleId !== undefined) update().catch(() => undefined);
+    return () => unmount.abort();
   }, [transport, staleId]);
   return state.transport === transport ? state : LOADING;
+}
+
+/** An answer whose end `useChat` does not read: it has stopped reading, or a later message has withdrawn what the turn waited for. */
+function staleIdOf({
+  messages,
+  status,
+}: Pick<Chat<Identified>, "messages" | "status">): string | undefined {
+  const isBusy = status === "submitted" || status === "streaming";
+  return messages.findLast((message, index) => {
+    const laterCount = messages.length - 1 - index;
+    if (stateOf(message) === "waiting") return laterCount >= 2;
+    return ACTIVE.includes(stateOf(message)) && (laterCount > 0 || !isBusy);
+  })?.id;
+}
+
+function stateOf({ metadata }: Identified): string {
+  return String(memberAt(metadata, "state"));
 }

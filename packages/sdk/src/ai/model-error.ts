@@ -19,6 +19,7 @@ const STATUSES = new Map<unknown, number>([
   ["rate_limit_exceeded", 429],
 ]);
 
+export const BROKEN_OFF = "The model's stream ended without a finish reason.";
 /** OpenAI's words for one request that exceeds the quota of a whole minute, which no wait cures. */
 const TOO_LARGE = /^Request too large/i;
 /** About an hour of waits. After that, a 429 uses an attempt. */
@@ -47,6 +48,20 @@ export function modelError(thrown: unknown, attempt: number): Error {
   // The name is the code of the step's failure.
   const { name = "Error" } = thrown instanceof Error ? thrown : {};
   return Object.assign(new RetryAfter(waitMs, message, { cause: thrown }), { name });
+}
+
+/** @throws Error the provider, or its package, says that the response has broken off */
+export function requireFinished({
+  unified,
+  raw,
+}: {
+  readonly unified: string;
+  readonly raw: string | undefined;
+}): void {
+  if (unified === "error" || raw === "error")
+    throw new Error(`The model ended with the finish reason ${raw ?? "error"}.`);
+  // Packages add a finish part of their own, without a reason, when the connection closes.
+  if ((unified === "other" || unified === "interrupted") && !raw) throw new Error(BROKEN_OFF);
 }
 
 export function statusOf(thrown: unknown): number | undefined {

@@ -1,4 +1,5 @@
 /** Converts between the parts of a model's stream and the whole response, which is what a step records. */
+import { BROKEN_OFF, requireFinished } from "./model-error.ts";
 import type { ModelPart, ModelResponse, ModelStream } from "./model-interface.ts";
 
 type Block = Extract<ModelResponse["content"][number], { type: "text" | "reasoning" }>;
@@ -64,9 +65,8 @@ export async function collectResponse(
     }
     await onPart(part);
   }
-  // Some providers add a finish part of their own, without a reason, when the connection closes.
-  if (finish === undefined || (finish.finishReason.unified === "other" && !finish.finishReason.raw))
-    throw new Error("The model's stream ended without a finish reason.");
+  if (finish === undefined) throw new Error(BROKEN_OFF);
+  requireFinished(finish.finishReason);
   const { type: _type, ...ending } = finish;
   return { ...ending, content, warnings, response };
 }

@@ -11,7 +11,7 @@ import type {
 } from "ai";
 
 import { describeModelCall } from "../ai/gen-ai.ts";
-import { modelError, statusOf } from "../ai/model-error.ts";
+import { modelError, requireFinished, statusOf } from "../ai/model-error.ts";
 import { refuse, BatonError } from "../base/errors.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
@@ -203,15 +203,7 @@ class ModelAttempt {
   ): Promise<ModelOutcome> {
     const { inputTokens, outputTokens } = usage;
     this.#entry = { ...this.#entry, inputTokens, outputTokens, finishReason };
-    // Some providers add a finish part of their own, without a reason, when the connection closes.
-    if (
-      finishReason === "error" ||
-      rawFinishReason === "error" ||
-      (finishReason === "other" && !rawFinishReason)
-    )
-      throw new Error(
-        `The model's stream has ended with the finish reason ${rawFinishReason ?? "none"}.`,
-      );
+    requireFinished({ unified: finishReason, raw: rawFinishReason });
     const results: ToolContent = messages.flatMap(({ role, content }) =>
       role === "tool" ? content : [],
     );
@@ -251,7 +243,10 @@ class ModelAttempt {
       return { forPage: "An error occurred." };
     if (control?.kind === "fatal")
       return {
-        forPage: "The model has refused the request.",
+        forPage:
+          control.code === "download_failed"
+            ? "A file could not be downloaded."
+            : "The model has refused the request.",
         blamesPrompt: BAD_PROMPT.has(statusOf(thrown) ?? 400) && !isSetup(thrown),
       };
     const waitMs =

@@ -114,8 +114,10 @@ export class Chat {
       if (error !== undefined) return { error };
       const id = this.#nextId;
       this.#conversation.turnCount += 1;
-      this.#queue({ id, question: command.question, isStopped: false });
-      return { turn: id };
+      const behind = this.#turns.filter((turn) => turn.isBusy).map((turn) => turn.id);
+      const turn = this.#queue({ id, question: command.question, isStopped: false });
+      if (behind.length > 0) turn.showQueued();
+      return { turn: id, behind };
     }
     const turn = this.#turns.find(({ id }) => id === command.turn);
     if (command.kind === "stop") turn?.stop();
@@ -141,7 +143,7 @@ export class Chat {
       : undefined;
   }
 
-  #queue({ id, question, isStopped }: QueuedTurn): void {
+  #queue({ id, question, isStopped }: QueuedTurn): Turn {
     const [ctx, conversation] = [this.#ctx, this.#conversation];
     const { agent, prepare, policy } = this.#settings;
     const { key, context } = this.#input;
@@ -150,6 +152,7 @@ export class Chat {
     if (isStopped) turn.stop();
     for (const earlier of this.#turns) earlier.yield();
     this.#turns.push(turn);
+    return turn;
   }
 }
 

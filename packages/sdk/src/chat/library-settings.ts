@@ -103,10 +103,23 @@ function observer({ notes, newNotes, onRequest, onRawInput }: CallFacts): Langua
           onDrop: () => (newNotes.dropsReasoning = true),
         },
       );
+      const counts = new Map<string, number>();
+      // Providers refuse a prompt in which one response has an id twice.
+      const unique = (id: string): string =>
+        counts.has(id) ? `${id}_${(counts.get(id) ?? 0) + 1}` : id;
       const tap = new TransformStream<ModelPart, ModelPart>({
         transform(part, controller) {
           if (part.type === "tool-call") onRawInput(part.input);
-          controller.enqueue(part);
+          if (
+            part.type === "tool-input-start" ||
+            part.type === "tool-input-delta" ||
+            part.type === "tool-input-end"
+          )
+            return controller.enqueue({ ...part, id: unique(part.id) });
+          if (part.type !== "tool-call" || part.providerExecuted === true)
+            return controller.enqueue(part);
+          controller.enqueue({ ...part, toolCallId: unique(part.toolCallId) });
+          counts.set(part.toolCallId, (counts.get(part.toolCallId) ?? 0) + 1);
         },
       });
       return { ...rest, stream: stream.pipeThrough(tap) };
@@ -124,7 +137,7 @@ function downloadOnce(
     const contents = await Promise.resolve(missing.length > 0 ? download(missing) : []).catch(
       (error: unknown) => {
         throw new Fatal(`A file could not be downloaded: ${String(error)}`, {
-          code: "model_refused",
+          code: "download_failed",
           cause: error,
         });
       },

@@ -42,6 +42,8 @@ export interface ToolOutput {
 export interface ChatReply {
   readonly runId: string;
   readonly turn?: string | undefined;
+  /** To a question: the turns that it waits for. */
+  readonly behind?: readonly string[] | undefined;
   /** To answers that leave a call open: the number of the wait in which the turn stays. */
   readonly waits?: number | undefined;
   readonly error?: { readonly code: string; readonly message: string } | undefined;
@@ -60,7 +62,7 @@ export interface ChatMetadata {
 /** A change of a turn. Its later entries add to the earlier ones. */
 export interface TurnEntry extends Pick<ChatMetadata, "state" | "waits"> {
   readonly turn: string;
-  /** This turn, and all after it, are discarded. */
+  /** That turn, and all between it and this one, are discarded. */
   readonly replaces?: string | undefined;
   readonly question?: UIMessage | undefined;
   readonly answer?: UIMessage | undefined;
@@ -135,6 +137,7 @@ export function withoutCallback(chunk: UIMessageChunk): readonly UIMessageChunk[
 export function addEntry(turns: Map<string, TurnEntry>, entry: TurnEntry): void {
   const { turn, replaces } = entry;
   const ids = replaces !== undefined && turns.has(replaces) ? [...turns.keys()] : [];
-  for (const id of ids.slice(ids.indexOf(replaces ?? ""))) turns.delete(id);
+  const end = ids.includes(turn) ? ids.indexOf(turn) : undefined;
+  for (const id of ids.slice(ids.indexOf(replaces ?? ""), end)) turns.delete(id);
   turns.set(turn, { ...turns.get(turn), ...entry });
 }

@@ -85,8 +85,7 @@ export class Response {
 
   /** Some providers number their calls in each response. */
   #pageIdOf(id: string): string {
-    const count = this.calls.filter(({ part }) => part.toolCallId === id).length;
-    return count > 0 || this.#earlierIds().has(id) ? `${id} ${this.#name}-${count + 1}` : id;
+    return this.#earlierIds().has(id) ? `${id} ${this.#name}` : id;
   }
 
   #keep(chunk: UIMessageChunk): void {

@@ -4,9 +4,11 @@ import { isDeepStrictEqual } from "node:util";
 import { asSchema, type ModelMessage, type ToolSet } from "ai";
 
 import { runAsTool } from "../ai/durable-tools.ts";
+import { memberAt } from "../base/member-at.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import type { FunctionStepOptions, StepContext } from "../functions/workflow-context.ts";
+import { controlOf, RetryAfter } from "../jobs/control-errors.ts";
 import { isFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { toolOf, toolOptionsOf, type ChatAgent, type WithAgent } from "./agent.ts";
@@ -33,6 +35,7 @@ export interface Call {
 }
 
 const OUTPUT_CHARACTERS_MAX = 8 * 1024 * 1024;
+const PREPARE_RETRY_MS = 1_000;
 const CHANGED = "The tool has changed since this call";
 
 export function runTool(call: Call): {
@@ -80,7 +83,20 @@ export function runTool(call: Call): {
     }
   };
   return {
-    code: (step) => call.withAgent(step, (agent) => run(step, agent)),
+    async code(step) {
+      let isPrepared = false;
+      try {
+        return await call.withAgent(step, (agent) => ((isPrepared = true), run(step, agent)));
+      } catch (error) {
+        // The tool has not begun, so another attempt is safe.
+        if (isPrepared || controlOf(error) !== undefined) throw error;
+        throw new RetryAfter(
+          PREPARE_RETRY_MS * step.attempt,
+          `The tool is not available: ${messageOf(error)}`,
+          { cause: error },
+        );
+      }
+    },
     options: {
       ...plan.options,
       idempotent: idempotent || readOnly,
@@ -89,10 +105,35 @@ export function runTool(call: Call): {
   };
 }
 
-export function checkTool(step: StepContext, { plan, withAgent }: Call): Promise<ToolResult> {
-  return withAgent(step, async (agent) =>
-    (await resolve(agent, plan)) ? {} : { error: `${CHANGED}, which was not run.` },
-  );
+/** After an approval, as the library does: a deployment may have changed the tool, or denied it. */
+export function checkTool(step: StepContext, call: Call): Promise<ToolResult> {
+  const { plan } = call;
+  return call.withAgent(step, async (agent) => {
+    if (plan.runsIn === "worker" && (await resolve(agent, plan)) === undefined)
+      return { error: `${CHANGED}, which was not run.` };
+    const status = await approvalStatusOf(agent, call);
+    const isDenied = (memberAt(status, "type") ?? status) === "denied";
+    return isDenied
+      ? { error: "A rule has denied the call since its approval was requested." }
+      : {};
+  });
+}
+
+function approvalStatusOf(
+  { toolApproval, tools, toolsContext = {} }: ChatAgent,
+  call: Call,
+): unknown {
+  const { toolCallId, toolName } = call.plan;
+  const [input, shared] = [
+    fromTagged(call.plan.input),
+    { messages: call.messages(), runtimeContext: {} },
+  ];
+  const toolCall = { type: "tool-call", toolCallId, toolName, input };
+  if (typeof toolApproval === "function")
+    return toolApproval(trusted({ ...shared, toolCall, tools, toolsContext }));
+  const rule = memberAt(toolApproval, toolName);
+  const options = { ...shared, toolCallId, toolContext: memberAt(toolsContext, toolName) };
+  return typeof rule === "function" ? Reflect.apply(rule, undefined, [input, options]) : rule;
 }
 
 /** Of a tool that runs in the page, which can send anything. */

@@ -166,19 +166,19 @@ export class ToolCall {
     }
     // A deployment may have changed the tool since the call was shown.
     const checked =
-      runsIn === "worker"
+      runsIn !== "provider"
         ? await steps.attempt(`check ${this.#name}`, (step) => checkTool(step, this.#call))
         : undefined;
+    const error = checked?.error?.message ?? checked?.result?.error;
     await steps.show(`allow ${this.#name}`, [
       response,
-      ...(runsIn === "page" ? (plan.allowed ?? []) : []),
+      ...(runsIn === "page" && error === undefined ? (plan.allowed ?? []) : []),
     ]);
     [this.#isAllowed, this.hasEnded, this.mayHaveEffect] = [
       true,
       runsIn === "provider",
       runsIn === "provider",
     ];
-    const error = checked?.error?.message ?? checked?.result?.error;
     if (error !== undefined) await this.#end({ result: { error } });
   }
 

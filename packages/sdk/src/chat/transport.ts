@@ -15,7 +15,7 @@ export interface DurableChatTransport<
 > extends ChatTransport<Message> {
   /** The messages of the conversation, without a worker. It gives the same list until they change. */
   history(): Promise<Message[]>;
-  /** Stops the latest turn that it has sent or resumed. */
+  /** Stops the latest turn that it has sent or resumed, and those that this one waits for. */
   stop(): Promise<void>;
 }
 
@@ -28,7 +28,9 @@ export class Transport implements DurableChatTransport {
   #read = unread("");
   /** The turn that `history` has given unfinished. It may have ended since. */
   #unfinished: ResponseStart | undefined;
-  #latest: Promise<string | undefined> = Promise.resolve(undefined);
+  #unfinishedIds: readonly string[] = [];
+  /** The turn that it has sent or resumed last, after those that it waits for. */
+  #latest: Promise<readonly string[]> = Promise.resolve([]);
   #stopTimer: ReturnType<typeof setTimeout> | undefined;
   #reading: Promise<unknown> = Promise.resolve();
 
@@ -54,7 +56,7 @@ export class Transport implements DurableChatTransport {
     this.#unfinished = undefined;
     const asked = this.#ask(isAnswer ? { turn, ...answersIn(last) } : { message: last, runId });
     this.#follow(
-      asked.then((reply) => reply.turn),
+      asked.then((reply) => [...(reply.behind ?? []), reply.turn ?? turn]),
       abortSignal,
     );
     const reply = await unlessAborted(asked, abortSignal);
@@ -74,7 +76,7 @@ export class Transport implements DurableChatTransport {
     const start = this.#unfinished;
     if (start === undefined || abortSignal?.aborted === true) return null;
     this.#unfinished = undefined;
-    this.#follow(Promise.resolve(start.turn), abortSignal);
+    this.#follow(Promise.resolve(this.#unfinishedIds), abortSignal);
     return readResponse(this.#http, start, { isReplay: true, signal: abortSignal });
   }
 
@@ -82,13 +84,13 @@ export class Transport implements DurableChatTransport {
     await this.#stop(this.#latest);
   }
 
-  async #stop(named: Promise<string | undefined>): Promise<void> {
-    const turn = await named;
-    if (turn !== undefined) await this.#ask({ stop: turn });
+  async #stop(named: Promise<readonly string[]>): Promise<void> {
+    // The last first, so that none begins because an earlier one has stopped.
+    for (const turn of (await named).toReversed()) await this.#ask({ stop: turn });
   }
 
-  #follow(turn: Promise<string | undefined>, signal: AbortSignal | undefined): void {
-    const named = (this.#latest = turn.catch(() => undefined));
+  #follow(turns: Promise<readonly string[]>, signal: AbortSignal | undefined): void {
+    const named = (this.#latest = turns.catch(() => []));
     // `useChat` has no way to learn of a failure, which stays unhandled.
     const stop = (): void => void this.#stop(named);
     if (this.#stopsOnAbort)
@@ -133,12 +135,15 @@ export class Transport implements DurableChatTransport {
     for (const { entry } of read.entries) addEntry(byId, entry);
     const turns = [...byId.values()];
     const { turn = "", state, waits = 0 } = turns.at(-1) ?? {};
-    const isOpen = state === "running" || state === "waiting";
-    this.#unfinished = isOpen
+    const open = turns.filter((one) => one.state === "running" || one.state === "waiting");
+    this.#unfinishedIds = open.map((one) => one.turn);
+    this.#unfinished = this.#unfinishedIds.includes(turn)
       ? { runId, turn, waits: waits - Number(state === "waiting") }
       : undefined;
-    return (read.messages ??= turns.flatMap(({ question, answer }) =>
-      [question ?? [], answer ?? []].flat(),
+    // A regenerate or an edit that is queued has not replaced its turn yet.
+    const lastIds = new Map(turns.map((one) => [one.question?.id, one.turn]));
+    return (read.messages ??= turns.flatMap(({ turn: id, question, answer }) =>
+      lastIds.get(question?.id) === id ? [question ?? [], answer ?? []].flat() : [],
     ));
   }
 }

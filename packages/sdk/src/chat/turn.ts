@@ -46,6 +46,8 @@ export class Turn {
   #calls: readonly ToolCall[] = [];
   #waits = 0;
   #isYielding = false;
+  #isEnding = false;
+  #queued: Promise<void> | undefined;
   #wake: () => void = () => undefined;
 
   constructor(facts: TurnFacts) {
@@ -59,6 +61,19 @@ export class Turn {
 
   get isStopped(): boolean {
     return this.#steps.signal.aborted;
+  }
+
+  /** The next turn has to wait for it. */
+  get isBusy(): boolean {
+    return !this.isWaiting && !this.#isEnding;
+  }
+
+  /** So that a page which loads meanwhile has its question. */
+  showQueued(): void {
+    this.#queued = this.#steps.show(`queue ${this.id}`, [], {
+      ...this.#metadata("running"),
+      question: this.question,
+    });
   }
 
   stop(): void {
@@ -91,6 +106,7 @@ export class Turn {
   async run(): Promise<void> {
     const { ctx, conversation, id, question } = this.#facts;
     const steps = this.#steps;
+    await this.#queued;
     const { replaces, messages, chunks } = conversation.begin(question);
     const start = {
       type: "start",
@@ -106,6 +122,7 @@ export class Turn {
     if (chunks.length > 0) this.#noteEffects();
     let end: End | undefined;
     for (let round = 1; end === undefined; round += 1) end = await this.#round(`${id}-${round}`);
+    this.#isEnding = true;
     const messageMetadata = this.#metadata(end.state);
     const last: UIMessageChunk[] =
       end.state === "failed"

@@ -66,10 +66,15 @@ export async function sealMembers(request: Uint8Array, sealing: Sealing): Promis
   return replaceMembers(request, members, replace, escapeOpaque);
 }
 
-export function tooLarge(field: string, bytes: number, bytesMax: number): BatonError {
+export function tooLarge(
+  field: string,
+  bytes: number,
+  bytesMax: number,
+  source = "the server's setting is BATON_VALUE_BYTES_MAX",
+): BatonError {
   return new BatonError(
     "payload_too_large",
-    `${field} must be at most ${bytesMax} bytes, got ${bytes}; the server's setting is BATON_VALUE_BYTES_MAX`,
+    `${field} must be at most ${bytesMax} bytes, got ${bytes}; ${source}`,
     { field, bytes, bytesMax },
   );
 }

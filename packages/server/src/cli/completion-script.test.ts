@@ -28,7 +28,7 @@ describe("completionScript", () => {
     const script = `${completionScript("bash", program)}
 COMP_WORDS=(${words.map((word) => `'${word}'`).join(" ")}); COMP_CWORD=${words.length - 1}
 _baton; printf '%s\\n' "\${COMPREPLY[@]}"`;
-    const { stdout, stderr } = spawnSync("bash", ["--norc", "-c", script], { encoding: "utf8" });
+    const { stdout, stderr } = spawnSync("bash", ["--norc"], { input: script, encoding: "utf8" });
     assert.equal(stderr, "");
     return stdout.trim().split("\n");
   }

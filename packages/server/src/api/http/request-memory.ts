@@ -79,7 +79,13 @@ async function receive(
   const length = Number(request.headers["content-length"]);
   const whole = length > bytesMax ? undefined : await readBody(request, body, bytesMax);
   const bytes = whole?.length ?? length;
-  if (bytes > bytesMax && storedMax > 0) throw tooLarge("the body", bytes, valueBytesMax);
+  if (bytes > bytesMax && storedMax > 0)
+    throw tooLarge(
+      "the body",
+      bytes,
+      valueBytesMax,
+      valueBytesMax < limits.valueBytesMax ? "the token's option is messageBytesMax" : undefined,
+    );
   // Fastify refuses what is too long, or not as long as announced.
   if (whole === undefined) return body;
   const isCut = hasPayloads(request) && bytes <= bytesMax && (length || bytes) === bytes;
