@@ -1,6 +1,7 @@
 /** A chat with a scripted model, and its user, for the scenario `chat`: `chat-process.ts <address>`. */
 import assert from "node:assert/strict";
-import { hash, randomUUID } from "node:crypto";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { createClient, createWorker } from "@baton/sdk";
@@ -14,6 +15,15 @@ const USAGE = {
   outputTokens: { total: 1, text: 1, reasoning: 0 },
 };
 
+/** Prose that does not repeat, since the conversation is stored compressed. */
+const PROSE = globSync(join(import.meta.dirname, "../../../docs/*.md"))
+  .toSorted()
+  .map((file) => readFileSync(file, "utf8"))
+  .join("");
+let proseRead = 0;
+const nextText = (length: number): string =>
+  PROSE.slice(proseRead, (proseRead += length)).toWellFormed();
+
 const [address = ""] = process.argv.slice(2);
 const client = createClient({ address });
 let latest = { atMs: 0, messageCount: 0 };
@@ -22,7 +32,7 @@ const model = new MockLanguageModelV4({
   doStream: ({ prompt }) => {
     latest = { atMs: performance.now(), messageCount: prompt.length };
     model.doStreamCalls.length = 0;
-    const words = Array.from({ length: 12 }, () => hash("sha256", randomUUID(), "base64"));
+    const words = Array.from({ length: 12 }, () => nextText(44));
     const stream = convertArrayToReadableStream([
       { type: "text-start", id: "0" } as const,
       ...words.map((delta) => ({ type: "text-delta", id: "0", delta }) as const),
@@ -39,7 +49,7 @@ async function say(key: string, number: number, pauseMs: number): Promise<number
   const startMs = performance.now();
   const { runId, turn } = await client.runs.ask<{ readonly runId: string; readonly turn: string }>(
     { workflow: chat, key, start: {} },
-    { name: "say", payload: `question ${number} ${hash("sha512", randomUUID(), "base64")}` },
+    { name: "say", payload: `question ${number} ${nextText(88)}` },
   );
   for await (const event of client.streams.read<{ readonly type: string }>(
     { runId },
@@ -47,6 +57,7 @@ async function say(key: string, number: number, pauseMs: number): Promise<number
   ))
     if (event.kind === "chunk" && event.value.type === "finish") break;
   assert.equal(latest.messageCount, 2 * number - 1);
+  assert.ok(proseRead < PROSE.length);
   await sleep(pauseMs);
   return latest.atMs - startMs;
 }

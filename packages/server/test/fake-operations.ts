@@ -56,7 +56,7 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
     refusalOf: () => undefined,
     runTokenOpen: async () => ({
       ...{ namespace: "default", runId: JOB_ID, expiresAtMs: Date.now() + 60_000 },
-      ...{ streams: [], messages: [], state: ["t"] },
+      ...{ streams: ["t"], messages: [], state: ["t"] },
     }),
     whoAmI: async () => ({ name: "test", roles: [], permissions: PERMISSIONS }),
     ...given,

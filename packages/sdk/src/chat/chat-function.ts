@@ -21,7 +21,7 @@ export interface ChatSettings {
 
 /** A replay costs at most a generation, and each generation copies the conversation. Running chats depend on both numbers. */
 const GENERATION = { stepsMax: 60, charactersMax: 4 * 1024 * 1024 };
-/** With a message and its turn, it fits the 100 MiB of an input, also when it is escaped. */
+/** With a message and its turn, it fits the 100 MiB of an input, also in base64. */
 const CONVERSATION_CHARACTERS_MAX = 32 * 1024 * 1024;
 /** A run has 10,000 streams. */
 const TURNS_MAX = 9_900;

@@ -1,5 +1,6 @@
 /** The finished turns of a chat, as the model sees them. It is the input of the next generation. */
 import { createHash } from "node:crypto";
+import { deflateSync, inflateSync } from "node:zlib";
 
 import type { ModelMessage, UIMessage, UIMessageChunk } from "ai";
 
@@ -14,7 +15,8 @@ export interface ChatInput<Context = unknown> {
 }
 
 export interface CarriedInput extends ChatInput {
-  readonly carried?: Carried | undefined;
+  /** `Carried` as compressed JSON in base64, since the server copies it into each job. */
+  readonly carried?: string | undefined;
   /** Turns that have got their ids, and have not begun. */
   readonly queued?: readonly QueuedTurn[] | undefined;
 }
@@ -40,7 +42,7 @@ export interface Notes {
   readonly files?: Readonly<Record<string, readonly [type: string, data: string]>> | undefined;
 }
 
-/** Its contents are JSON texts, which the server copies without parsing. */
+/** Its contents are JSON texts, which only a model call has to parse. */
 export interface PastTurn {
   /** Absent: only the model sees it. */
   readonly id?: string | undefined;
@@ -66,13 +68,15 @@ export class Conversation {
   readonly #parsed = new WeakMap<PastTurn, readonly ModelMessage[]>();
 
   constructor({ carried, messages = [] }: CarriedInput) {
-    const { turns, turnCount = 0, ...notes } = carried ?? {};
+    const json = carried === undefined ? "{}" : String(inflateSync(Buffer.from(carried, "base64")));
+    const { turns, turnCount = 0, ...notes }: Partial<Carried> = trusted(JSON.parse(json));
     [this.notes, this.turnCount] = [notes, turnCount];
     this.#turns = [...(turns ?? (messages.length > 0 ? [{ messages: pack(messages) }] : []))];
   }
 
-  get carried(): Carried {
-    return { ...this.notes, turns: this.#turns, turnCount: this.turnCount };
+  get carried(): string {
+    const carried: Carried = { ...this.notes, turns: this.#turns, turnCount: this.turnCount };
+    return deflateSync(JSON.stringify(carried), { level: 1 }).toString("base64");
   }
 
   get messages(): ModelMessage[] {

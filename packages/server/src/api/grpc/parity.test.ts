@@ -169,6 +169,7 @@ const NOT_IN_CLI: Exceptions = {
     "runs.startMany",
     "runs.wait",
   ],
+  "for the backend of a page, which knows its user's key": ["tokens.createForKey"],
   "workers define the tasks that they run": ["tasks.put"],
 };
 
