@@ -3,7 +3,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   createClient,
   createWorker,
-  durable,
   task,
   type Client,
   type StepDefinition,
@@ -11,6 +10,7 @@ import {
   type WorkflowDefinition,
 } from "@baton/sdk";
 
+import { durable } from "../durable.ts";
 import { TUNED } from "../systems/baton.ts";
 import {
   runShape,
