@@ -157,7 +157,11 @@ export class Execution {
     const recorded = program.replay.history.steps.get(step.name);
     const { attempts = 0, failures = 0, state, hasTimedOut = false } = recorded ?? {};
     const attempt: StepAttempt = new StepAttempt(step, code, {
-      ...{ workflow, host, failures, wasInDoubt, hasTimedOut },
+      workflow,
+      host,
+      failures,
+      wasInDoubt,
+      hasTimedOut,
       attempt: state === "running" ? attempts : attempts + 1,
       idempotencyKey: this.#keyOf(step),
       keepResult: (result) => program.keepResult?.(step, result),

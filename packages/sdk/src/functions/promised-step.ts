@@ -19,7 +19,8 @@ export class PromisedStep extends Step {
   constructor(spec: StepSpec, name: string, position: Position, observer?: Observer) {
     super(spec, name, position);
     this.promise = new StepPromise((resolve, reject) => {
-      [this.resolve, this.reject] = [resolve, reject];
+      this.resolve = resolve;
+      this.reject = reject;
     });
     this.promise.observe(this, observer);
   }
@@ -47,7 +48,8 @@ export class StepPromise extends Promise<never> {
   observe(step: PromisedStep, observer: Observer | undefined): void {
     // A step can fail before the function awaits it.
     void super.then(undefined, ignore);
-    [this.#step, this.#observer] = [step, observer];
+    this.#step = step;
+    this.#observer = observer;
   }
 
   // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.

@@ -15,7 +15,7 @@ export class ClosedPast {
   /** The latest turn in which the code has created a recorded step. */
   #closedTurn = 0;
   #closing: string | undefined;
-  /** Of unrecorded steps: the step whose end has made the code create them. */
+  /** Of unrecorded steps after a repair: the step whose end has made the code create them. */
   readonly #places = new WeakMap<Step, string>();
 
   constructor(replay: Replay) {
@@ -26,8 +26,8 @@ export class ClosedPast {
   created(step: Step, place: string): void {
     const { history } = this.#replay;
     const recorded = history.steps.get(step.name);
-    if (recorded === undefined) this.#places.set(step, place);
-    else if (history.isCertain(recorded) && step.turn > this.#closedTurn)
+    if (recorded === undefined && history.resets.size > 0) this.#places.set(step, place);
+    else if (recorded !== undefined && history.isCertain(recorded) && step.turn > this.#closedTurn)
       [this.#closedTurn, this.#closing] = [step.turn, step.name];
   }
 
@@ -36,12 +36,15 @@ export class ClosedPast {
    *
    * @param ending what the code has done in place of waiting @returns why the run must pause
    */
-  departure(ending: Failure | "returned" | undefined, isCodeChanged: boolean): string | undefined {
+  departure(
+    ending: Failure | "returned" | undefined,
+    isCodeChanged: () => boolean,
+  ): string | undefined {
     const { cursor, history, unrecorded } = this.#replay;
     const isBehind = cursor.firstMissed !== undefined;
     const patch = isBehind ? undefined : cursor.ignoredPatch;
     if (patch !== undefined) return explainPatch(patch, cursor.isRemoved(patch));
-    const [oldest] = unrecorded;
+    const oldest = this.#closedTurn > 0 ? unrecorded.values().next().value : undefined;
     const mayIntrude = history.resets.size > 0 || (oldest?.turn ?? Infinity) < this.#closedTurn;
     if (!isBehind && !mayIntrude) return undefined;
     const added = [...unrecorded].filter(
@@ -52,7 +55,7 @@ export class ClosedPast {
     const closing = history.steps.get(this.#closing ?? "");
     if (early !== undefined && closing !== undefined) return explain([closing], [early], "passed");
     for (const step of added) {
-      const replaced = isAction(step.spec.kind) && this.#displacedBy(step, isCodeChanged);
+      const replaced = isAction(step.spec.kind) && this.#displacedBy(step, isCodeChanged());
       if (replaced) return explain([replaced], [step], undefined);
     }
     return undefined;

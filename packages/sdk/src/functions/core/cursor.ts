@@ -12,6 +12,7 @@ export interface Changes {
 export type Marker = readonly [name: string, value: unknown];
 
 export const PATCH = "(patch) ";
+const NO_MARKERS: readonly Marker[] = [];
 
 export class Cursor {
   readonly #history: History;
@@ -57,6 +58,7 @@ export class Cursor {
 
   /** A patch whose recorded answer is not the path that code without it takes: the old one, or the new one if it is `removed`. */
   get ignoredPatch(): string | undefined {
+    if (this.#unasked.size === 0) return undefined;
     for (const name of this.#unasked) {
       const patch = this.#history.steps.get(name);
       if (patch && this.#history.isCertain(patch) && this.marker(name) !== this.isRemoved(name))
@@ -131,7 +133,7 @@ export class Cursor {
 
   /** Markers that must be committed before any further step starts. */
   takeMarkers(): readonly Marker[] {
-    return this.#unsent.splice(0);
+    return this.#unsent.length === 0 ? NO_MARKERS : this.#unsent.splice(0);
   }
 
   #formerName(given: string): string | undefined {

@@ -89,20 +89,26 @@ export class History {
 }
 
 function merged(record: StepRecord, before: RecordedStep | undefined): RecordedStep {
-  const { target, after, isUndoable, compensates, isAdded, isKeyless } = before ?? record;
+  const failures = (before?.failures ?? 0) + (record.error === undefined ? 0 : 1);
+  const hasTimedOut = before?.hasTimedOut === true || record.error?.code === "timed_out";
+  const isInDoubt = foldDoubt(record, before);
+  // Most steps have one record, and V8 copies an object fastest if nothing follows the spread.
+  if (before === undefined)
+    return Object.assign(
+      { ...record },
+      { firstNumber: record.number, losses: 0, failures, hasTimedOut, isInDoubt },
+    );
+  const { target, after, isUndoable, compensates, isAdded, isKeyless, firstNumber } = before;
   const isAnswer = record.state === "running" || record.waitsFor !== undefined;
   return {
     ...record,
-    ...{ target, after, isUndoable, compensates, isAdded, isKeyless },
-    isUndoneByKey: record.isUndoneByKey ?? before?.isUndoneByKey,
-    isIdempotent: record.isIdempotent ?? before?.isIdempotent,
-    dueMs: before?.dueMs ?? record.dueMs,
-    waitsFor: record.waitsFor ?? before?.waitsFor,
-    losses: (before?.losses ?? 0) + Number(isAnswer && before?.state === "running"),
-    hasTimedOut: before?.hasTimedOut === true || record.error?.code === "timed_out",
-    firstNumber: before?.firstNumber ?? record.number,
-    attempts: Math.max(record.attempts, before?.attempts ?? 0),
-    isInDoubt: foldDoubt(record, before),
-    failures: (before?.failures ?? 0) + (record.error === undefined ? 0 : 1),
+    ...{ target, after, isUndoable, compensates, isAdded, isKeyless, firstNumber },
+    ...{ failures, hasTimedOut, isInDoubt },
+    isUndoneByKey: record.isUndoneByKey ?? before.isUndoneByKey,
+    isIdempotent: record.isIdempotent ?? before.isIdempotent,
+    dueMs: before.dueMs ?? record.dueMs,
+    waitsFor: record.waitsFor ?? before.waitsFor,
+    losses: before.losses + Number(isAnswer && before.state === "running"),
+    attempts: Math.max(record.attempts, before.attempts),
   };
 }

@@ -78,10 +78,8 @@ export class Lifecycle<Own extends Step> {
   /** Whether the run only cleans up. */
   get isEnding(): boolean {
     const { steps } = this.replay.history;
-    return (
-      this.#circumstances.undo !== undefined ||
-      [STOP, UNWIND, FAILURE].some((one) => steps.has(one))
-    );
+    const isUndoing = this.#circumstances.undo !== undefined;
+    return isUndoing || steps.has(STOP) || steps.has(UNWIND) || steps.has(FAILURE);
   }
 
   /** Whether the code awaits something that is no step, and nothing else. */
@@ -155,7 +153,8 @@ export class Lifecycle<Own extends Step> {
     if (this.#undoing !== undefined) return this.#undoing.next();
     if (!this.#hasStarted) return ((this.#hasStarted = true), { kind: "start" });
     if (this.#refused.length > 0) return this.#refuse();
-    const [{ upcoming }, missed] = [replay, replay.cursor.firstMissed];
+    const { upcoming } = replay;
+    const missed = replay.cursor.firstMissed;
     // Waits that a function has left behind are not delivered.
     const isOver = missed === undefined && this.#hasSucceeded();
     if (!isOver && upcoming && upcoming.number < (missed?.firstNumber ?? Infinity))
@@ -167,7 +166,7 @@ export class Lifecycle<Own extends Step> {
     if (undo !== undefined) return this.#close({ kind: "stopped" }, { isKept: false, undo });
     const ending =
       this.#ending?.kind === "threw" ? this.#ending.failure : this.#ending && "returned";
-    this.departure = this.#past.departure(this.#fault ?? ending, isCodeChanged());
+    this.departure = this.#past.departure(this.#fault ?? ending, isCodeChanged);
     return this.departure === undefined ? this.#conclude() : undefined;
   }
 
@@ -237,7 +236,8 @@ export class Lifecycle<Own extends Step> {
       !step.cancellation
     )
       return NOTHING;
-    [replay.after, this.delivered] = [recorded.number, recorded];
+    replay.after = recorded.number;
+    this.delivered = recorded;
     replay.turn += 1;
     this.#signals.delivered(step);
     if (step === undefined) {
@@ -271,7 +271,8 @@ export class Lifecycle<Own extends Step> {
 
   #conclude(): Command<Own> | undefined {
     const { cursor, history, open } = this.replay;
-    const [ending, hasFailed] = [this.#ending, history.steps.has(FAILURE)];
+    const ending = this.#ending;
+    const hasFailed = history.steps.has(FAILURE);
     if (ending !== undefined && ending.kind !== "threw")
       this.#fault ??= this.#unseen.values().next().value;
     const failure = this.#fault ?? (ending?.kind === "threw" ? ending.failure : undefined);

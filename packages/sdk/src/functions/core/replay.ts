@@ -9,7 +9,7 @@ import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { Cursor, type Changes } from "./cursor.ts";
 import { HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
 import type { History, RecordedStep } from "./history.ts";
-import type { Step } from "./step.ts";
+import type { Step, StepSpec } from "./step.ts";
 
 export const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
 
@@ -93,9 +93,8 @@ export class Replay<Own extends Step = Step> {
   protected match(step: Own, recorded: RecordedStep | undefined): void {
     if (recorded === undefined) return void [this.unrecorded.add(step), this.changed.add(step)];
     this.unrecorded.delete(step);
-    const [was, is] = [recorded, step.spec].map(({ kind, target = "" }) =>
-      kind === "failure" ? kind : `${kind} ${target}`.trim(),
-    );
+    const was = natureOf(recorded);
+    const is = natureOf(step.spec);
     if (was !== is)
       return this.reject(
         `Step ${step.name} is recorded as "${was}", but the code makes it "${is}".`,
@@ -130,4 +129,8 @@ export class Replay<Own extends Step = Step> {
       else this.cursor.expect(name);
     }
   }
+}
+
+function natureOf({ kind, target = "" }: Pick<StepSpec, "kind" | "target">): string {
+  return kind === "failure" || target === "" ? kind : `${kind} ${target}`;
 }

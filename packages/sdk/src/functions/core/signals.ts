@@ -80,7 +80,8 @@ export class Signals {
   delivered(step: Step | undefined): void {
     this.#latest = undefined;
     if (step === undefined) return;
-    const [race, awaitedTurn] = [this.#losing.get(step), this.#awaitedTurns.get(step)];
+    const race = this.#losing.get(step);
+    const awaitedTurn = this.#awaitedTurns.get(step);
     if (race !== undefined) return this.#giveBack(step, race);
     if (awaitedTurn === undefined || step.cancellation !== undefined) return;
     this.#unread.delete(step);

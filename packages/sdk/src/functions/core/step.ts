@@ -101,7 +101,10 @@ export class Step implements Position {
   state: StepState = "ready";
 
   constructor(spec: StepSpec, name: string, { after, turn }: Position) {
-    [this.spec, this.name, this.after, this.turn] = [spec, name, after, turn];
+    this.spec = spec;
+    this.name = name;
+    this.after = after;
+    this.turn = turn;
   }
 
   move(event: StepEvent): void {
@@ -112,8 +115,20 @@ export class Step implements Position {
     const { name, after, spec } = this;
     const { kind, target = "", compensates = "", undo, dueMs, arrival, isIdempotent } = spec;
     const record: StepRecord = {
-      ...{ number: 0, atMs: 0, round: 0, state: "", attempts: 0, durationMs: 0 },
-      ...{ name, after, kind, target, compensates, dueMs, arrival, isIdempotent },
+      number: 0,
+      atMs: 0,
+      round: 0,
+      state: "",
+      attempts: 0,
+      durationMs: 0,
+      name,
+      after,
+      kind,
+      target,
+      compensates,
+      dueMs,
+      arrival,
+      isIdempotent,
       losers: spec.losers ?? [],
       isCleanUp: this.isCleanUp || undefined,
       isUndoable: undo !== undefined,
