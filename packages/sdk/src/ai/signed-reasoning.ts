@@ -1,4 +1,5 @@
 /** Providers sign reasoning together with the instructions, tools and messages before it, and refuse it after any change. */
+import { trusted } from "../base/trusted.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { statusOf } from "./model-error.ts";
 import type { ModelRequest } from "./model-interface.ts";
@@ -47,9 +48,9 @@ export async function withSignedReasoning<Answer>(
 
 function withDropBlock(request: ModelRequest): ModelRequest {
   const { anthropic, ...others } = request.providerOptions ?? {};
-  const given = anthropic?.["thinking"];
+  const given: object = trusted(anthropic?.["thinking"] ?? {});
   const thinking = {
-    ...(typeof given === "object" && given),
+    ...given,
     blockBinding: { prefixMismatchBehavior: "drop_block" },
   };
   return { ...request, providerOptions: { ...others, anthropic: { ...anthropic, thinking } } };

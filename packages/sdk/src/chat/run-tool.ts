@@ -119,10 +119,7 @@ export function checkTool(step: StepContext, call: Call): Promise<ToolResult> {
   });
 }
 
-function approvalStatusOf(
-  { toolApproval, tools, toolsContext = {} }: ChatAgent,
-  call: Call,
-): unknown {
+function approvalStatusOf({ toolApproval, tools, toolsContext }: ChatAgent, call: Call): unknown {
   const { toolCallId, toolName } = call.plan;
   const [input, shared] = [
     fromTagged(call.plan.input),
@@ -130,7 +127,7 @@ function approvalStatusOf(
   ];
   const toolCall = { type: "tool-call", toolCallId, toolName, input };
   if (typeof toolApproval === "function")
-    return toolApproval(trusted({ ...shared, toolCall, tools, toolsContext }));
+    return toolApproval(trusted({ ...shared, toolCall, tools, toolsContext: toolsContext ?? {} }));
   const rule = memberAt(toolApproval, toolName);
   const options = { ...shared, toolCallId, toolContext: memberAt(toolsContext, toolName) };
   return typeof rule === "function" ? Reflect.apply(rule, undefined, [input, options]) : rule;
