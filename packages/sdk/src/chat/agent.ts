@@ -1,13 +1,20 @@
 /** What the user of `durableChat` gives. Only the code of steps reads it, so it can change at any time. */
 import type {
   Experimental_DownloadFunction,
+  InferToolInput,
+  Instructions,
   LanguageModel,
   LanguageModelCallOptions,
-  streamText,
+  PrepareStepFunction,
+  ProviderMetadata,
+  StopCondition,
+  TelemetryOptions,
+  Tool,
+  ToolApprovalConfiguration,
+  ToolCallRepairFunction,
+  ToolChoice,
   ToolSet,
   UIMessage,
-  InferToolInput,
-  Tool,
 } from "ai";
 
 import { refuse } from "../base/errors.ts";
@@ -18,24 +25,6 @@ import type {
   FunctionStepOptions,
   StepContext,
 } from "../functions/workflow-context.ts";
-
-type LibraryOptions<Tools extends ToolSet> = Partial<
-  Pick<
-    Parameters<typeof streamText<Tools>>[0],
-    | "instructions"
-    | "toolChoice"
-    | "activeTools"
-    | "toolApproval"
-    | "toolsContext"
-    | "repairToolCall"
-    | "prepareStep"
-    | "stopWhen"
-    | "providerOptions"
-    | "headers"
-    | "telemetry"
-    | "timeout"
-  >
->;
 
 export interface ChatToolOptions extends Omit<
   FunctionStepOptions<unknown>,
@@ -50,21 +39,38 @@ export interface ChatToolOptions extends Omit<
 }
 
 /** The settings without a comment are those of `streamText`. */
-export type ChatAgent<Tools extends ToolSet = ToolSet> = LanguageModelCallOptions &
-  LibraryOptions<NoInfer<Tools>> & {
-    readonly model?: LanguageModel | undefined;
-    readonly tools?: Tools | undefined;
-    /** By tool: the options of its steps, or a function of its input that returns them. */
-    readonly steps?: {
-      readonly [Name in keyof NoInfer<Tools>]?:
-        | ChatToolOptions
-        | ((input: InferToolInput<Extract<Tools[Name], Tool>>) => ChatToolOptions);
-    };
-    /** In place of `experimental_download`. Each link is downloaded once. */
-    readonly download?: Experimental_DownloadFunction | undefined;
-    /** Whether the page gets the model's reasoning. @default true */
-    readonly sendReasoning?: boolean | undefined;
-  };
+export interface ChatAgent<Tools extends ToolSet = ToolSet> extends LanguageModelCallOptions {
+  readonly model?: LanguageModel;
+  readonly instructions?: Instructions;
+  readonly tools?: Tools;
+  readonly toolChoice?: ToolChoice<NoInfer<Tools>>;
+  readonly activeTools?: readonly (keyof NoInfer<Tools>)[];
+  readonly toolApproval?: ToolApprovalConfiguration<NoInfer<Tools>, Fields>;
+  readonly toolsContext?: Fields;
+  readonly repairToolCall?: ToolCallRepairFunction<NoInfer<Tools>>;
+  readonly prepareStep?: PrepareStepFunction<NoInfer<Tools>>;
+  readonly stopWhen?: StopCondition<NoInfer<Tools>> | readonly StopCondition<NoInfer<Tools>>[];
+  readonly providerOptions?: ProviderMetadata;
+  readonly headers?: Readonly<Record<string, string | undefined>>;
+  readonly telemetry?: TelemetryOptions;
+  readonly timeout?: number | ChatTimeouts;
+  /** By tool: the options of its steps, or a function of its input that returns them. */
+  readonly steps?: ChatSteps<NoInfer<Tools>>;
+  /** In place of `experimental_download`. Each link is downloaded once. */
+  readonly download?: Experimental_DownloadFunction | undefined;
+  /** Whether the page gets the model's reasoning. @default true */
+  readonly sendReasoning?: boolean | undefined;
+}
+
+type Fields = Record<string, unknown>;
+type ChatTimeouts = Partial<
+  Readonly<Record<"firstChunkMs" | "chunkMs" | "stepMs" | "totalMs", number>>
+>;
+type ChatSteps<Tools extends ToolSet> = {
+  readonly [Name in keyof Tools]?:
+    | ChatToolOptions
+    | ((input: InferToolInput<Extract<Tools[Name], Tool>>) => ChatToolOptions);
+};
 
 export interface ChatFacts<Context = unknown> {
   readonly runId: string;
@@ -75,10 +81,10 @@ export interface ChatFacts<Context = unknown> {
   readonly question: UIMessage;
 }
 
-export type PreparedAgent = ChatAgent & {
+export interface PreparedAgent extends ChatAgent {
   /** Called when the step has ended. */
   readonly close?: (() => unknown) | undefined;
-};
+}
 
 export type Prepare<Context = unknown> = (
   facts: ChatFacts<Context>,
