@@ -134,7 +134,10 @@ class Declarations {
     const flags =
       NodeBuilderFlags.NoTruncation |
       (outer.within.length === 0 ? NodeBuilderFlags.InTypeAlias : 0);
-    return this.#checker.typeToString(type, undefined, flags);
+    // The compiler names some types of libraries by the path of their file, which differs in each clone.
+    return this.#checker
+      .typeToString(type, undefined, flags)
+      .replaceAll(/import\("[^"]*"\)\./g, "");
   }
 
   /** @returns how many it has recorded */
