@@ -778,6 +778,12 @@ create table baton.origin (
 );
 alter table baton.origin replica identity full;
 
+create table baton.overdue_attempt (
+  job_id uuid not null,
+  attempt integer not null,
+  constraint overdue_attempt_pkey PRIMARY KEY (job_id)
+);
+
 create table baton.pause (
   namespace_id integer not null,
   kind text not null,
@@ -1386,6 +1392,7 @@ create table baton.worker (
   is_polling boolean default false not null,
   caller text,
   credential_id text,
+  sources jsonb,
   constraint worker_pkey PRIMARY KEY (id),
   constraint worker_instance_key UNIQUE (namespace_id, instance)
 );

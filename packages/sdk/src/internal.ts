@@ -69,5 +69,5 @@ export {
 } from "./values/open.ts";
 export { seal, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
-export { TRANSFER_MS_MAX } from "./base/limits.ts";
+export { OVERDUE_MS_MAX, TRANSFER_MS_MAX } from "./base/limits.ts";
 export { entryFiles } from "./workflows/code-version.ts";

@@ -101,3 +101,6 @@ export const TRANSFER_MS_MAX = 300_000;
 export const DRAIN_TIMEOUT_MS = 5_000;
 /** How long to wait for the server to close its side after the worker has closed its own. */
 export const CLOSE_TIMEOUT_MS = 2_000;
+
+/** How long code that was told to stop keeps its permits. It may never end, and its limit must not stay full for good. */
+export const OVERDUE_MS_MAX = 3_600_000;

@@ -16,7 +16,8 @@ import { permitRelease } from "./core/step-permits.ts";
 import { isReceive, type Step } from "./core/step.ts";
 import type { FunctionEnd } from "./core/undoing.ts";
 import { keyOf, type Program, type ProgramOptions } from "./program.ts";
-import { LIMITED_GRACE_MS, StepAttempt } from "./step-attempt.ts";
+import { OVERDUE_MS_MAX } from "../base/limits.ts";
+import { StepAttempt } from "./step-attempt.ts";
 
 /** A step that runs this long is recorded as running, for the timeline. */
 const NOTE_MS = 1_000;
@@ -92,7 +93,7 @@ export class Execution {
     } catch (error) {
       for (const attempt of this.#attempts.values()) attempt.abort(error);
       // Permits end with this job.
-      while ([...this.#attempts.keys()].some(isLimited) && (await waiter.wait(LIMITED_GRACE_MS)));
+      while ([...this.#attempts.keys()].some(isLimited) && (await waiter.wait(OVERDUE_MS_MAX)));
       throw error;
     } finally {
       signal.removeEventListener("abort", abort);

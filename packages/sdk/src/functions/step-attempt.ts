@@ -1,5 +1,6 @@
 /** One attempt of a step whose code runs in the worker. */
 import { refuse } from "../base/errors.ts";
+import { OVERDUE_MS_MAX } from "../base/limits.ts";
 import { startTimer } from "../base/timeout.ts";
 import { startStepSpan, type StepSpan } from "../base/tracing.ts";
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
@@ -34,9 +35,6 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
   readonly onEnd: (record: NewStepRecord | undefined) => void;
 }
-
-/** How long aborted code keeps its permits while it stops: the default grace period of jobs. */
-export const LIMITED_GRACE_MS = 10_000;
 
 export class StepAttempt {
   readonly startedAt = performance.now();
@@ -175,7 +173,7 @@ export class StepAttempt {
     this.#timeout = { kind: "retry", error: wireError("timed_out", message) };
     if (this.#code.limits === undefined) this.#end(this.#timeout, true);
     else
-      this.#cancelTimer = startTimer(LIMITED_GRACE_MS, () => this.#end(this.#timeout, true), false);
+      this.#cancelTimer = startTimer(OVERDUE_MS_MAX, () => this.#end(this.#timeout, true), false);
     this.abort(new TimedOut("timed_out", message));
   }
 

@@ -64,6 +64,8 @@ export class Attempt {
   transfers: Transfers | undefined;
   /** Its handler has returned, and the result is being stored. */
   isSealing = false;
+  /** Its handler has outlived the grace period, and keeps its permits. */
+  isOverdue = false;
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 

@@ -2,6 +2,7 @@
 import {
   OUTCOME_BYTES_WAITING_MAX,
   OUTCOMES_WAITING_MAX,
+  OVERDUE_MS_MAX,
   RESULT_BYTES_MAX_DEFAULT,
 } from "../base/limits.ts";
 import { Redactor } from "../base/redactor.ts";
@@ -163,12 +164,12 @@ export class Attempts {
 
   /** What the server asks to stop. */
   stop(stops: readonly StopAttempt[]): void {
-    for (const { jobId, attempt: number, reason, graceMs, message } of stops) {
-      const attempt = this.#byJob.get(jobId);
-      if (attempt === undefined || attempt.job.attempt !== number) continue;
-      const stopReason = toStopReason(reason);
-      if (stopReason === undefined) this.#abandon(attempt, message);
-      else this.#stop(attempt, stopReason, graceMs, message);
+    for (const order of stops) {
+      const attempt = this.#byJob.get(order.jobId);
+      if (attempt === undefined || attempt.job.attempt !== order.attempt) continue;
+      const stopReason = toStopReason(order.reason);
+      if (stopReason === undefined) this.#abandon(attempt, order.message);
+      else this.#stop(attempt, stopReason, order);
     }
     this.pump();
   }
@@ -378,7 +379,8 @@ export class Attempts {
     }
   }
 
-  #stop(attempt: Attempt, reason: StopReason, graceMs: number, message: string): void {
+  #stop(attempt: Attempt, reason: StopReason, order: StopAttempt): void {
+    const { graceMs, message } = order;
     if (attempt.phase === "ready") {
       this.slots.release(attempt);
       this.#report(attempt, endingOfStop(reason, message));
@@ -387,9 +389,31 @@ export class Attempts {
         this.#giveUp(attempt, `${message} The handler did not end within ${graceMs} ms.`);
         this.pump();
       };
-      attempt.cancelGrace = this.afterGrace(graceMs, giveUp, [attempt]);
+      // The process of an isolated handler is killed.
+      const keepsPermits = (): boolean =>
+        order.holdsPermits === true && attempt.onEnd === undefined;
+      attempt.cancelGrace = this.afterGrace(
+        graceMs,
+        () => (keepsPermits() ? this.#keepOverdue(attempt, giveUp) : giveUp()),
+        [attempt],
+      );
       attempt.stop(reason, message);
+    } else if (attempt.isOverdue && attempt.phase === "running") {
+      // Only a new connection repeats a stop.
+      this.#options.sink.progress(attempt, undefined);
     }
+  }
+
+  /** Its end would pass its permits on, and the next job would run beside its handler. */
+  #keepOverdue(attempt: Attempt, giveUp: () => void): void {
+    const { jobId, attempt: number, task } = attempt.job;
+    this.#options.settings.logger.warn(
+      "an attempt did not stop in time; it keeps its permits while its handler runs, for up to an hour",
+      { jobId, attempt: number, task },
+    );
+    attempt.isOverdue = true;
+    attempt.cancelGrace = this.afterGrace(OVERDUE_MS_MAX, giveUp, [attempt]);
+    this.#options.sink.progress(attempt, undefined);
   }
 
   /** Ends a running attempt in its handler's place and frees its slot. */

@@ -29,6 +29,7 @@ export class ProgressBuffer {
       attempt: attempt.job.attempt,
       value,
       isTransferring: attempt.transfers?.reported,
+      isOverdue: attempt.isOverdue || undefined,
     }));
     this.#values = new Map();
     this.#takenAt = now;

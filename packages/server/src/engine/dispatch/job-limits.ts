@@ -2,7 +2,14 @@
 import { AppError } from "../../base/errors.ts";
 import { JOB_LIMIT_MAX, JOB_LIMITS_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { checkTaskLimits, LimitedJobs, type StoredLimit } from "../domain/job-limit.ts";
+import {
+  checkTaskLimits,
+  LimitedJobs,
+  limitIdOf,
+  type Permits,
+  type StoredLimit,
+} from "../domain/job-limit.ts";
+import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit } from "../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import { limitList, taskLimitPut } from "../store/limits/job-limit.ts";
@@ -98,6 +105,14 @@ export class JobLimits {
   /** Whether a namespace has any. */
   has(namespaceId: number): boolean {
     return this.#limits.has(namespaceId);
+  }
+
+  /** Whether any is of a concurrency limit. A rate or a quota keeps no handlers apart. */
+  areCounted(namespaceId: number, permits: Permits = {}): boolean {
+    const ids = Object.keys(permits).map(limitIdOf);
+    return (this.#limits.get(namespaceId) ?? []).some(
+      ({ id, name, count }) => ids.includes(id) && count !== undefined && name !== RUNNING_QUOTA,
+    );
   }
 
   /** The limits of jobs of a queue and a task. */

@@ -99,6 +99,8 @@ export interface LimitFacts {
   readonly inUse: number;
   /** When more jobs can start. Absent: when others end. */
   readonly opensAt: Date | null;
+  /** A holder that was told to stop, and still runs. */
+  readonly overdue?: { readonly jobId: string; readonly worker: string } | null;
   /** Of its key. */
   readonly pause?: Pause | undefined;
 }
@@ -146,7 +148,8 @@ function timeHold({ attempt, runAt, createdAt, error }: HeldJob): Hold {
   return { kind: "retry_delayed", message: `Attempt ${attempt + 1} starts ${at}.${why}` };
 }
 
-export function limitHold({ limit, key, count, inUse, opensAt, pause }: LimitFacts): Hold {
+export function limitHold(facts: LimitFacts): Hold {
+  const { limit, key, count, inUse, opensAt, pause, overdue } = facts;
   if (pause !== undefined) return pauseHold(pause);
   if (limit === RUNNING_QUOTA) {
     return {
@@ -165,11 +168,14 @@ export function limitHold({ limit, key, count, inUse, opensAt, pause }: LimitFac
     };
   }
   const command = `baton limits set ${limit} <count>`;
+  const outlook = overdue
+    ? `Job ${overdue.jobId} was cancelled or has timed out, but keeps its permit while its handler runs on the worker "${overdue.worker}". Stopping that worker ends it.`
+    : "The job starts when others end.";
   return {
     kind: "limit_reached",
     message:
       `The limit "${limit}" is reached${ofKey}: ${inUse} of ${count} in use. ` +
-      `The job starts when others end. To raise the limit: ${command}`,
+      `${outlook} To raise the limit: ${command}`,
     command,
   };
 }

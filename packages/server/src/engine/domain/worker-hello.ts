@@ -12,6 +12,7 @@ import {
 import { show, checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
 import { checkDefinition } from "./check-spec.ts";
 import { checkCodeVersion } from "./workers/code-versions.ts";
+import { SOURCE_CHARACTERS_MAX } from "./workers/namesakes.ts";
 import type { AttemptRef } from "./job.ts";
 import type { TaskDefinition } from "./views/task-view.ts";
 
@@ -42,6 +43,8 @@ export interface WorkerHello {
   readonly labels: Readonly<Record<string, string>>;
   /** Of its functions, by workflow. */
   readonly codeVersions?: Readonly<Record<string, string>> | undefined;
+  /** Where the code of each task is defined. */
+  readonly sources?: Readonly<Record<string, string>> | undefined;
   readonly host: string;
   readonly pid: number;
   readonly sdk: string;
@@ -88,6 +91,7 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
     hello.queues.map((queue) => checkName("queue", queue)).find(Boolean) ??
     hello.held.map(checkHeld).find(Boolean) ??
     checkCodeVersions(Object.entries(hello.codeVersions ?? {})) ??
+    checkSources(Object.entries(hello.sources ?? {})) ??
     checkDistinct(
       "tasks",
       hello.tasks.map((task) => task.name),
@@ -106,6 +110,12 @@ function checkCodeVersions(versions: readonly [string, string][]): SpecProblem |
       .map(([name, version]) => checkWorkName(field, name) ?? checkCodeVersion(field, version))
       .find(Boolean)
   );
+}
+
+function checkSources(sources: readonly [string, string][]): SpecProblem | undefined {
+  const bad = sources.flat().find((text) => text.length > SOURCE_CHARACTERS_MAX || !isPlain(text));
+  if (bad === undefined) return checkRange("sources", sources.length, 0, WORKER_TASKS_MAX);
+  return fault("sources", `must be at most ${SOURCE_CHARACTERS_MAX} plain characters`, bad);
 }
 
 function checkHeld({ jobId, attempt, runningMs = 0 }: PresentedAttempt): SpecProblem | undefined {

@@ -12,7 +12,9 @@ import {
 } from "../domain/findings.ts";
 import type { DiagnosisView, LoopView } from "../domain/views/health-view.ts";
 import { codeVersionsMissing } from "../store/code-version.ts";
+import { sharedNameFindings } from "../domain/workers/namesakes.ts";
 import { laneUnserved } from "../store/hold.ts";
+import { sharedNames } from "../store/namesake.ts";
 import { jobsPolledBeforeRestore } from "../store/lineage.ts";
 import { lostValueList } from "../store/lost-value.ts";
 import { setAsideCounts, setAsideList } from "../store/set-aside.ts";
@@ -51,6 +53,7 @@ export const HEALTH = {
           ...restoreFindings(await jobsPolledBeforeRestore(reads, TASKS_MAX)),
           ...lostValueFindings(await lostValueList(reads, TASKS_MAX)),
           ...workerFindings(await laneUnserved(reads, TASKS_MAX)),
+          ...sharedNameFindings(await sharedNames(reads, TASKS_MAX)),
           ...codeVersionFindings(await codeVersionsMissing(reads, TASKS_MAX)),
         ];
         return {

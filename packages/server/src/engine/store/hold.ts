@@ -11,6 +11,7 @@ import { slotsTaken, type LaneName } from "./lane.ts";
 import { isSuspect } from "./jobs/suspect.ts";
 import { isWorkerPaused } from "./pause.ts";
 import { keepersOf } from "./limits/kept-place.ts";
+import { overdueHolderOf } from "./limits/overdue-attempt.ts";
 
 /** Facts about jobs of one task in one queue. */
 export interface LaneFactsRow extends LaneName {
@@ -200,7 +201,7 @@ export async function limitFacts(
     sql`
     select job.id, job_limit.name as limit, substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key,
            job_limit.count, limit_key.in_use + (select count(*)::integer from ${keepersOf(sql`limit_key.key`)}) as "inUse",
-           limit_key.opens_at as "opensAt", row_to_json(pause) as pause
+           limit_key.opens_at as "opensAt", row_to_json(pause) as pause, ${overdueHolderOf(sql`limit_key.key`)} as overdue
       from baton.job
      cross join lateral json_object_keys(job.permits) as taken(key)
       join baton.limit_key on limit_key.key = taken.key and (limit_key.key = job.waits_for or limit_key.is_held)

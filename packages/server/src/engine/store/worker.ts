@@ -15,7 +15,7 @@ import { isWorkerPaused } from "./pause.ts";
 type HelloField = "instance" | "connection" | "name" | "host" | "pid" | "sdk" | "slots" | "labels";
 
 /** A worker as it introduces itself. */
-export interface NewWorker extends Pick<WorkerHello, HelloField> {
+export interface NewWorker extends Pick<WorkerHello, HelloField | "sources"> {
   readonly namespaceId: number;
   readonly serverId: number;
   readonly tasks: readonly string[];
@@ -64,15 +64,16 @@ export async function workerAttach(
   const [key] = await db.query<WorkerKey>(
     sql`
     insert into baton.worker (namespace_id, instance, connection, server_id, name, host, pid, sdk, slots, tasks, queues,
-                              labels, lease_ms, is_polling, caller, credential_id)
+                              labels, lease_ms, is_polling, caller, credential_id, sources)
     values (${worker.namespaceId}, ${worker.instance}, ${worker.connection}, ${worker.serverId}, ${worker.name}, ${worker.host}, ${worker.pid},
             ${worker.sdk}, ${worker.slots}, ${worker.tasks}, ${worker.queues}, ${JSON.stringify(worker.labels)},
-            ${worker.leaseMs}, ${worker.outlivesServer === true}, ${worker.caller?.name ?? null}, ${worker.caller?.credentialId ?? null})
+            ${worker.leaseMs}, ${worker.outlivesServer === true}, ${worker.caller?.name ?? null}, ${worker.caller?.credentialId ?? null},
+            ${worker.sources === undefined ? null : JSON.stringify(worker.sources)})
     on conflict (namespace_id, instance) do update
        set server_id = excluded.server_id, name = excluded.name, host = excluded.host, pid = excluded.pid,
            sdk = excluded.sdk, slots = excluded.slots, tasks = excluded.tasks, queues = excluded.queues,
            labels = excluded.labels, lease_ms = excluded.lease_ms, is_draining = false,
-           caller = excluded.caller, credential_id = excluded.credential_id,
+           caller = excluded.caller, credential_id = excluded.credential_id, sources = excluded.sources,
            connection = coalesce(nullif(excluded.connection, 0), worker.connection + 1),
            connected_at = baton.clock(), detached_at = null, gone_at = null
      where not ${isOfOther(worker)}

@@ -109,6 +109,7 @@ export interface Hello {
   codeVersions: { [key: string]: string };
   /** The worker follows the `rules` of a function's history. */
   knowsRules?: boolean | undefined;
+  sources?: TaskSources | undefined;
 }
 
 export interface Hello_LabelsEntry {
@@ -117,6 +118,16 @@ export interface Hello_LabelsEntry {
 }
 
 export interface Hello_CodeVersionsEntry {
+  key: string;
+  value: string;
+}
+
+export interface TaskSources {
+  /** Where the code of each task is defined, such as `shop.tasks:charge`. At most 256 characters. */
+  byTask: { [key: string]: string };
+}
+
+export interface TaskSources_ByTaskEntry {
   key: string;
   value: string;
 }
@@ -179,6 +190,20 @@ export interface Welcome {
     | undefined;
   /** The default of the cluster, if Hello.lease_ms was 0. The worker must ask for it in every later Hello. Absent: 7,000. */
   defaultLeaseMs?: number | undefined;
+  namesakes?: Namesakes | undefined;
+}
+
+export interface Namesakes {
+  /** Tasks of Hello.sources that another connected worker defines elsewhere. At most 100. */
+  namesakes: Namesake[];
+}
+
+export interface Namesake {
+  task: string;
+  source: string;
+  /** The name of one worker with that source, and its queues. */
+  worker: string;
+  queues: string[];
 }
 
 export interface LeasedJobs {
@@ -285,7 +310,11 @@ export interface ProgressReport {
    * The attempt moves values or its last chunks. Its timeouts wait for up to 5 minutes, and start anew when this becomes false. After either
    * value, the server leaves the end of a grace period to the worker for 5 minutes. Repeat true on a new connection.
    */
-  isTransferring?: boolean | undefined;
+  isTransferring?:
+    | boolean
+    | undefined;
+  /** After a stop with `holds_permits`: the handler has outlived its grace period. The server leaves the end to the worker for an hour. */
+  isOverdue?: boolean | undefined;
 }
 
 export interface LogBatch {
@@ -329,6 +358,8 @@ export interface StopAttempt {
   /** Then the attempt is over whatever the handler does. */
   graceMs: number;
   message: string;
+  /** The job counts for a concurrency limit, so its attempt should last as long as its handler runs. */
+  holdsPermits?: boolean | undefined;
 }
 
 /** The server closes the stream; the worker keeps its jobs and reconnects. */
@@ -941,6 +972,7 @@ function createBaseHello(): Hello {
     automaticPrefetch: undefined,
     codeVersions: {},
     knowsRules: undefined,
+    sources: undefined,
   };
 }
 
@@ -993,6 +1025,9 @@ export const Hello: MessageFns<Hello> = {
     });
     if (message.knowsRules !== undefined) {
       writer.uint32(128).bool(message.knowsRules);
+    }
+    if (message.sources !== undefined) {
+      TaskSources.encode(message.sources, writer.uint32(138).fork()).join();
     }
     return writer;
   },
@@ -1144,6 +1179,14 @@ export const Hello: MessageFns<Hello> = {
             message.knowsRules = reader.bool();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.sources = TaskSources.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1195,6 +1238,9 @@ export const Hello: MessageFns<Hello> = {
       {},
     );
     message.knowsRules = object.knowsRules ?? undefined;
+    message.sources = (object.sources !== undefined && object.sources !== null)
+      ? TaskSources.fromPartial(object.sources)
+      : undefined;
     return message;
   },
 };
@@ -1327,6 +1373,139 @@ export const Hello_CodeVersionsEntry: MessageFns<Hello_CodeVersionsEntry> = {
   },
   fromPartial<I extends Exact<DeepPartial<Hello_CodeVersionsEntry>, I>>(object: I): Hello_CodeVersionsEntry {
     const message = createBaseHello_CodeVersionsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseTaskSources(): TaskSources {
+  return { byTask: {} };
+}
+
+export const TaskSources: MessageFns<TaskSources> = {
+  encode(message: TaskSources, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    globalThis.Object.entries(message.byTask ?? {}).forEach(([key, value]: [string, string]) => {
+      TaskSources_ByTaskEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TaskSources {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTaskSources();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = TaskSources_ByTaskEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.byTask[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<TaskSources>, I>>(base?: I): TaskSources {
+    return TaskSources.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TaskSources>, I>>(object: I): TaskSources {
+    const message = createBaseTaskSources();
+    message.byTask = (globalThis.Object.entries(object.byTask ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseTaskSources_ByTaskEntry(): TaskSources_ByTaskEntry {
+  return { key: "", value: "" };
+}
+
+export const TaskSources_ByTaskEntry: MessageFns<TaskSources_ByTaskEntry> = {
+  encode(message: TaskSources_ByTaskEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TaskSources_ByTaskEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTaskSources_ByTaskEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<TaskSources_ByTaskEntry>, I>>(base?: I): TaskSources_ByTaskEntry {
+    return TaskSources_ByTaskEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TaskSources_ByTaskEntry>, I>>(object: I): TaskSources_ByTaskEntry {
+    const message = createBaseTaskSources_ByTaskEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
     return message;
@@ -1641,6 +1820,7 @@ function createBaseWelcome(): Welcome {
     features: undefined,
     valueBytesMax: undefined,
     defaultLeaseMs: undefined,
+    namesakes: undefined,
   };
 }
 
@@ -1675,6 +1855,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.defaultLeaseMs !== undefined) {
       writer.uint32(104).int32(message.defaultLeaseMs);
+    }
+    if (message.namesakes !== undefined) {
+      Namesakes.encode(message.namesakes, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -1772,6 +1955,14 @@ export const Welcome: MessageFns<Welcome> = {
             message.defaultLeaseMs = reader.int32();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.namesakes = Namesakes.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1799,6 +1990,155 @@ export const Welcome: MessageFns<Welcome> = {
     message.features = object.features ?? undefined;
     message.valueBytesMax = object.valueBytesMax ?? undefined;
     message.defaultLeaseMs = object.defaultLeaseMs ?? undefined;
+    message.namesakes = (object.namesakes !== undefined && object.namesakes !== null)
+      ? Namesakes.fromPartial(object.namesakes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNamesakes(): Namesakes {
+  return { namesakes: [] };
+}
+
+export const Namesakes: MessageFns<Namesakes> = {
+  encode(message: Namesakes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.namesakes ?? []) {
+      Namesake.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Namesakes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNamesakes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.namesakes.push(Namesake.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Namesakes>, I>>(base?: I): Namesakes {
+    return Namesakes.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Namesakes>, I>>(object: I): Namesakes {
+    const message = createBaseNamesakes();
+    message.namesakes = object.namesakes?.map((e) => Namesake.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseNamesake(): Namesake {
+  return { task: "", source: "", worker: "", queues: [] };
+}
+
+export const Namesake: MessageFns<Namesake> = {
+  encode(message: Namesake, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.task !== "") {
+      writer.uint32(10).string(message.task);
+    }
+    if (message.source !== "") {
+      writer.uint32(18).string(message.source);
+    }
+    if (message.worker !== "") {
+      writer.uint32(26).string(message.worker);
+    }
+    for (const v of message.queues ?? []) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Namesake {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNamesake();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.task = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.queues.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Namesake>, I>>(base?: I): Namesake {
+    return Namesake.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Namesake>, I>>(object: I): Namesake {
+    const message = createBaseNamesake();
+    message.task = object.task ?? "";
+    message.source = object.source ?? "";
+    message.worker = object.worker ?? "";
+    message.queues = object.queues?.map((e) => e) || [];
     return message;
   },
 };
@@ -2625,7 +2965,7 @@ export const ProgressReports: MessageFns<ProgressReports> = {
 };
 
 function createBaseProgressReport(): ProgressReport {
-  return { jobId: "", attempt: 0, value: undefined, isTransferring: undefined };
+  return { jobId: "", attempt: 0, value: undefined, isTransferring: undefined, isOverdue: undefined };
 }
 
 export const ProgressReport: MessageFns<ProgressReport> = {
@@ -2641,6 +2981,9 @@ export const ProgressReport: MessageFns<ProgressReport> = {
     }
     if (message.isTransferring !== undefined) {
       writer.uint32(32).bool(message.isTransferring);
+    }
+    if (message.isOverdue !== undefined) {
+      writer.uint32(40).bool(message.isOverdue);
     }
     return writer;
   },
@@ -2690,6 +3033,14 @@ export const ProgressReport: MessageFns<ProgressReport> = {
             message.isTransferring = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isOverdue = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2711,6 +3062,7 @@ export const ProgressReport: MessageFns<ProgressReport> = {
     message.attempt = object.attempt ?? 0;
     message.value = object.value ?? undefined;
     message.isTransferring = object.isTransferring ?? undefined;
+    message.isOverdue = object.isOverdue ?? undefined;
     return message;
   },
 };
@@ -3106,7 +3458,7 @@ export const StopAttempts: MessageFns<StopAttempts> = {
 };
 
 function createBaseStopAttempt(): StopAttempt {
-  return { jobId: "", attempt: 0, reason: "", graceMs: 0, message: "" };
+  return { jobId: "", attempt: 0, reason: "", graceMs: 0, message: "", holdsPermits: undefined };
 }
 
 export const StopAttempt: MessageFns<StopAttempt> = {
@@ -3125,6 +3477,9 @@ export const StopAttempt: MessageFns<StopAttempt> = {
     }
     if (message.message !== "") {
       writer.uint32(42).string(message.message);
+    }
+    if (message.holdsPermits !== undefined) {
+      writer.uint32(48).bool(message.holdsPermits);
     }
     return writer;
   },
@@ -3182,6 +3537,14 @@ export const StopAttempt: MessageFns<StopAttempt> = {
             message.message = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.holdsPermits = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3204,6 +3567,7 @@ export const StopAttempt: MessageFns<StopAttempt> = {
     message.reason = object.reason ?? "";
     message.graceMs = object.graceMs ?? 0;
     message.message = object.message ?? "";
+    message.holdsPermits = object.holdsPermits ?? undefined;
     return message;
   },
 };

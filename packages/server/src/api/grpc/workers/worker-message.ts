@@ -53,6 +53,7 @@ export function helloFromMessage(hello: Hello): WorkerHello {
     prefetch: hello.prefetch,
     labels: hello.labels,
     codeVersions: hello.codeVersions,
+    ...(hello.sources && { sources: hello.sources.byTask }),
     host: hello.host,
     pid: hello.pid,
     sdk: hello.sdk,
@@ -115,8 +116,12 @@ export function outcomeFromMessage(
 
 /** Progress that is no JSON, or too large, counts as a heartbeat. */
 export function progressFromMessage(message: ProgressMessage): SentProgress {
-  const { isTransferring } = message;
-  const ref = { ...refOf(message), ...(isTransferring !== undefined && { isTransferring }) };
+  const { isTransferring, isOverdue } = message;
+  const ref = {
+    ...refOf(message),
+    ...(isTransferring !== undefined && { isTransferring }),
+    ...(isOverdue === true && { isOverdue }),
+  };
   if (message.value === undefined) return { ...ref, value: undefined };
   const value = parseJsonText(message.value, { bytesMax: PROGRESS_BYTES_MAX });
   return { ...ref, value: value.kind === "ok" ? value.text : undefined };

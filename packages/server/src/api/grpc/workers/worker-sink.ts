@@ -13,6 +13,7 @@ import { partsOf } from "../../../base/parts.ts";
 import type {
   JobDelivery,
   StopReason,
+  StoppedAttempt,
   WorkerSink,
 } from "../../../engine/dispatch/workers/worker-session.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
@@ -111,10 +112,16 @@ export class WorkerStreamSink implements WorkerSink {
     }
   }
 
-  stop(refs: readonly AttemptRef[], reason: StopReason, graceMs: number, message: string): void {
-    const attempts = refs.map(({ jobId, attempt }) => ({
+  stop(
+    refs: readonly StoppedAttempt[],
+    reason: StopReason,
+    graceMs: number,
+    message: string,
+  ): void {
+    const attempts = refs.map(({ jobId, attempt, holdsPermits }) => ({
       jobId,
       attempt,
+      holdsPermits,
       reason,
       graceMs: Math.min(graceMs, this.#graceMsMax),
       message,

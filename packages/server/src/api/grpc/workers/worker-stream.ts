@@ -76,7 +76,7 @@ async function serve(
   connection = await operations.workerConnect(
     { ...helloFromMessage(hello), ...(!sink.isPlain && { knowsValues: true }) },
     sink,
-    ({ stale, ...rhythm }) =>
+    ({ stale, namesakes, ...rhythm }) =>
       sink.send(
         {
           $case: "welcome",
@@ -84,6 +84,7 @@ async function serve(
             server: options.serverName,
             ...rhythm,
             stale: [...stale],
+            namesakes: namesakes && { namesakes: [...namesakes] },
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
             features: "streams messages step-limits code-versions durable",

@@ -1,5 +1,5 @@
 /** Tells workers to stop attempts whose time is up or that were cancelled, and ends those that do not. */
-import { TRANSFER_MS_MAX } from "@baton/sdk/internal";
+import { OVERDUE_MS_MAX, TRANSFER_MS_MAX } from "@baton/sdk/internal";
 
 import {
   ATTEMPT_TIMEOUT_MS_DEFAULT,
@@ -138,7 +138,8 @@ export class Stops {
       this.#options.lanes.task(held.lane.namespaceId, held.lane.task)?.cancelGraceMs ??
       CANCEL_GRACE_MS_DEFAULT;
     held.stop = { reason, endsAtMs: this.#options.now() + graceMs + STOP_SLACK_MS };
-    session.sink.stop([held], reason, graceMs, message);
+    const holdsPermits = this.#options.lanes.limits.areCounted(held.lane.namespaceId, held.permits);
+    session.sink.stop([holdsPermits ? { ...held, holdsPermits } : held], reason, graceMs, message);
     this.#wakeAt(held.stop.endsAtMs);
   }
 
@@ -148,7 +149,10 @@ export class Stops {
   }
 
   #dueAtMs(held: HeldAttempt): number {
-    if (held.stop !== undefined) return held.stop.endsAtMs + (held.transfer ? TRANSFER_MS_MAX : 0);
+    if (held.stop !== undefined) {
+      const overdueMs = held.isOverdue === true ? OVERDUE_MS_MAX : 0;
+      return held.stop.endsAtMs + overdueMs + (held.transfer ? TRANSFER_MS_MAX : 0);
+    }
     if (held.isCancelRequested) return Number.NEGATIVE_INFINITY;
     const task = this.#options.lanes.task(held.lane.namespaceId, held.lane.task);
     return Math.min(

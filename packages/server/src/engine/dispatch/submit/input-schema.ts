@@ -91,7 +91,11 @@ function compile(text: string): InputSchema {
     validateAll(value);
     return takeFaults(validateAll).filter((fault) => !needsSecret(fault));
   };
+  // The Python SDK marks values that only its worker can check, such as those of subclasses.
+  const marker = "x-workerChecks" in schema ? schema["x-workerChecks"] : undefined;
+  const exemption = typeof marker === "string" ? `${JSON.stringify(marker)}:` : undefined;
   const judge = (input: string, isJob = false): Verdict => {
+    if (exemption !== undefined && input.includes(exemption)) return FITS;
     const fault = mainFault(faultsOf(JSON.parse(input), isJob));
     if (fault === undefined) return FITS;
     const field = faultPath(fault, "input");

@@ -9,6 +9,7 @@ import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../domain/job.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
+import { overdueAttemptPut } from "../../store/limits/overdue-attempt.ts";
 import { secretInputs } from "../../store/secret.ts";
 import { valuesOwn } from "../../store/value-owner.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
@@ -36,6 +37,7 @@ export interface ConnectionParts {
 export interface SentProgress extends AttemptRef {
   readonly value: string | undefined;
   readonly isTransferring?: boolean | undefined;
+  readonly isOverdue?: boolean | undefined;
 }
 
 const VALUE_CODES: ReadonlySet<string> = new Set(["value_not_found", "payload_too_large"]);
@@ -88,7 +90,8 @@ export class WorkerConnection {
     this.#heard();
     const kept: ProgressReport[] = [];
     const foreign: AttemptRef[] = [];
-    for (const { jobId, attempt, value, isTransferring } of this.#parts.secrets.progress(reports)) {
+    for (const report of this.#parts.secrets.progress(reports)) {
+      const { jobId, attempt, value, isTransferring, isOverdue } = report;
       const held = this.#parts.session.find(jobId, attempt);
       if (held === undefined) {
         foreign.push({ jobId, attempt });
@@ -96,10 +99,19 @@ export class WorkerConnection {
       }
       held.heardAtMs = this.#parts.now();
       if (isTransferring !== undefined) this.#parts.onTransfer(held, isTransferring);
+      if (isOverdue === true) this.#noteOverdue(held);
       if (value !== undefined) kept.push({ jobId, attempt, value });
     }
     this.#disown(foreign);
     this.#parts.reports.progress(kept);
+  }
+
+  #noteOverdue(held: HeldAttempt): void {
+    if (held.isOverdue === true) return;
+    held.isOverdue = true;
+    const { db } = this.#parts;
+    // Only explanations read the row.
+    void withRetry(db, () => overdueAttemptPut(db, held)).catch(() => undefined);
   }
 
   /** Chunks are heartbeats of their handler. @returns what redacts their JSON; undefined unless this worker holds the attempt */

@@ -13,6 +13,7 @@ import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heart
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
 import { surplusWorkers } from "../../domain/workers/surplus-workers.ts";
+import { NAMESAKES_MAX, type Namesake } from "../../domain/workers/namesakes.ts";
 import { withCodeVersions } from "../../domain/workers/code-versions.ts";
 import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
 import {
@@ -22,6 +23,7 @@ import {
   type WorkerHello,
 } from "../../domain/worker-hello.ts";
 import { nameCounts, taskPut } from "../../store/lane.ts";
+import { namesakesOf } from "../../store/namesake.ts";
 import { secretInputs } from "../../store/secret.ts";
 import { serverLoads } from "../../store/server.ts";
 import {
@@ -82,6 +84,8 @@ export interface WorkerWelcome {
   readonly stale: readonly AttemptRef[];
   /** Of the database's lineage, once it was restored: attempt numbers can repeat in another one. */
   readonly epoch?: number;
+  /** Absent for a worker that names no sources. */
+  readonly namesakes?: readonly Namesake[];
 }
 
 export class WorkerDoor {
@@ -222,6 +226,8 @@ export class WorkerDoor {
         hello.connection === 0
           ? hello.held.map((ref) => ({ ...ref, isTimedFromLease: true }))
           : hello.held;
+      const namesakes =
+        hello.sources && (await withRetry(db, () => namesakesOf(db, key.id, NAMESAKES_MAX)));
       await workers.join(session, tasks, queues, held, (stale) =>
         onWelcome({
           leaseMs: remainingLeaseMs(leaseMs, this.#options.lease),
@@ -229,6 +235,7 @@ export class WorkerDoor {
           heartbeatIntervalMs: heartbeatIntervalMs(leaseMs),
           idleHeartbeatIntervalMs: idleHeartbeatIntervalMs(leaseMs),
           stale,
+          ...(namesakes && { namesakes }),
           ...(this.#options.epoch && { epoch: this.#options.epoch }),
         }),
       );

@@ -57,6 +57,10 @@ export interface JobDelivery extends Assignment {
   readonly secrets?: readonly GivenSecret[] | undefined;
 }
 
+export interface StoppedAttempt extends AttemptRef {
+  readonly holdsPermits?: true;
+}
+
 /** What goes down to a worker. */
 export interface WorkerSink {
   /** Whether the worker has not read what it was given, so that more would pile up here. */
@@ -64,7 +68,7 @@ export interface WorkerSink {
   /** Whether the stream has ended: nothing reaches the worker any more. */
   readonly isOver: boolean;
   jobs(jobs: readonly JobDelivery[]): void;
-  stop(refs: readonly AttemptRef[], reason: StopReason, graceMs: number, message: string): void;
+  stop(refs: readonly StoppedAttempt[], reason: StopReason, graceMs: number, message: string): void;
   /** Tells the worker to finish what it runs, and to end. Absent: it cannot be told. */
   drain?(): void;
   /** Ends the stream; the worker keeps its jobs and reconnects. */
@@ -94,6 +98,8 @@ export interface HeldAttempt {
   isCancelRequested: boolean;
   /** Told to stop, and when the server ends the attempt itself. */
   stop: { readonly reason: StopReason; readonly endsAtMs: number } | undefined;
+  /** Its handler has outlived the grace period, and keeps its permits. */
+  isOverdue?: boolean;
   logLineCount: number;
   /** It was on its way when the worker had said that it drains: a worker that closes its stream has not seen it. */
   readonly isAfterDrain: boolean;
