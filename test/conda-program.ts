@@ -12,6 +12,7 @@ const PACKAGES = {
   "kube-apiserver": "kubernetes-server",
   "kube-controller-manager": "kubernetes-server",
   kubectl: "kubernetes-client",
+  "python3.14": "python=3.14",
   weed: "seaweedfs",
 } as const;
 
@@ -51,5 +52,5 @@ function isInstalled(program: CondaProgram): boolean {
 }
 
 function prefix(program: CondaProgram): string {
-  return path.join(CACHE, PACKAGES[program]);
+  return path.join(CACHE, PACKAGES[program].replace("=", "-"));
 }

@@ -9,9 +9,11 @@ import { existsSync, globSync, mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import path from "node:path";
 
+import { condaProgram, lacksCondaPrograms } from "./conda-program.ts";
+
 export interface PythonWanted {
-  /** Of the installed versions that the SDK supports. @default "newest" */
-  readonly version?: "newest" | "oldest";
+  /** Of the installed versions that the SDK supports. "last" is installed if it is missing. @default "newest" */
+  readonly version?: "newest" | "oldest" | "last";
   /** Pinned requirements, in place of the development packages. The SDK's dependencies are added. */
   readonly packages?: readonly string[];
 }
@@ -52,7 +54,7 @@ export function lacksPython(): string | false {
 export function pythonEnvironment({ version = "newest", packages }: PythonWanted = {}): string {
   const given = process.env["BATON_TEST_PYTHON"];
   if (given && packages === undefined) return given;
-  const python = given || findPython(version);
+  const python = given || (version === "last" ? lastPython() : findPython(version));
   assert.ok(python !== undefined, `This ${lacksPython()}`);
   const wanted = packages ? [...pinnedDependencies(), ...packages] : pins();
   const shared = path.join(CACHE, nameOf(python, ...wanted));
@@ -83,6 +85,20 @@ export function findPython(version: "newest" | "oldest"): string | undefined {
     }
   }
   return undefined;
+}
+
+/** @returns why the last version that the SDK supports cannot be tested */
+export function lacksLastPython(): string | false {
+  return hasLastPython() ? false : lacksCondaPrograms("python3.14");
+}
+
+function lastPython(): string | undefined {
+  return hasLastPython() ? findPython("newest") : condaProgram("python3.14");
+}
+
+function hasLastPython(): boolean {
+  const probe = ["-c", "import sys; sys.exit(sys.version_info < (3, 14))"];
+  return spawnSync(findPython("newest") ?? "python3", probe).status === 0;
 }
 
 function pins(): readonly string[] {

@@ -4,15 +4,17 @@ import path from "node:path";
 import { describe, it } from "node:test";
 
 import { runTool } from "../../scripts/gates/run-tool.ts";
-import { lacksPython, pythonEnvironment } from "../python-environment.ts";
+import { lacksLastPython, lacksPython, pythonEnvironment } from "../python-environment.ts";
 
 const ROOT = path.join(import.meta.dirname, "../..");
 /** One Python is enough for the tests that spend their time starting Node. */
-const SELECTED = { newest: "", oldest: "not (test_fixture or either_relay or typescript)" };
+const SELECTED = { last: "", oldest: "not (test_fixture or either_relay or typescript)" };
 
 describe("pytest", { skip: lacksPython(), concurrency: true }, () => {
-  for (const version of ["newest", "oldest"] as const) {
-    it(`passes on the ${version} Python`, async (t) => {
+  for (const version of ["last", "oldest"] as const) {
+    const skip = version === "last" && lacksLastPython();
+
+    it(`passes on the ${version} Python`, { skip }, async (t) => {
       const python = pythonEnvironment({ version });
       const flags = ["-rap", "--tb=short", "-p", "no:cacheprovider", "-k", SELECTED[version]];
 

@@ -59,6 +59,7 @@ if TYPE_CHECKING:
     from .gen.options import JobOptions as JobOptions
     from .gen.options import RetryPolicy as RetryPolicy
     from .gen.options import RunOptions as RunOptions
+    from .middleware import PendingJob as PendingJob
     from .secret_text import secret as secret
     from .tasks import Call as Call
     from .tasks import Limit as Limit
@@ -88,6 +89,7 @@ else:
         "functions.step_future": "StepFuture",
         "functions.workflow": "RunCall Workflow",
         "gen.options": "JobOptions RetryPolicy RunOptions",
+        "middleware": "PendingJob",
         "secret_text": "secret",
         "tasks": "Call Limit Task task",
         "worker.chunks": "StreamWriter",

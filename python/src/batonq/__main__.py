@@ -1,7 +1,6 @@
 """`batonq worker` and `batonq workflows check`. Administration is in the `baton` command."""
 
 import argparse
-import logging
 import os
 import sys
 from importlib import import_module
@@ -9,6 +8,7 @@ from types import ModuleType
 from typing import Any
 
 from . import __version__
+from .discovery import members_of
 from .errors import BatonError, refuse
 
 
@@ -24,17 +24,25 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--lease", type=_duration, help="how long jobs are kept without contact, such as 30s")
     add("--drain-timeout", type=_duration, help="longest graceful shutdown; default: none")
     add("--jobs-per-process", type=int, help="then an isolated process is replaced; default: 1000")
+    add("--megabytes-per-process", type=int, help="an isolated process that is larger is replaced")
+    add("--around", action="append", metavar="PATH", help="middleware, such as shop.jobs.timed")
+    add("--around-step", metavar="PATH", help="middleware around each attempt of a step")
+    add("--metrics-port", type=int, help="serves /metrics, /health and /ready; default: none")
+    add("--metrics-host", help="default: BATON_METRICS_HOST, 127.0.0.1")
+    add("--source", help="the name of this program, which owns its schedules; default: worker")
+    add("--source-version", help="older ones do not change its schedules")
+    add(
+        "--prune-schedules",
+        action="store_const",
+        const=True,
+        help="delete the schedules of the source that the code no longer has",
+    )
 
 
 def _add_server_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--address", help="host:port of the server's gRPC; default: BATON_ADDRESS, localhost:9000")
     add("--namespace", help="default: BATON_NAMESPACE, default")
-
-
-def log_by_default() -> None:
-    """Does nothing if the application has configured the root logger."""
-    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
 
 
 def main() -> None:
@@ -65,9 +73,11 @@ def _add_command(commands: Any, name: str, command: Any) -> argparse.ArgumentPar
 
 def _work(modules: list[ModuleType], options: dict[str, Any]) -> None:
     """Runs the tasks and durable functions of these modules."""
+    from .worker.job_log import log_by_default
     from .worker.worker import Worker
 
     log_by_default()
+    options["version"] = options.pop("source_version")
     Worker(modules, **options).run()
 
 
@@ -76,7 +86,7 @@ def _check(modules: list[ModuleType], options: dict[str, Any]) -> None:
     from .check import check_runs
     from .functions.workflow import Workflow
 
-    members = (one for module in modules for one in vars(module).values())
+    members = (one for module in modules for one in members_of(module))
     functions = {one.name: one for one in members if type(one) is Workflow}
     if not functions:
         refuse("the modules have no @durable function at their top level")

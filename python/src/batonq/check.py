@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
+from contextlib import AsyncExitStack
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
@@ -39,18 +40,23 @@ def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> li
         endpoint = read_endpoint(options)
         options["url"] = options.get("url") or default_url(options.get("address"))
         options.pop("address", None)
-        async with (
-            AsyncClient(**options) as client,
-            open_channel(grpc.aio, endpoint, endpoint.addresses[0]) as channel,
-        ):
-            call = channel.unary_unary("/baton.v1.RunService/ListRecords")
+        routes = endpoint.routes()
+        async with AsyncClient(**options) as client, AsyncExitStack() as stack:
+            channels = {
+                route: await stack.enter_async_context(open_channel(grpc.aio, endpoint, route))
+                for route in routes.all()
+            }
 
             async def list_records(request: wire.ListStepRecordsRequest) -> bytes:
-                try:
-                    data, metadata = request.SerializeToString(), endpoint.metadata()
-                    return bytes(await call(data, metadata=metadata, timeout=_CALL_TIMEOUT_S))
-                except grpc.RpcError as error:
-                    raise error_of_rpc(error) from None
+                data, metadata = request.SerializeToString(), endpoint.metadata()
+                for _ in range(len(routes)):
+                    call = channels[routes.current].unary_unary("/baton.v1.RunService/ListRecords")
+                    try:
+                        return bytes(await call(data, metadata=metadata, timeout=_CALL_TIMEOUT_S))
+                    except grpc.RpcError as cause:
+                        error = error_of_rpc(cause)
+                    routes.leave(routes.current)
+                raise error
 
             await client._api.require_payloads()
             return [

@@ -3,11 +3,12 @@
 import os
 import re
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from typing_extensions import TypedDict
 
 from .errors import refuse, shown
+from .network import Routes, read_proxy
 from .values import VALUES_HEADER
 
 _ADDRESS = r"(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}"
@@ -34,6 +35,8 @@ class CallerOptions(TypedDict, total=False):
     """Of your identity provider, instead of a key. A function gives the current one."""
     tls: bool | TlsOptions | None
     """Default: `BATON_TLS`, `BATON_CA_FILE`, `BATON_CERT_FILE` and `BATON_KEY_FILE`."""
+    proxy: str | Literal[False] | None
+    """Default: `BATON_PROXY`, or that of the environment if a server cannot be reached without."""
 
 
 class EndpointOptions(CallerOptions, total=False):
@@ -46,6 +49,12 @@ class Endpoint(NamedTuple):
     namespace: str
     credential: str | Callable[[], str] | None
     tls: dict[str, str] | None
+    proxy: str | bool | None = None
+
+    def routes(self) -> Routes[tuple[str, str | None]]:
+        """Each is an address and a proxy."""
+        hosts = [address.rpartition(":")[0] for address in self.addresses]
+        return Routes(hosts, self.proxy, lambda it: (self.addresses[it.server], it.proxy))
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
         credential = self.credential() if callable(self.credential) else self.credential
@@ -61,7 +70,8 @@ def read_endpoint(options: EndpointOptions) -> Endpoint:
         # It is not quoted, because a URL may have a password.
         refuse("address must be host:port of the server's gRPC, such as localhost:9000")
     tls = read_tls_files(options.get("tls"))
-    return Endpoint(addresses, read_namespace(options), read_credential(options), tls)
+    proxy = read_proxy(options.get("proxy"))
+    return Endpoint(addresses, read_namespace(options), read_credential(options), tls, proxy)
 
 
 def read_namespace(options: CallerOptions) -> str:

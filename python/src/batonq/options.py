@@ -39,6 +39,18 @@ def read_options(table: Any, given: Mapping[str, Any], path: str = "") -> dict[s
     }
 
 
+def read_part(table: Any, given: Mapping[str, Any]) -> dict[str, Any]:
+    """`read_options` of those that this table has."""
+    return read_options(table, {name: given.get(name) for name in table.__annotations__})
+
+
+def with_wants(options: Mapping[str, Any]) -> dict[str, Any]:
+    """From the options of REST to those of gRPC."""
+    fields = dict(options)
+    wants = {name: fields.pop(name) for name in ("requires", "prefers", "slots") if name in fields}
+    return {**fields, "wants": wants} if wants else fields
+
+
 @cache
 def _rows(table: Any) -> dict[str, tuple[str, Any, list[int]]]:
     rows = {}

@@ -19,6 +19,15 @@ def baton(_baton_server: "Callable[[], TemporaryServer]") -> "Iterator[Baton]":
         yield own
 
 
+@pytest.fixture
+def baton_eager() -> Iterator[None]:
+    """`task.enqueue()` runs its task in place, without a server."""
+    from .testing import eager
+
+    with eager():
+        yield
+
+
 @pytest.fixture(scope="session")
 def _baton_server() -> "Iterator[Callable[[], TemporaryServer]]":
     from .testing import TemporaryServer

@@ -9,6 +9,7 @@ import grpc
 
 from .endpoint import Endpoint
 from .errors import BatonError, refuse
+from .network import USER_AGENT, system_authorities
 
 _OPTIONS: dict[str, object] = {
     "grpc.max_receive_message_length": 65 * 1024 * 1024,
@@ -16,13 +17,15 @@ _OPTIONS: dict[str, object] = {
     # A new channel must not inherit the dead connection or the backoff of the last one.
     "grpc.use_local_subchannel_pool": 1,
     "grpc.enable_retries": 0,
+    "grpc.primary_user_agent": USER_AGENT,
     "grpc.max_reconnect_backoff_ms": 1_000,
 }
 
 
-def open_channel(flavour: ModuleType, endpoint: Endpoint, address: str) -> Any:
+def open_channel(flavour: ModuleType, endpoint: Endpoint, route: tuple[str, str | None]) -> Any:
     """`flavour` is `grpc` or `grpc.aio`. Certificates are read now, so renewed ones are used."""
-    tls, options = endpoint.tls, list(_OPTIONS.items())
+    (address, proxy), tls, options = route, endpoint.tls, list(_OPTIONS.items())
+    options.append(("grpc.http_proxy", proxy) if proxy else ("grpc.enable_http_proxy", 0))
     if tls is None:
         return flavour.insecure_channel(address, options)
     try:
@@ -30,6 +33,7 @@ def open_channel(flavour: ModuleType, endpoint: Endpoint, address: str) -> Any:
         files = [Path(path).read_bytes() if path else None for path in paths]
     except OSError as error:
         refuse(f"cannot read a TLS file: {error}")
+    files[0] = files[0] or system_authorities()
     if tls.get("server_name"):
         options.append(("grpc.ssl_target_name_override", tls["server_name"]))
     return flavour.secure_channel(address, grpc.ssl_channel_credentials(*files), options)

@@ -9,7 +9,7 @@ from typing_extensions import TypedDict
 from .duration import Duration
 from .errors import refuse
 from .gen.options import ScheduleJobOptions
-from .options import read_options
+from .options import read_options, read_part
 
 
 class ClockChange(TypedDict, total=False):
@@ -53,12 +53,8 @@ class ScheduleOptions(ScheduleRule, SchedulePolicy, ScheduleJobOptions, total=Fa
 
 def read_schedule(task: str, options: Mapping[str, Any]) -> dict[str, Any]:
     """A schedule as REST takes it, without its name. For a workflow, `task` is `workflow:NAME`."""
-
-    def part(table: Any) -> dict[str, Any]:
-        return read_options(table, {name: options.get(name) for name in table.__annotations__})
-
     whole = read_options(ScheduleOptions, options)
-    rule = part(ScheduleRule)
+    rule = read_part(ScheduleRule, options)
     if len(rule.keys() & {"cron", "everyMs", "at"}) != 1:
         refuse("a schedule needs exactly one of cron, every and at")
     if "everyMs" in rule:
@@ -67,8 +63,12 @@ def read_schedule(task: str, options: Mapping[str, Any]) -> dict[str, Any]:
     return {
         **({"description": whole["description"]} if "description" in whole else {}),
         "rule": rule,
-        "policy": part(SchedulePolicy),
-        "job": {"task": task, "input": whole.get("input"), **part(ScheduleJobOptions)},
+        "policy": read_part(SchedulePolicy, options),
+        "job": {
+            "task": task,
+            "input": whole.get("input"),
+            **read_part(ScheduleJobOptions, options),
+        },
     }
 
 

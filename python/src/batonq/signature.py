@@ -6,7 +6,9 @@ positional-only, is the whole input.
 
 import inspect
 import json
-from collections.abc import Callable, Mapping, Sequence
+import sys
+from collections.abc import Callable, Container, Mapping, Sequence
+from contextlib import suppress
 from functools import cached_property
 from inspect import Parameter
 from types import GenericAlias, SimpleNamespace
@@ -16,8 +18,8 @@ from typing_extensions import NotRequired, TypedDict
 
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
-from .secret_text import with_references
-from .shape import CONFIG, Shape, check_fields, shape_of
+from .typed.records import MARK
+from .typed.shape import CONFIG, Shape, shape_of
 
 
 class Signature:
@@ -29,24 +31,49 @@ class Signature:
         self._skip = skip
         self._name = getattr(function, "__name__", "the function")
 
-    def input_of(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-        """The JSON value of a call, checked as its worker will check it."""
-        try:
-            given = self._signature.bind(*args, **kwargs).arguments
-        except TypeError as error:
-            raise BatonError("invalid_input", f"{self._name}(): {error}") from None
+    def input_of(
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], *, may_omit: bool = False
+    ) -> Any:
+        """The JSON value of a call, checked as its worker will check it.
+
+        `may_omit`: the server reads no field of it, as for the key of a limit.
+        """
+        given = self._bind(args, kwargs)
         for name in given.keys() & self._untyped:
             try:
                 json.dumps(given[name])
             except (TypeError, ValueError, RecursionError) as error:
-                raise not_json(f"input.{name}", f"{error}; annotate the parameter") from None
+                advice = self._unreadable.get(name, "annotate the parameter")
+                raise not_json(f"input.{name}", f"{error}; {advice}") from None
         if self._whole and not given:
             return None
         rest = given.pop(self._rest.name, None) if self._rest else None
-        value = _checked(self._input, given[self._whole.name] if self._whole else given)
-        if rest and (taken := rest.keys() & self._named):
+        sent = given[self._whole.name] if self._whole else given
+        value = json.loads(self._input.encode("input", sent, may_omit=may_omit))
+        if not rest:
+            return value
+        if taken := rest.keys() & self._named:
             refuse(f"{self._name}(): the keyword {min(taken)} is also the name of a parameter")
-        return {**value, **_checked(self._rest_shape, rest)} if rest else value
+        more = json.loads(self._rest_shape.encode("input", rest))
+        types = [*value.get(MARK, {}).get("types", ()), *more.get(MARK, {}).get("types", ())]
+        return {**value, **more, **({MARK: {"types": types}} if types else {})}
+
+    def json_of(self, input: Any) -> Any:
+        """The JSON value of a whole input that may have models in it."""
+        try:
+            json.dumps(input)
+        except (TypeError, ValueError, RecursionError):
+            return json.loads(self._input.encode("input", input))
+        return input
+
+    def _bind(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+        """A decorator may supply the parameters whose types have no JSON form, or are unknown."""
+        for signature in self._callable_as:
+            try:
+                return signature.bind(*args, **kwargs).arguments
+            except TypeError as error:
+                message = f"{self._name}(): {error}"
+        raise BatonError("invalid_input", message)
 
     def arguments_of(self, text: bytes) -> tuple[list[Any], dict[str, Any]]:
         """Raises `invalid_input`."""
@@ -59,11 +86,13 @@ class Signature:
             if is_absent and self._whole.default is not Parameter.empty:
                 return self._whole.default
             return self._input.load("input", text or b"null")
-        kwargs = self._input.load("input", b"{}" if is_absent else text)
-        if self._rest:
-            rest = {name: value for name, value in kwargs.items() if name not in self._named}
-            kwargs.update(self._rest_shape.load("input", to_json("input", rest)))
-        return kwargs
+        if is_absent or not self._rest:
+            return self._input.load("input", b"{}" if is_absent else text)
+        given = json.loads(text)
+        if not isinstance(given, dict):
+            return self._input.load("input", text)
+        named, rest = (_part(given, self._named, is_in=is_in) for is_in in (True, False))
+        return {**self._input.load("input", named), **self._rest_shape.load("input", rest)}
 
     def unvalidated(self, text: bytes) -> Any:
         """Like `value_of`, as plain JSON."""
@@ -92,6 +121,10 @@ class Signature:
         kwargs = value
         args: list[Any] = []
         for parameter in self._positional:
+            # Its decorator fills this one, so the others have no known position.
+            if parameter.name in self._supplied and parameter.name not in kwargs:
+                args += kwargs.pop(self._star, ())
+                break
             if parameter.kind is Parameter.VAR_POSITIONAL:
                 args += kwargs.pop(parameter.name, ())
             elif parameter.name in kwargs or parameter.default is not Parameter.empty:
@@ -114,7 +147,12 @@ class Signature:
 
     @cached_property
     def schema(self) -> dict[str, Any] | None:
-        """JSON Schema of the input."""
+        """JSON Schema of the input. A server leaves an input with marks to its worker."""
+        schema = self._plain_schema()
+        is_composed = self._input.is_composed or (self._rest and self._rest_shape.is_composed)
+        return {**schema, "x-workerChecks": MARK} if schema and is_composed else schema
+
+    def _plain_schema(self) -> dict[str, Any] | None:
         schema = self._input.schema()
         if schema and self._whole is None:
             rest = schema["$defs"]
@@ -127,22 +165,58 @@ class Signature:
 
     @cached_property
     def _signature(self) -> inspect.Signature:
-        signature = inspect.signature(self._function)
+        signature = signature_of(self._function)
         return signature.replace(parameters=list(signature.parameters.values())[self._skip :])
 
     @cached_property
-    def _parameters(self) -> list[Parameter]:
-        try:
+    def _callable_as(self) -> list[inspect.Signature]:
+        def without(names: Container[str]) -> inspect.Signature:
             given = self._signature.parameters.values()
-            return [one.replace(annotation=self._resolve(one.annotation)) for one in given]
-        except NameError as error:
-            refuse(f"cannot read the annotations of {self._name}(): {error} in its module")
+            return self._signature.replace(parameters=[it for it in given if it.name not in names])
+
+        return [without(self._supplied - self._unreadable.keys()), without(self._supplied)]
+
+    @cached_property
+    def _unreadable(self) -> dict[str, str]:
+        """Advice for the parameters whose types exist only for type checkers."""
+        advice = {}
+        for one in self._signature.parameters.values():
+            try:
+                self._resolve(one.annotation)
+            except NameError as error:
+                advice[one.name] = f"{error} in its module at run time; import it"
+        return advice
+
+    @cached_property
+    def _supplied(self) -> set[str]:
+        if not hasattr(self._function, "__wrapped__"):
+            return set()
+        return {
+            one.name
+            for one in self._signature.parameters.values()
+            if one.name in self._unreadable or not _has_json(self._resolve(one.annotation))
+        }
+
+    @cached_property
+    def _parameters(self) -> list[Parameter]:
+        unknown = {*self._unreadable, *self._supplied}
+        return [
+            one.replace(annotation=Any if one.name in unknown else self._resolve(one.annotation))
+            for one in self._signature.parameters.values()
+        ]
 
     @cached_property
     def _untyped(self) -> set[str]:
         """A date or a model would reach these as a string or a dictionary."""
         given = self._signature.parameters.values()
-        return {one.name for one in given if one.annotation is Parameter.empty}
+        return {one.name for one in given if one.annotation is Parameter.empty} | {
+            *self._unreadable
+        }
+
+    @cached_property
+    def _star(self) -> str:
+        """The name of its `*args`."""
+        return next((it.name for it in self._positional if it.kind is Parameter.VAR_POSITIONAL), "")
 
     @cached_property
     def _positional(self) -> list[Parameter]:
@@ -150,7 +224,7 @@ class Signature:
 
     @cached_property
     def _whole(self) -> Parameter | None:
-        if len(self._parameters) != 1:
+        if len(self._parameters) != 1 or self._supplied:
             return None
         [sole] = self._parameters
         kind = sole.annotation
@@ -170,7 +244,7 @@ class Signature:
             if one.kind is Parameter.VAR_POSITIONAL:
                 fields[one.name] = NotRequired[GenericAlias(tuple, (one.annotation, ...))]
             elif one.kind is not Parameter.VAR_KEYWORD:
-                is_required = one.default is Parameter.empty
+                is_required = one.default is Parameter.empty and one.name not in self._supplied
                 kind = one.annotation | None if one.default is None else one.annotation
                 fields[one.name] = kind if is_required else NotRequired[kind]
         make: Any = TypedDict
@@ -206,7 +280,24 @@ class Signature:
         return get_type_hints(holder, scope, include_extras=True)["it"]
 
 
-def _checked(shape: Shape, sent: object) -> Any:
-    text = shape.dump("input", sent)
-    check_fields("input", sent, shape.load("input", with_references(text, secrets_in_text=True)))
-    return json.loads(text)
+def signature_of(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
+    """Unlike `inspect.signature` of Python 3.14, it takes annotations that name nothing."""
+    options: dict[str, Any] = {"follow_wrapped": follow_wrapped}
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        options["annotation_format"] = Format.FORWARDREF
+    return inspect.signature(function, **options)
+
+
+def _has_json(annotation: Any) -> bool:
+    return annotation is Any or bool(shape_of(annotation).nodes())
+
+
+def _part(given: dict[str, Any], names: set[str], *, is_in: bool) -> bytes:
+    """The arguments that have a parameter of their own, or the others, with their marks."""
+    part = {name: one for name, one in given.items() if (name in names) is is_in and name != MARK}
+    with suppress(LookupError, TypeError):
+        if types := [one for one in given[MARK]["types"] if one[0][0] in part]:
+            part[MARK] = {"types": types}
+    return to_json("input", part)

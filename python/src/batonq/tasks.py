@@ -6,10 +6,12 @@ import inspect
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, Protocol, overload
+from weakref import WeakValueDictionary
 
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
 from .celery_names import missing_attribute
+from .discovery import source_of
 from .duration import Duration
 from .errors import refuse, shown
 from .fatal_errors import FatalErrors, read_fatal
@@ -69,8 +71,17 @@ class Call(Generic[R]):
     options: JobOptions
 
 
+DEFINED: "dict[str, WeakValueDictionary[str, Task[..., Any]]]" = {}
+"""The tasks of this process, by name and source."""
+
+
 class Task(Generic[P, R, Direct]):
     """Made by `@task`. Calling it runs the function here and now."""
+
+    _is_work = True
+    _takes_only_text = False
+    _finder: str | None = None
+    """`module:function` that gives it by its name, if no module has it."""
 
     def __init__(self, function: Callable[P, Direct], options: TaskOptions) -> None:
         if not callable(function):
@@ -89,7 +100,7 @@ class Task(Generic[P, R, Direct]):
         self.schedules: dict[str, dict[str, Any]] = {}
         self.options: JobOptions = {}
         self._client: Client | AsyncClient | None = None
-        self._takes_only_text = False
+        DEFINED.setdefault(self.name, WeakValueDictionary())[source_of(function)] = self
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> Direct:
         return self.function(*args, **kwargs)
@@ -107,7 +118,7 @@ class Task(Generic[P, R, Direct]):
         client = self._client or default_client()
         if not isinstance(client, Client):
             refuse("enqueue() needs a Client; with an AsyncClient, await aenqueue()")
-        return client.enqueue(self, self.signature.input_of(args, kwargs), **self.options)
+        return client.enqueue(self, self._input(args, kwargs), **self.options)
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> "AsyncJobHandle[R]":
         """`enqueue` for asyncio."""
@@ -116,11 +127,14 @@ class Task(Generic[P, R, Direct]):
         client = self._client or default_async_client()
         if not isinstance(client, AsyncClient):
             refuse("aenqueue() needs an AsyncClient; with a Client, call enqueue()")
-        return await client.enqueue(self, self.signature.input_of(args, kwargs), **self.options)
+        return await client.enqueue(self, self._input(args, kwargs), **self.options)
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]:
         """Checks the arguments, for a bulk, an outbox or a durable function."""
-        return Call(self, self.signature.input_of(args, kwargs), self.options)
+        return Call(self, self._input(args, kwargs), self.options)
+
+    def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
+        return self.signature.input_of(args, kwargs, may_omit="limits" not in self._settings)
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[JobOptions]
@@ -142,10 +156,17 @@ class Task(Generic[P, R, Direct]):
         summary = (self.function.__doc__ or "").strip().partition("\n")[0][:200]
         definition: dict[str, Any] = {"description": summary, **self._settings}
         if "limits" in definition:
-            definition["limits"] = [{"name": "limit", **one} for one in definition["limits"]]
+            definition["limits"] = [_limit_of(one) for one in definition["limits"]]
         if self.signature.schema is not None:
             definition["inputSchema"] = self.signature.schema
         return definition
+
+
+def _limit_of(given: dict[str, Any]) -> dict[str, Any]:
+    templates: dict[str, str] = {
+        name: str(given[name]) for name in ("permits", "weight") if name in given
+    }
+    return {"name": "limit", **given, **templates}
 
 
 class _Decorator(Protocol):

@@ -1,12 +1,42 @@
 """Refuses calls from where they would double work or never return."""
 
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Protocol
 from weakref import WeakSet
 
 from ..errors import refuse
 from .http.driver import BlockingDriver, Driver
+from .views import Job
+
+
+class Waiter(Protocol):
+    """A job that can wait for another, and meanwhile keeps its slot."""
+
+    look_interval_s: float
+
+    def note(self, subject: str, change: int) -> None:
+        """A wait begins or ends."""
+
+    def check(self, awaited: Job) -> None:
+        """Raises if that job can never start."""
+
 
 WORKER_LOOPS: WeakSet[object] = WeakSet()
+WAITER: ContextVar[Waiter | None] = ContextVar("baton_waiter", default=None)
+
+
+@contextmanager
+def waiting_for(subject: str) -> Iterator[None]:
+    if waiter := WAITER.get():
+        waiter.note(subject, 1)
+    try:
+        yield
+    finally:
+        if waiter:
+            waiter.note(subject, -1)
 
 
 def refuse_in_function() -> None:

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
+from contextvars import ContextVar
 from itertools import islice
 from typing import Any
 
@@ -10,11 +10,13 @@ from ..duration import Duration
 from ..errors import BatonError, refuse
 from ..json_text import to_json
 from ..tasks import Call, Task
+from ..tracing import trace_parent
+from ..untidy import warn_once
 from .api import Api, body_of, defining, new_id, segment, wait_of
-from .guards import refuse_in_function
-from .http.transport import Request
+from .guards import WAITER, refuse_in_function, waiting_for
+from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
-from .submissions import announce, job_of, job_of_call
+from .submissions import job_of, job_of_call, take_detour
 from .views import Job, JobFailedError, view_of
 
 _SHARED_BYTES_MAX = 8 * 1024
@@ -24,6 +26,10 @@ _BULK_JOBS_MAX = 10_000
 _BULK_BYTES_MAX = 64 * 1024 * 1024
 
 
+SUBMITTED: ContextVar[Mapping[str, Task[..., Any]]] = ContextVar("baton_submitted")
+"""The tasks of the latest request, for a substitute of the server."""
+
+
 class RemoteJob(Remote):
     collection = "jobs"
 
@@ -31,7 +37,13 @@ class RemoteJob(Remote):
         return view_of(Job, await self.api.get(self.path))
 
     async def result(self, timeout: Duration | None) -> Any:
+        with waiting_for(f"job {self.id}"):
+            return await self._result(timeout)
+
+    async def _result(self, timeout: Duration | None) -> Any:
         wait = wait_of(timeout, f"job {self.id} has not ended", {"jobId": self.id})
+        if waiter := WAITER.get() if timeout is None else None:
+            wait.poll_seconds_max = waiter.look_interval_s
         while True:
             job = await self.api.poll(
                 lambda ms: Request("GET", f"{self.path}/result?waitMs={ms}"), wait
@@ -44,17 +56,23 @@ class RemoteJob(Remote):
             if job["state"] in FINAL_STATES:
                 raise JobFailedError(view_of(Job, job))
             wait.check()
+            if waiter and job["state"] != "running":
+                job = await self.api.poll(lambda _: Request("GET", self.path), wait)
+                waiter.check(view_of(Job, job))
 
 
 async def enqueue(
     api: Api, task: Task[..., Any] | str, input: Any, options: Mapping[str, Any]
 ) -> RemoteJob:
-    job = job_of(task, input, options, api.settings.secrets_in_text)
-    announce(job.name)
+    job = job_of(api.settings, task, input, options)
+    if ids := take_detour(api.settings, "job", [job]):
+        return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
+    _note_submitted([task])
     [sealed] = await api.seal(job.input)
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
-    # A token function may answer each caller differently.
-    may_share = not callable(api.settings.credential) and _KEYS.isdisjoint(job.options)
+    # A token function may answer each caller differently, and a request has one trace.
+    is_personal = callable(api.settings.credential) or trace_parent() or SUBSTITUTES
+    may_share = not is_personal and _KEYS.isdisjoint(job.options)
 
     async def send() -> Any:
         nonlocal may_share
@@ -73,8 +91,11 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]]) -> list[RemoteJob]:
         refuse(f"enqueue_many takes at most {_BULK_JOBS_MAX} jobs; split them into several calls")
     if not calls:
         return []
-    jobs = [job_of_call(call, api.settings.secrets_in_text) for call in calls]
-    announce(jobs[0].name)
+    jobs, tasks = [job_of_call(api.settings, call) for call in calls], [it.task for it in calls]
+    if ids := take_detour(api.settings, "job", jobs):
+        stored = ({"id": id, "isDuplicate": False} for id in ids)
+        return [_accepted(api, *pair) for pair in zip(tasks, stored, strict=True)]
+    _note_submitted(tasks)
     items = b",".join(
         body_of({"task": job.name, **job.options}, input=sealed)
         for job, sealed in zip(jobs, await api.seal(*(job.input for job in jobs)), strict=True)
@@ -83,9 +104,14 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]]) -> list[RemoteJob]:
     if len(body) > _BULK_BYTES_MAX:
         message = f"the jobs of one call must be at most {_BULK_BYTES_MAX} bytes, got {len(body)}"
         raise BatonError("payload_too_large", message)
-    request, tasks = Request("POST", "/jobs/bulk", body), [call.task for call in calls]
+    request = Request("POST", "/jobs/bulk", body)
     answer = await defining(lambda: api.call(request), lambda: define_tasks(api, tasks))
     return [_accepted(api, *pair) for pair in zip(tasks, answer["jobs"], strict=True)]
+
+
+def _note_submitted(tasks: Iterable[Task[..., Any] | str]) -> None:
+    if SUBSTITUTES:
+        SUBMITTED.set({task.name: task for task in tasks if isinstance(task, Task)})
 
 
 async def define_tasks(api: Api, tasks: Sequence[Task[..., Any] | str]) -> bool:
@@ -101,8 +127,6 @@ async def define_tasks(api: Api, tasks: Sequence[Task[..., Any] | str]) -> bool:
 
 def _rest_definition(task: Task[..., Any]) -> dict[str, Any]:
     definition = task.definition()
-    for limit in definition.get("limits", ()):
-        limit.update({name: str(limit[name]) for name in limit.keys() & {"permits", "weight"}})
     return {**definition, "description": definition["description"] or None}
 
 
@@ -123,13 +147,6 @@ def _accepted(api: Api, task: Task[..., Any] | str, submitted: Any) -> RemoteJob
             is_django = "batonq.django" in sys.modules
             command = "manage.py baton_worker" if is_django else "batonq worker <module>"
             warning = warning.replace("baton worker --tasks <file>", command)
-        _warn_once(warning)
+        warn_once(warning)
     signature = None if isinstance(task, str) else task.signature
     return RemoteJob(api, submitted["id"], signature, submitted["isDuplicate"])
-
-
-@lru_cache(maxsize=1_000)
-def _warn_once(warning: str) -> None:
-    import logging
-
-    logging.getLogger("batonq.client").warning(warning)

@@ -3,7 +3,7 @@
 import json
 import math
 import re
-from collections.abc import AsyncGenerator, Mapping
+from collections.abc import AsyncGenerator, Callable, Mapping
 from contextlib import aclosing
 from typing import TYPE_CHECKING, Any, ClassVar
 from urllib.parse import urlencode
@@ -11,13 +11,18 @@ from urllib.parse import urlencode
 from ..celery_names import missing_attribute
 from ..errors import BatonError, refuse, shown
 from ..signature import Signature
+from ..typed.restoring import without_marks
 from .api import Api, body_of, segment
 from .http.transport import Request
 from .http.waits import Wait, events
 from .views import LogLine, StreamChunk, StreamEnd, StreamEvent, StreamReset, view_of
 
 FINAL_STATES = ("succeeded", "dead", "failed", "cancelled")
+OUTBOX_PREFIX = "outbox-"
 _ID = re.compile(r"[0-9a-fA-F-]{36}")
+
+LOCATORS: list[Callable[[str, str], str]] = []
+"""Of frameworks. From a collection and the id of an outbox entry to that of its job or run."""
 
 
 class Remote:
@@ -29,13 +34,25 @@ class Remote:
         self, api: Api, id: str, signature: Signature | None = None, is_duplicate: bool = False
     ) -> None:
         # Another word could name another route, such as /jobs/count.
-        if not isinstance(id, str) or not _ID.fullmatch(id):
+        if not isinstance(id, str) or not _ID.fullmatch(
+            id.removeprefix(OUTBOX_PREFIX) if LOCATORS else id
+        ):
             refuse(f"id must be a UUID as a string, got {shown(id)}")
         self.api = api
         self.id = id
         self.is_duplicate = is_duplicate
-        self.path = f"/{self.collection}/{id}"
         self._signature = signature
+        self._own_id = None if id.startswith(OUTBOX_PREFIX) else id
+
+    @property
+    def own_id(self) -> str:
+        """Blocks until an entry of the outbox is delivered."""
+        self._own_id = self._own_id or LOCATORS[-1](self.collection, self.id)
+        return self._own_id
+
+    @property
+    def path(self) -> str:
+        return f"/{self.collection}/{self.own_id}"
 
     async def logs(self) -> AsyncGenerator[LogLine, None]:
         query = ""
@@ -95,7 +112,9 @@ class Remote:
         if result is None:
             await self.api.require_payloads()
         try:
-            return result if self._signature is None else self._signature.result_of(result)
+            if self._signature is None:
+                return without_marks(result)
+            return self._signature.result_of(result)
         except BatonError as error:
             subject = f"{self.collection[:-1]} {self.id}"
             message = f"{subject} has succeeded, but does not fit its return annotation: {error}"

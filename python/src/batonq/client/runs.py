@@ -9,12 +9,15 @@ from urllib.parse import urlencode
 from ..duration import Duration
 from ..errors import BatonError, refuse, shown
 from ..json_text import to_json
+from ..typed.messages import with_classes
+from ..typed.restoring import without_marks
 from ..values import escape
 from .api import Api, Payload, body_of, defining, new_id, segment, wait_of
+from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
 from .remote import Remote
-from .submissions import Key, announce, run_of, start_of, workflow_name
+from .submissions import Key, run_of, start_of, take_detour, workflow_name
 from .views import Run, RunFailedError, SentMessage, view_of
 
 if TYPE_CHECKING:
@@ -27,7 +30,8 @@ class Message(NamedTuple):
     id: str | None
 
     def encoded(self) -> Payload:
-        return Payload("payload", to_json("payload", self.payload), self.id is not None)
+        text = to_json("payload", with_classes(self.payload))
+        return Payload("payload", text, self.id is not None)
 
 
 class RemoteRun(Remote):
@@ -39,7 +43,8 @@ class RemoteRun(Remote):
     async def result(self, timeout: Duration | None) -> Any:
         wait = wait_of(timeout, f"run {self.id} has not ended", {"runId": self.id})
         while True:
-            run = await self._ended(wait)
+            with waiting_for(f"run {self.id}"):
+                run = await self._ended(wait)
             if run["state"] != "succeeded":
                 # For its steps. A repair can come between the two reads.
                 run = await self.api.poll(lambda _: Request("GET", self.path), wait)
@@ -75,13 +80,14 @@ class RemoteRun(Remote):
 async def start(
     api: Api, workflow: "Workflow[..., Any] | str", input: Any, options: Mapping[str, Any]
 ) -> RemoteRun:
-    run = run_of(workflow, input, options)
-    announce(run.name)
+    run = run_of(api.settings, workflow, input, options)
+    signature = None if isinstance(workflow, str) else workflow.signature
+    if ids := take_detour(api.settings, "run", [run]):
+        return RemoteRun(api, ids[0], signature)
     [sealed] = await api.seal(run.input)
     body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
     request = Request("POST", "/runs", body)
     started = await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
-    signature = None if isinstance(workflow, str) else workflow.signature
     return RemoteRun(api, started["runId"], signature, started["isDuplicate"])
 
 
@@ -105,13 +111,14 @@ async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | Non
     try:
         while not answer["isReplied"]:
             wait.check()
-            answer = await api.poll(request, wait)
+            with waiting_for(f'the reply to "{message.name}"'):
+                answer = await api.poll(request, wait)
     except BatonError as error:
         error.details["messageId"] = fields["id"]
         if error.code != "no_reply":
             error.details["mayHaveHappened"] = True
         raise
-    return answer.get("reply")
+    return without_marks(answer.get("reply"))
 
 
 async def state(api: Api, to: Key | str, name: str) -> Any:
@@ -152,7 +159,7 @@ async def _addressed(
     [payload] = await api.seal(message.encoded())
     if isinstance(to, str):
         return {**fields, "to": to}, {"payload": payload}
-    key, run = key_fields(to), start_of(to)
+    key, run = key_fields(to), start_of(api.settings, to)
     if run is None:
         return {**fields, "to": key}, {"payload": payload}
     [sealed] = await api.seal(run.input)

@@ -2,11 +2,14 @@
 
 import os
 import re
+from collections.abc import Callable
 from typing import NamedTuple
 
 from ..duration import Duration
 from ..endpoint import CallerOptions, read_credential, read_namespace, read_tls_files
 from ..errors import milliseconds, refuse
+from ..middleware import PendingJob, read_code
+from ..network import USER_AGENT, read_proxy
 from ..secret_text import read_secrets_in_text
 from ..values import VALUES_HEADER, Codec, read_codec
 from .tls import Tls
@@ -34,6 +37,8 @@ class ClientOptions(CallerOptions, total=False):
 
     Default: `BATON_SECRETS_IN_TEXT`, or else True with a warning.
     """
+    before_enqueue: Callable[[PendingJob], object] | str | None
+    """Middleware. It gets each job and run, also for an outbox, and may change its options."""
 
 
 class Server(NamedTuple):
@@ -64,7 +69,10 @@ class Settings:
         )
         self.namespace = read_namespace(options)
         self.credential = read_credential(options)
-        self.headers = f"baton-namespace: {self.namespace}\r\n{': '.join(VALUES_HEADER)}\r\n"
+        self.proxy = read_proxy(options.get("proxy"))
+        self.before_enqueue = read_code("before_enqueue", options.get("before_enqueue"))
+        headers = (("baton-namespace", self.namespace), ("user-agent", USER_AGENT), VALUES_HEADER)
+        self.headers = "".join(f"{name}: {value}\r\n" for name, value in headers)
 
 
 def default_url(address: str | None = None) -> str:

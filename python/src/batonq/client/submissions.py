@@ -2,21 +2,24 @@
 
 from base64 import b64encode
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from ..errors import refuse, shown
 from ..gen.options import JobOptions, RunOptions
 from ..json_text import tagged_json, to_json
+from ..middleware import PendingJob
 from ..options import read_options
 from ..secret_text import with_references
-from ..tasks import Call, Task
+from ..tasks import DEFINED, Call, Task
+from ..typed.shape import EXACT_TAG
+from ..untidy import warn_once
 from .api import Payload
+from .settings import Settings
 
 if TYPE_CHECKING:
     from .. import Workflow
 
-OBSERVERS: set[Callable[[str], None]] = set()
-"""Of frameworks. Each gets the name of a job or run that is sent without an outbox."""
+_TAGS_MAX = 16
 
 
 class Submission(NamedTuple):
@@ -38,21 +41,38 @@ class Key(NamedTuple):
     """The JSON input of that run."""
 
 
-def announce(name: str) -> None:
-    for observer in OBSERVERS:
-        observer(name)
+Detour = Callable[[Settings, Literal["job", "run"], list[Submission]], list[str] | None]
+
+DETOURS: list[Detour] = []
+"""Of frameworks. Each sees what is sent without an outbox, and may store it and return its ids."""
+
+
+def take_detour(
+    settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
+) -> list[str] | None:
+    return next(filter(None, (detour(settings, kind, submissions) for detour in DETOURS)), None)
+
+
+def ask_for_exact_result(options: dict[str, Any]) -> None:
+    if len(tags := options.get("tags", ())) < _TAGS_MAX and EXACT_TAG not in tags:
+        options["tags"] = [*tags, EXACT_TAG]
 
 
 def job_of(
-    task: Task[..., Any] | str, input: Any, given: Mapping[str, Any], secrets_in_text: bool | None
+    settings: Settings, task: Task[..., Any] | str, input: Any, given: Mapping[str, Any]
 ) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
+    secrets_in_text = settings.secrets_in_text
     if isinstance(task, Task):
+        _warn_of_namesakes(task)
         secrets_in_text = False if task._takes_only_text else secrets_in_text
-        given = {"queue": task.definition().get("queue"), **task.options, **given}
+        given = {"queue": task._settings.get("queue"), **task.options, **given}
     elif not isinstance(task, str):
         refuse(f"expected a task made by batonq.task or a task's name, got {shown(task)}")
-    options = read_options(JobOptions, given)
+    name = task if isinstance(task, str) else task.name
+    options = read_options(JobOptions, _through_middleware(settings, "job", name, input, given))
+    if isinstance(task, Task) and task.signature.result.is_composed:
+        ask_for_exact_result(options)
     if options.get("inputContentType", "application/json").lower() != "application/json":
         if not isinstance(input, bytes):
             refuse(f"input with a content type must be bytes, got {shown(input)}")
@@ -60,37 +80,64 @@ def job_of(
     elif isinstance(input, bytes | bytearray):
         refuse("input must be JSON; to send bytes, set the option input_content_type")
     else:
-        text = tagged_json("input", input)
+        text = tagged_json(
+            "input", task.signature.json_of(input) if isinstance(task, Task) else input
+        )
         if isinstance(task, Task):
             task.signature.arguments_of(with_references(text, secrets_in_text=True))
         text = with_references(text, secrets_in_text)
     payload = Payload("input", text, "idempotencyKey" in options, names_secrets=True)
-    return Submission(task if isinstance(task, str) else task.name, payload, options)
+    return Submission(name, payload, options)
 
 
-def job_of_call(call: object, secrets_in_text: bool | None) -> Submission:
+def job_of_call(settings: Settings, call: object) -> Submission:
     if not isinstance(call, Call):
         refuse(f"expected the result of task.prepare(...), got {shown(call)}")
-    return job_of(call.task, call.input, call.options, secrets_in_text)
+    return job_of(settings, call.task, call.input, call.options)
 
 
 def run_of(
-    workflow: "Workflow[..., Any] | str", input: Any, given: Mapping[str, Any]
+    settings: Settings, workflow: "Workflow[..., Any] | str", input: Any, given: Mapping[str, Any]
 ) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
-    name, text = workflow_name(workflow), to_json("input", input)
-    if not isinstance(workflow, str):
+    name = workflow_name(workflow)
+    if isinstance(workflow, str):
+        text = to_json("input", input)
+    else:
+        text = to_json("input", workflow.signature.json_of(input))
         workflow.signature.arguments_of(text)
         given = {**workflow.options, **given}
-    options = read_options(RunOptions, given)
+    options = read_options(RunOptions, _through_middleware(settings, "run", name, input, given))
     return Submission(name, Payload("input", text, "idempotencyKey" in options), options)
 
 
-def start_of(to: Key) -> Submission | None:
+def start_of(settings: Settings, to: Key) -> Submission | None:
     """The run that a message to this key may start."""
     if to.start is False:
         return None
-    return run_of(to.workflow, to.input, {} if to.start is True else to.start)
+    return run_of(settings, to.workflow, to.input, {} if to.start is True else to.start)
+
+
+def _through_middleware(
+    settings: Settings, kind: Literal["job", "run"], name: str, input: Any, given: Mapping[str, Any]
+) -> Mapping[str, Any]:
+    if settings.before_enqueue is None:
+        return given
+    tags = given.get("tags") or []
+    options = {**given, "tags": list(tags) if isinstance(tags, list | tuple) else tags}
+    settings.before_enqueue(PendingJob(kind, name, input, options))
+    return options
+
+
+def _warn_of_namesakes(task: Task[..., Any]) -> None:
+    if len(defined := DEFINED[task.name]) > 1:
+        queue = task._settings.get("queue")
+        sources = [at for at, one in list(defined.items()) if one._settings.get("queue") == queue]
+        if len(sources) > 1:
+            warn_once(
+                f'{" and ".join(sorted(sources))} both define "{task.name}", so its jobs can run '
+                'either; give one another name, with name="..."'
+            )
 
 
 def workflow_name(workflow: "Workflow[..., Any] | str") -> str:

@@ -5,6 +5,7 @@ import time
 from contextlib import suppress
 
 from ..errors import refuse
+from ..network import trusting_context
 
 _RELOAD_SECONDS = 30
 
@@ -30,7 +31,7 @@ class Tls:
         return self._context
 
     def _load(self) -> ssl.SSLContext:
-        context = ssl.create_default_context(cafile=self._options.get("ca_file"))
+        context = trusting_context(self._options.get("ca_file"))
         if cert_file := self._options.get("cert_file"):
             context.load_cert_chain(cert_file, self._options.get("key_file"))
         return context

@@ -8,6 +8,8 @@ from types import UnionType
 from typing import Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
 
 from ..errors import BatonError
+from ..typed.restoring import without_marks
+from ..typed.shape import EXACT_TAG
 
 View = TypeVar("View")
 
@@ -228,9 +230,11 @@ def _reader(kind: Any) -> Callable[[Any], Any]:
         return lambda json: None if json is None else present(json)
     if get_origin(kind) is list:
         item = _reader(get_args(kind)[0])
-        return lambda json: [item(one) for one in json or ()]
+        return lambda json: [item(one) for one in json or () if one != EXACT_TAG]
     if kind is datetime:
         return lambda json: datetime.fromisoformat(json.replace("Z", "+00:00"))
+    if kind is Any:
+        return without_marks
     if not hasattr(kind, "_fields"):
         return lambda json: json
     fields = [

@@ -1,17 +1,18 @@
-"""Baton for Django: add `batonq.django` to `INSTALLED_APPS`. See docs/python-clients.md."""
+"""Baton for Django: add `batonq.django` to `INSTALLED_APPS`. See docs/python-django.md."""
 
 from typing import TYPE_CHECKING
 
 from .outbox import DjangoOutbox
+from .periodic import periodic
 
-__all__ = ["BatonBackend", "DjangoOutbox"]
+__all__ = ["BatonBackend", "DjangoOutbox", "periodic"]
 
 if TYPE_CHECKING:
     from .backend import BatonBackend
 else:
 
     def __getattr__(name: str) -> object:
-        # Only the backend needs `django.tasks`, which came with Django 6.
+        # Only the backend needs `django.tasks` or its backport.
         if name != "BatonBackend":
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         from .backend import BatonBackend

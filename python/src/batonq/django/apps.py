@@ -1,11 +1,17 @@
-"""Points the default clients at the server of the setting `BATON`."""
+"""Applies the setting `BATON` to the default clients."""
+
+from contextlib import ExitStack
 
 from django.apps import AppConfig
+from django.core.signals import setting_changed
 
 from ..client import configure
-from ..client.submissions import OBSERVERS
-from .outbox import warn_if_atomic
-from .settings import client_options
+from ..client.remote import LOCATORS
+from ..client.submissions import DETOURS
+from .outbox import locate, through_outbox
+from .settings import client_options, is_set
+
+_eager = ExitStack()
 
 
 class BatonConfig(AppConfig):
@@ -13,6 +19,20 @@ class BatonConfig(AppConfig):
     label = "baton"
 
     def ready(self) -> None:
-        OBSERVERS.add(warn_if_atomic)
+        if through_outbox not in DETOURS:
+            DETOURS.append(through_outbox)
+            LOCATORS.append(locate)
         if options := client_options():
             configure(**options)
+        _follow_eager("BATON")
+        setting_changed.connect(_follow_eager)
+
+
+def _follow_eager(setting: str, **_: object) -> None:
+    """Also for `override_settings`."""
+    if setting == "BATON":
+        _eager.close()
+        if is_set("eager"):
+            from ..testing import eager
+
+            _eager.enter_context(eager())

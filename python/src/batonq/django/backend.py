@@ -1,23 +1,23 @@
 """The backend of `django.tasks`."""
 
-import inspect
 from typing import Any
 
 from django.apps import apps
 from django.core import checks
-from django.tasks.backends.base import BaseTaskBackend
-from django.tasks.exceptions import InvalidTask
-from django.tasks.signals import task_enqueued
 from django.utils import timezone
-from django.utils.json import normalize_json
+from django.utils.module_loading import import_string
 
 from ..client import default_client
+from ..client.http.transport import SUBSTITUTES
 from ..gen.options import JobOptions
 from ..outbox.entries import job_entry
+from ..signature import signature_of
 from ..tasks import Task
 from . import outbox
 from .handlers import handler_of
-from .results import OUTBOX_PREFIX, new_result, read_result
+from .results import new_result, read_result
+from .tasks_api import BaseTaskBackend, normalize_json, task_backends, task_enqueued
+from .tasks_api import Task as DjangoTask
 
 # Django has no registry of tasks, and makes a backend for each thread.
 TASKS: dict[str, Task[..., Any]] = {}
@@ -38,6 +38,10 @@ class BatonBackend(BaseTaskBackend):
     def validate_task(self, task: Any) -> None:
         """Django calls it for each task that is defined or changed."""
         super().validate_task(task)
+        self.adopt(task)
+
+    def adopt(self, task: Any) -> Task[..., Any]:
+        """Baton's task for one of Django's, whichever backend that names."""
         if task.module_path not in TASKS:
             options: Any = {
                 **self.options.get("*", {}),
@@ -45,28 +49,26 @@ class BatonBackend(BaseTaskBackend):
                 "name": task.module_path,
                 "queue": task.queue_name,
             }
-            if options.get("isolate"):
-                raise InvalidTask("isolate needs a task that is defined with batonq.task.")
             own: Task[..., Any] = Task(handler_of(task), options)
             # Apps that were written for `django.tasks` know nothing of references to secrets.
             own._takes_only_text = True
+            own._finder = f"{__name__}:{task_at.__name__}"
             TASKS[task.module_path] = own
+        return TASKS[task.module_path]
 
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Raises `BatonError` outside of a transaction, if Baton does not take the job."""
         self.validate_task(task)
         context = [None] if task.takes_context else []
         # Raises the `TypeError` here that every attempt would raise.
-        inspect.signature(task.func, follow_wrapped=False).bind(*context, *args, **kwargs)
+        signature_of(task.func, follow_wrapped=False).bind(*context, *args, **kwargs)
         client, own = default_client(), TASKS[task.module_path]
         call = normalize_json({"args": args, "kwargs": kwargs})
         options: JobOptions = {"queue": task.queue_name, "priority": int(task.priority)}
         if at := task.run_after:
             options["run_at"] = at if timezone.is_aware(at) else timezone.make_aware(at)
-        if outbox.is_in_transaction():
-            entry = job_entry(client._api.settings, own, call, options)
-            result_id = OUTBOX_PREFIX + entry.id
-            outbox.insert(entry._replace(options={**entry.options, "tags": [result_id]}))
+        if outbox.is_in_transaction() and not SUBSTITUTES:
+            result_id = outbox.insert_tagged(job_entry(client._api.settings, own, call, options))
         else:
             result_id = client.enqueue(own, call, **options).id
         result = new_result(task, result_id, call, enqueued_at=timezone.now())
@@ -83,3 +85,17 @@ class BatonBackend(BaseTaskBackend):
         if apps.is_installed("batonq.django"):
             return []
         return [checks.Error('Add "batonq.django" to INSTALLED_APPS.', id="baton.E001")]
+
+
+def backends() -> list[BatonBackend]:
+    return [one for one in task_backends.all() if isinstance(one, BatonBackend)]
+
+
+def task_at(path: str) -> Task[..., Any]:
+    """Imports a task of Django. Raises `ImportError` if there is none."""
+    found = TASKS.get(path) or import_string(path)
+    if isinstance(found, DjangoTask) and found.module_path == path:
+        backends()[0].adopt(found)
+    if path not in TASKS:
+        raise ImportError(f"{path} is not a task of django.tasks")
+    return TASKS[path]

@@ -7,18 +7,24 @@ from inspect import iscoroutinefunction
 from traceback import format_exception
 from typing import Any
 
-from asgiref.sync import ThreadSensitiveContext, sync_to_async
-from django.db import connections
-from django.tasks.base import TaskContext, TaskError, TaskResultStatus
-from django.tasks.signals import task_finished, task_started
+from asgiref.sync import sync_to_async
 from django.utils import timezone
-from django.utils.json import normalize_json
 from pydantic import with_config
 from typing_extensions import TypedDict
 
+from ..client.remote import OUTBOX_PREFIX
 from ..context import current_job
 from ..errors import Cancelled, Fatal, LeaseLost, RateLimited, Snooze, WorkerStopped
-from .results import OUTBOX_PREFIX, new_result, update
+from .connections import like_a_request
+from .results import new_result, update
+from .tasks_api import (
+    TaskContext,
+    TaskError,
+    TaskResultStatus,
+    normalize_json,
+    task_finished,
+    task_started,
+)
 
 
 @with_config({"extra": "forbid"})
@@ -32,24 +38,22 @@ def handler_of(task: Any) -> Callable[..., Any]:
         attempt = _Attempt(task, call)
         try:
             return attempt.succeed(attempt.call())
-        except Exception as error:
+        except BaseException as error:
             attempt.fail(error)
             raise
 
     async def arun(call: Arguments | None = None, /) -> Any:
-        # As for a request under ASGI, its synchronous code gets a thread of its own.
-        async with ThreadSensitiveContext():
+        async with like_a_request():
             attempt = await sync_to_async(_Attempt)(task, call)
             try:
                 return await sync_to_async(attempt.succeed)(await attempt.call())
-            except Exception as error:
+            except BaseException as error:
                 await sync_to_async(attempt.fail)(error)
                 raise
-            finally:
-                await sync_to_async(connections.close_all)()
 
     handler = arun if iscoroutinefunction(task.func) else run
-    handler.__doc__ = task.func.__doc__
+    handler.__doc__, handler.__module__ = task.func.__doc__, task.func.__module__
+    handler.__qualname__ = task.func.__qualname__
     return handler
 
 
@@ -57,7 +61,8 @@ class _Attempt:
     """Signals are robust: a receiver that fails must not repeat a task that has succeeded."""
 
     def __init__(self, task: Any, call: Arguments | None) -> None:
-        job, now = current_job().info, timezone.now()
+        self._job = current_job()
+        job, now = self._job.info, timezone.now()
         self._is_last = job.failure_count + 1 >= job.max_attempts
         self._sender = type(task.get_backend())
         self._result = new_result(
@@ -87,7 +92,9 @@ class _Attempt:
         self._finish(status=TaskResultStatus.SUCCESSFUL, _return_value=value)
         return value
 
-    def fail(self, error: Exception) -> None:
+    def fail(self, error: BaseException) -> None:
+        # An interrupted handler gets an error that does not say why.
+        error = error if isinstance(error, Exception) else self._job.stop_reason or error
         is_counted = not isinstance(error, Snooze | RateLimited | LeaseLost | WorkerStopped)
         if isinstance(error, Fatal | Cancelled) or (is_counted and self._is_last):
             path = f"{type(error).__module__}.{type(error).__qualname__}"

@@ -4,19 +4,31 @@ import json
 import time
 import warnings
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from datetime import datetime, timedelta, timezone
+from typing import Any, Literal, NamedTuple
+from urllib.parse import urlencode
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connections
 
 from ..client import default_client
+from ..client.http.driver import block
+from ..client.http.transport import SUBSTITUTES
+from ..client.remote import OUTBOX_PREFIX
+from ..client.settings import Settings
+from ..client.submissions import Submission
+from ..errors import BatonError, refuse
+from ..gen.options import RunOptions
+from ..options import read_options
 from ..outbox import OUTBOX_SQL, Outbox
-from ..outbox.entries import NewEntry
+from ..outbox.entries import NewEntry, entry_of
 from ..outbox.postgres import PostgresStore
 from ..outbox.store import Store, new_request_id
 from . import sqlite
-from .settings import outbox_database
+from .settings import is_set, outbox_database
 
+_CLOCK_SKEW_MAX = timedelta(days=1)
+_DELIVERY_SECONDS_MAX = 60
 _TABLES = {"postgresql": "baton_outbox.entry", "sqlite": "baton_outbox_entry"}
 
 
@@ -46,15 +58,83 @@ def is_in_transaction() -> bool:
     return connection.in_atomic_block or not connection.autocommit
 
 
-def warn_if_atomic(name: str) -> None:
+def through_outbox(
+    settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
+) -> list[str] | None:
+    """The `Detour` of what is submitted in a transaction."""
+    if SUBSTITUTES or not is_in_transaction():
+        return None
+    own = default_client()._api.settings if is_set("transactional") else None
+    # The relay serves one namespace of one installation.
+    if own and (own.namespace, own.servers[0].url) == (settings.namespace, settings.servers[0].url):
+        entries = [entry_of(settings, kind, one) for one in submissions]
+        return [insert_tagged(entry) for entry in entries]
     blocks = getattr(connections[outbox_database()], "atomic_blocks", ())
-    if not all(getattr(block, "_from_testcase", False) for block in blocks):
+    if not all(getattr(one, "_from_testcase", False) for one in blocks):
         warnings.warn(
-            f'"{name}" is submitted inside atomic(), but not in its transaction: it can run before '
-            "the commit, and also after a rollback. Submit it with batonq.django.DjangoOutbox().",
+            f'"{submissions[0].name}" is submitted inside atomic(), but not in its transaction: it '
+            "can run before the commit, and also after a rollback. "
+            'Set BATON["transactional"], or submit it with batonq.django.DjangoOutbox().',
             RuntimeWarning,
             stacklevel=1,
         )
+    return None
+
+
+def insert_tagged(entry: NewEntry) -> str:
+    """There is no job or run yet, so the id that this returns becomes its tag."""
+    tag = OUTBOX_PREFIX + entry.id
+    options = {**entry.options, "tags": [*entry.options.get("tags", ()), tag]}
+    # The relay could only quarantine it.
+    read_options(RunOptions, {"tags": options["tags"]})
+    insert(entry._replace(options=options))
+    return tag
+
+
+def locate(collection: str, tag: str) -> str:
+    """The id of the job or run of `insert_tagged`, once a relay has delivered it."""
+    deadline = time.monotonic() + _DELIVERY_SECONDS_MAX
+    # In this order: an entry is deleted only after its job exists.
+    while entry := find(tag.removeprefix(OUTBOX_PREFIX)):
+        if entry.is_quarantined:
+            raise BatonError("invalid_argument", f"{tag} is quarantined: {entry.error}")
+        if is_in_transaction():
+            refuse(f"{tag} is not delivered; use its handle after the commit, outside of atomic()")
+        if time.monotonic() > deadline:
+            message = f"{tag} is still in the outbox; is manage.py baton_worker running?"
+            raise BatonError("deadline_exceeded", message)
+        time.sleep(0.1)
+    return tagged(collection, tag)
+
+
+def tagged(collection: str, tag: str) -> str:
+    """Raises `job_not_found` or `run_not_found`."""
+    since = {"createdAfter": (written_at(tag) - _CLOCK_SKEW_MAX).isoformat()}
+    query = {"tag": tag, **(since if collection == "jobs" else {})}
+    while True:
+        page = block(default_client()._api.get(f"/{collection}?{urlencode(query)}"))
+        if page["items"]:
+            return str(page["items"][0]["id"])
+        if page["nextCursor"] is None:
+            raise BatonError(
+                f"{collection[:-1]}_not_found",
+                f"{tag} was rolled back, was a duplicate by its key, or has expired",
+            )
+        query["cursor"] = page["nextCursor"]
+
+
+def written_at(tag: str) -> datetime:
+    """A UUIDv7 begins with its time."""
+    ms = int(tag.removeprefix(OUTBOX_PREFIX).replace("-", "")[:12], 16)
+    return datetime.fromtimestamp(ms / 1_000, timezone.utc)
+
+
+def unknown_tasks() -> list[str]:
+    """Of the entries that wait because no worker has defined their task."""
+    with connections[outbox_database()].cursor() as cursor:
+        where = "error_code in ('task_not_found', 'namespace_not_found') and due_at is not null"
+        cursor.execute(f"select distinct name from {_table()} where {where} limit 1000")
+        return [name for [name] in cursor.fetchall()]
 
 
 def has_outbox() -> bool:

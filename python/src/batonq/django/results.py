@@ -7,26 +7,21 @@ the id of the entry, and the job gets it as a tag.
 import builtins
 import json
 import re
-from datetime import datetime, timedelta, timezone
 from typing import Any
-from urllib.parse import urlencode
 
-from django.tasks.base import Task, TaskError, TaskResult, TaskResultStatus
-from django.tasks.exceptions import TaskResultDoesNotExist
 from django.utils.module_loading import import_string
 
 from ..client import default_client
 from ..client.http.driver import block
+from ..client.remote import OUTBOX_PREFIX
 from ..client.views import Failure, Job
 from ..errors import BatonError
 from ..json_text import to_json
 from ..secret_text import replace_references
 from . import outbox
-
-OUTBOX_PREFIX = "outbox-"
+from .tasks_api import Task, TaskError, TaskResult, TaskResultDoesNotExist, TaskResultStatus
 
 _ID = rf"({OUTBOX_PREFIX})?(0[\da-f]{{7}}(?:-[\da-f]{{4}}){{3}}-[\da-f]{{12}})"
-_CLOCK_SKEW_MAX = timedelta(days=1)
 _OWN_ERROR = "batonq.BatonError"
 _STATUSES = {
     "running": TaskResultStatus.RUNNING,
@@ -70,7 +65,7 @@ def read_result(alias: str, result_id: str) -> Any:
     if parts[1] and (entry := outbox.find(parts[2])):
         return _of_entry(alias, result_id, entry)
     try:
-        job = default_client().job(_tagged_job(result_id) if parts[1] else parts[2]).get()
+        job = default_client().job(outbox.tagged("jobs", result_id) if parts[1] else parts[2]).get()
     except BatonError as error:
         if error.code in ("job_not_found", "namespace_not_found"):
             raise TaskResultDoesNotExist(result_id) from None
@@ -92,7 +87,7 @@ def _of_entry(alias: str, result_id: str, entry: outbox.Undelivered) -> Any:
     options = json.loads(entry.options)
     task = _task(entry.name, alias, options.get("priority"), options.get("queue"))
     call = block(default_client()._api.parse(entry.input.encode()))
-    result = new_result(task, result_id, _as_given(call), enqueued_at=_written_at(result_id))
+    result = new_result(task, result_id, _as_given(call), enqueued_at=outbox.written_at(result_id))
     if entry.is_quarantined:
         error = TaskError(exception_class_path=_OWN_ERROR, traceback=entry.error or "")
         update(result, status=TaskResultStatus.FAILED, errors=[error])
@@ -139,23 +134,3 @@ def _error(failure: Failure) -> TaskError:
         exception_class_path=paths[-1] if paths else fallback,
         traceback=failure.stack or f"{failure.code}: {failure.message}",
     )
-
-
-def _tagged_job(result_id: str) -> str:
-    query = {
-        "tag": result_id,
-        "createdAfter": (_written_at(result_id) - _CLOCK_SKEW_MAX).isoformat(),
-    }
-    while True:
-        page = block(default_client()._api.get("/jobs?" + urlencode(query)))
-        if page["items"]:
-            return str(page["items"][0]["id"])
-        if page["nextCursor"] is None:
-            raise TaskResultDoesNotExist(result_id)
-        query["cursor"] = page["nextCursor"]
-
-
-def _written_at(result_id: str) -> datetime:
-    """A UUIDv7 begins with its time."""
-    ms = int(result_id.removeprefix(OUTBOX_PREFIX).replace("-", "")[:12], 16)
-    return datetime.fromtimestamp(ms / 1_000, timezone.utc)

@@ -6,11 +6,20 @@ from typing import Any
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS
+from django.utils.module_loading import import_string
 
 from ..client.settings import ClientOptions
 
-_OF_WORKERS = ("address", "namespace", "api_key", "token", "tls", "codec")
-_NAMES = {*ClientOptions.__annotations__, *_OF_WORKERS, "database"}
+_OF_WORKERS = ("address", "namespace", "api_key", "token", "tls", "codec", "proxy")
+_OF_HANDLERS = ("around", "around_step", "fatal")
+_NAMES = {
+    *ClientOptions.__annotations__,
+    *_OF_WORKERS,
+    *_OF_HANDLERS,
+    "database",
+    "transactional",
+    "eager",
+}
 
 
 def client_options() -> dict[str, Any]:
@@ -20,6 +29,23 @@ def client_options() -> dict[str, Any]:
 def worker_options() -> dict[str, Any]:
     """Of the worker and its relay."""
     return {name: value for name, value in _read().items() if name in _OF_WORKERS}
+
+
+def handler_options() -> dict[str, Any]:
+    return {name: value for name, value in _read().items() if name in _OF_HANDLERS}
+
+
+def is_set(name: str) -> bool:
+    value = _read().get(name, False)
+    if not isinstance(value, bool):
+        raise ImproperlyConfigured(f'BATON["{name}"] must be True or False, got {value!r}')
+    return value
+
+
+def has_backend() -> bool:
+    """Whether `TASKS` names Baton. It may use another backend, or a version that Baton cannot."""
+    kinds = [import_string(one["BACKEND"]) for one in getattr(settings, "TASKS", {}).values()]
+    return any(base.__module__.startswith("batonq.") for kind in kinds for base in kind.__mro__)
 
 
 def outbox_database() -> str:

@@ -6,25 +6,24 @@ import asyncio
 import inspect
 import logging
 import random
+import re
 import threading
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from typing import Any, NamedTuple
 
+from .. import tracing
 from ..context import LOG_TARGET, StepContext
 from ..errors import RetryAfter, TimedOut
 from ..gen.wire import NewStepRecord, Outcome
-from ..job_error import job_error, message_of
+from ..job_error import error_of, job_error, message_of
 from ..worker.activation import Activation
 from ..worker.chunks import Chunks, StreamWriter
-from ..worker.outcome import outcome_of_error
+from ..worker.outcome import OVERDUE_S_MAX, outcome_of_error
 from .around_step import around_step
 from .core.history import Recorded
 from .core.scheduler import Run
 from .core.step import Code
-
-#: How long aborted code keeps its permits while it stops: the default grace period of jobs.
-LIMITED_GRACE_S = 10
 
 current_attempt: ContextVar[Attempt] = ContextVar("batonq_step")
 _chunks_lock = threading.Lock()
@@ -141,6 +140,18 @@ class Attempt:
             self._is_cancellable = False
 
     async def _run(self) -> tuple[Any, ...]:
+        if not tracing.trace_parent():
+            return await self._attempt()
+        attributes: dict[str, str | int] = {
+            "baton.run_id": self.run_id,
+            "baton.step": self.name,
+            "baton.attempt": self.attempt,
+        }
+        # Repetitions share a name, since collectors group spans by it.
+        with tracing.span("step " + re.sub(r"~\d+", "", self.name), attributes):
+            return await self._attempt()
+
+    async def _attempt(self) -> tuple[Any, ...]:
         current_attempt.set(self)
         LOG_TARGET.set(self._write_log)
         result: tuple[Any, ...] = ()
@@ -154,6 +165,9 @@ class Attempt:
         except BaseException as error:
             if result:
                 self.keep_result()
+            if tracing.trace_parent():
+                told = self._timeout.error if self._timeout else error_of(error)
+                tracing.record_failure(told.code, told.message, told.stack)
             # An error after an abort counts for nothing.
             self._end(None if self.stop_reason else self._record_error(error, bool(result)))
         else:
@@ -184,7 +198,7 @@ class Attempt:
         self.abort(TimedOut("timed_out", message))
         # The code may go on, and only its limits wait for it.
         if self.has_permits:
-            self._timer = self._loop.call_later(LIMITED_GRACE_S, self._end, None)
+            self._timer = self._loop.call_later(OVERDUE_S_MAX, self._end, None)
         else:
             self._end(None)
 

@@ -15,7 +15,7 @@ from inspect import isawaitable, iscoroutinefunction
 from typing import Any, Generic, NamedTuple, NoReturn, overload
 from uuid import UUID, uuid4
 
-from typing_extensions import TypeVar, TypeVarTuple, Unpack
+from typing_extensions import TypeVar, TypeVarTuple, Unpack, is_typeddict
 
 from ..client.submissions import Key
 from ..client.views import SentMessage
@@ -26,11 +26,12 @@ from ..json_text import to_json
 from ..options import read_options
 from ..signature import Signature
 from ..tasks import Call, Task
+from ..typed.messages import nested, require_unambiguous, with_classes
 from . import specs
 from .core.history import Recorded
 from .core.step import Request, Spec, Value
 from .program import RaceResult, Steps
-from .results import result_type, result_type_of
+from .results import ResultType, result_type, result_type_of
 from .scope import CLEANUP, clean_up
 from .specs import ApprovalOptions, Compensation, StepOptions, UndoByKey, WorkflowName, checked_name
 from .step_future import StepFuture
@@ -247,7 +248,8 @@ class WorkflowContext:
             return ReceivedMessage(
                 payload,
                 lambda value: self._post(
-                    reply, Spec("reply", self._value(reply, value), arrival=wait.arrival)
+                    reply,
+                    Spec("reply", self._value(reply, with_classes(value)), arrival=wait.arrival),
                 ),
             )
 
@@ -268,7 +270,8 @@ class WorkflowContext:
         id: str | None = None,
     ) -> StepFuture[SentMessage]:
         """Gives a message to another run, exactly once."""
-        spec = Spec("send", self._addressed(to, None, name=message, payload=payload, id=id))
+        request = self._addressed(to, None, name=message, payload=with_classes(payload), id=id)
+        spec = Spec("send", request)
         spec.wrap = lambda _, sent: sent and SentMessage(sent["runId"], bool(sent.get("isStarted")))
         return self._create(name, spec)
 
@@ -284,8 +287,8 @@ class WorkflowContext:
         timeout: Duration | None = None,
     ) -> StepFuture[R]:
         """Also waits for the reply. It fails with `no_reply` or `signal_timed_out`."""
-        request = self._addressed(to, timeout, name=message, payload=payload, id=id)
-        return self._create(name, Spec("ask", request, result_type(returns)))
+        request = self._addressed(to, timeout, name=message, payload=with_classes(payload), id=id)
+        return self._create(name, Spec("ask", request, self._payload_type(name, returns)))
 
     def join(
         self,
@@ -389,10 +392,17 @@ class WorkflowContext:
         if on_timeout is not _FAIL and (timeout is None or callable(on_timeout)):
             refuse(f"on_timeout of the wait for {signal} must be a value, and needs a timeout")
         limit = {} if timeout is None else {"forMs": milliseconds("timeout", timeout)}
-        spec = Spec("signal", self._request(wait={"signal": signal, **limit}), result_type(returns))
+        request = self._request(wait={"signal": signal, **limit})
+        spec = Spec("signal", request, self._payload_type(signal, returns))
         spec.target, spec.wrap, spec.for_ms = signal, wrap, limit.get("forMs", math.inf)
         spec.fallback = () if on_timeout is _FAIL else (on_timeout,)
         return self._steps.start_step(f"signal:{signal}", spec)
+
+    def _payload_type(self, name: str, returns: Any) -> ResultType:
+        result = result_type(nested(returns) if is_typeddict(returns) else returns)
+        if self._steps.is_durable and result.shape.is_composed:
+            require_unambiguous(f"the wait for {name}", result.shape)
+        return result
 
     def _post(self, name: str, spec: Spec) -> Awaitable[None]:
         """The function goes on at once, so no stop may cancel the record."""

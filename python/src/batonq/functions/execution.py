@@ -10,7 +10,8 @@ from functools import partial
 from ..errors import Cancelled, LeaseLost
 from ..gen.wire import NewStepRecord
 from ..worker.activation import Activation
-from .attempt import LIMITED_GRACE_S, Attempt, AttemptFacts
+from ..worker.outcome import OVERDUE_S_MAX
+from .attempt import Attempt, AttemptFacts
 from .core.scheduler import Abort, Run, Scheduler, Scheduling
 from .core.step import Step, Value
 from .core.step_permits import permit_release
@@ -62,7 +63,7 @@ class Execution:
             self._abort(activation, error)
             # Permits end with this job.
             while any(attempt.has_permits for attempt in self._attempts.values()):
-                if not await self._wait(LIMITED_GRACE_S):
+                if not await self._wait(OVERDUE_S_MAX):
                     break
             raise
         except asyncio.CancelledError:

@@ -39,7 +39,10 @@ def open_program(
             ctx = WorkflowContext(steps, run, signature, write_live)
             value = await workflow.function(ctx, *args, **kwargs)
             try:
-                return b"" if steps.has_made_up_results else signature.result.dump("result", value)
+                if steps.has_made_up_results:
+                    return b""
+                is_exact = steps.is_durable and signature.result.is_composed
+                return signature.result.encode_result(value, is_exact=is_exact)
             except BatonError as error:
                 raise Fatal(error.message, code="invalid_result") from None
 

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
 from ..errors import refuse
 from ..json_text import not_json
-from ..shape import Shape, check_fields, shape_of
+from ..typed.shape import Shape, shape_of
 
 _SCALARS = (type(None), int, float, str)
 
@@ -21,16 +21,14 @@ class ResultType(NamedTuple):
 
     def encode(self, value: object) -> bytes | None:
         """Raises unless the value can be rebuilt."""
-        text = None if value is None else self.shape.dump("result", value)
-        if self is not UNTYPED:
-            check_fields("result", value, self.decode(text))
-        elif not isinstance(value, _SCALARS):
+        if self is UNTYPED and not isinstance(value, _SCALARS):
             # A Decimal would come back as a string, and the function would compute with that.
             try:
                 json.dumps(value)
             except TypeError as error:
                 raise not_json("result", f"{error}; annotate it, or pass returns=") from None
-        return text
+        text = self.shape.encode("result", value, may_omit=True)
+        return None if value is None else text
 
     def decode(self, text: bytes | None) -> Any:
         """Raises `invalid_result`."""

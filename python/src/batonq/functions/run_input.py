@@ -19,8 +19,9 @@ from zoneinfo import ZoneInfo
 from ..errors import BatonError
 from ..job_error import job_error
 from ..json_text import to_json
-from ..shape import shape_of
 from ..signature import Signature
+from ..typed.restoring import allowed_classes
+from ..typed.shape import shape_of
 from ..worker.outcome import failed
 from .core.history import INPUT, History
 from .core.step import Request, Spec
@@ -216,9 +217,8 @@ def _class_of(signature: Signature, path: str) -> Any:
     )
     if isinstance(kind, type):
         return kind
-    for node in signature.schema_nodes:
-        kind = node.get("cls") or node.get("function")
-        if isinstance(kind, type) and kind.__qualname__.split(".")[-1] == name.split(".")[-1]:
+    for kind in allowed_classes(shape_of, signature.schema_nodes):
+        if kind.__qualname__.split(".")[-1] == name.split(".")[-1]:
             return kind
     raise LookupError(f"it has a {name}; keep that name in {module}, if only as an alias")
 

@@ -8,7 +8,7 @@ from typing import Annotated, Any, Generic, TypeVar
 
 from typing_extensions import TypedDict
 
-from ..client.submissions import Key, workflow_name
+from ..client.submissions import Key, ask_for_exact_result, workflow_name
 from ..duration import Duration
 from ..errors import refuse, shown
 from ..fatal_errors import FatalErrors, read_fatal
@@ -16,6 +16,7 @@ from ..gen.options import CallOptions, RetryPolicy, RunOptions
 from ..json_text import tagged_json, to_json
 from ..options import read_options
 from ..secret_text import with_references
+from ..signature import signature_of
 from ..tasks import Call, Rate, Task
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
@@ -167,7 +168,7 @@ def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | Un
     if not callable(run) or isinstance(run, Task):
         refuse(f"compensate must be a function, UndoByKey or UndoByCall, got {shown(given)}")
     try:
-        inspect.signature(run, follow_wrapped=False).bind(None)
+        signature_of(run, follow_wrapped=False).bind(None)
     except TypeError:
         refuse(f"a compensation must take one argument, the result or key, got {shown(run)}")
     except ValueError:
@@ -180,9 +181,10 @@ def input_of(target: object, value: object) -> bytes:
     """The input of a call, with tags. It is checked if the code of its target is known."""
     if isinstance(value, Call | RunCall):
         return tagged_json("input", value.input)
-    text = tagged_json("input", value)
-    if isinstance(target, Task | Workflow):
-        target.signature.arguments_of(with_references(text, secrets_in_text=True))
+    if not isinstance(target, Task | Workflow):
+        return tagged_json("input", value)
+    text = tagged_json("input", target.signature.json_of(value))
+    target.signature.arguments_of(with_references(text, secrets_in_text=True))
     return text
 
 
@@ -195,6 +197,10 @@ def call_of(
     if isinstance(target, Task | str):
         kind, name = "task", target if isinstance(target, str) else target.name
         request = read_options(CallOptions, options)
+        if isinstance(target, Task) and (
+            target.signature.result.is_composed or _is_untyped(target)
+        ):
+            ask_for_exact_result(request)
     elif isinstance(target, Workflow | WorkflowName):
         kind, name = "workflow", target.name
         for option in sorted(options.keys() - {"version"}):
@@ -214,6 +220,11 @@ def call_of(
     return Spec(kind, work, target=name)
 
 
+def _is_untyped(task: Task[..., Any]) -> bool:
+    """The function would compute with the text of a Decimal."""
+    return not task.signature.result.nodes()
+
+
 def result_of_target(target: object) -> ResultType:
     """By the return annotation of a task or workflow."""
     return ResultType(target.signature.result) if isinstance(target, Task | Workflow) else UNTYPED
@@ -228,5 +239,7 @@ def address_of(to: object) -> dict[str, Any]:
     address: dict[str, Any] = {"workflow": workflow_name(to.workflow), "key": to.key}
     if to.start is not False:
         options = read_options(RunOptions, {} if to.start is True else to.start)
-        address["start"] = {**options, "input": to.input}
+        known = to.workflow
+        input = to.input if isinstance(known, str) else known.signature.json_of(to.input)
+        address["start"] = {**options, "input": input}
     return address

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import sys
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack
@@ -142,7 +143,10 @@ class Database:
             raise _misuse(_SAME_KIND)
         if self._is_async:
             return await stack.enter_async_context(manager)
-        return stack.enter_context(manager)
+        tx = stack.enter_context(manager)
+        return (
+            _connection_of(manager) if type(manager).__module__ == "django.db.transaction" else tx
+        )
 
     async def _call(self, code: Callable[..., Any], *args: Any) -> Any:
         value = code(*args)
@@ -155,6 +159,14 @@ class Database:
     async def _value(self, tx: Any, sql: str, **values: str) -> str | None:
         row = await Transaction(tx, is_async=self._is_async).first_row(sql, values)
         return next(iter(row.values() if isinstance(row, Mapping) else row or ()), None)
+
+
+def _connection_of(atomic: Any) -> Any:
+    """Django's `atomic` gives nothing to its block."""
+    connection = sys.modules["django.db.transaction"].get_connection(atomic.using)
+    if connection.vendor != "postgresql":
+        raise _misuse(f"needs PostgreSQL, got {connection.vendor}")
+    return connection
 
 
 def _misuse(problem: str) -> Fatal:

@@ -11,9 +11,9 @@ from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unp
 from ..duration import Duration
 from ..errors import refuse, shown
 from ..gen.options import FunctionJobOptions, RunOptions
-from ..options import read_options
+from ..options import read_options, read_part
 from ..schedule import ScheduleOptions, add_schedule
-from ..signature import Signature
+from ..signature import Signature, signature_of
 
 if TYPE_CHECKING:
     from ..client import AsyncClient, AsyncRunHandle, Client, RunHandle
@@ -73,9 +73,11 @@ class RunCall(Generic[R]):
 class Workflow(Generic[P, R]):
     """A durable function, made by `@durable` or `@workflow`."""
 
+    _is_work = True
+
     def __init__(self, function: Callable[..., Awaitable[R]], options: WorkflowOptions) -> None:
         self.function = function
-        if not inspect.iscoroutinefunction(function) or not inspect.signature(function).parameters:
+        if not inspect.iscoroutinefunction(function) or not signature_of(function).parameters:
             refuse(
                 f"a workflow needs an async def with ctx as first parameter, got {shown(function)}"
             )
@@ -90,8 +92,8 @@ class Workflow(Generic[P, R]):
         self.removed: Sequence[str] = settings.get("removed", [])
         self.schedules: dict[str, dict[str, Any]] = {}
         self.options: RunOptions = {}
-        self._definition = _part(_DefinitionOptions, options)
-        self._job = {"cancelGraceMs": _CANCEL_GRACE_MS, **_part(FunctionJobOptions, options)}
+        self._definition = read_part(_DefinitionOptions, options)
+        self._job = {"cancelGraceMs": _CANCEL_GRACE_MS, **read_part(FunctionJobOptions, options)}
         self._client: Client | AsyncClient | None = None
         if len({*self.renamed, *self.renamed.values()} - {""}) < 2 * len(self.renamed) or any(
             old.endswith("*") != new.endswith("*") for old, new in self.renamed.items()
@@ -156,7 +158,3 @@ class Workflow(Generic[P, R]):
         """The definition of the task whose jobs run the function."""
         job = {name: value for name, value in self._job.items() if name != "priority"}
         return {"description": f"Runs the workflow {self.name}.", "attemptTimeoutMs": 0, **job}
-
-
-def _part(table: Any, options: Mapping[str, Any]) -> dict[str, Any]:
-    return read_options(table, {name: options.get(name) for name in table.__annotations__})

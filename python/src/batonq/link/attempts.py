@@ -3,14 +3,16 @@
 import itertools
 import logging
 import math
+from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import partial
 from typing import Literal
 
 from ..gen import wire
+from ..loop_state import BEGIN_S_MAX, NOBODY
 from ..pipe import Pipe, now
-from ..worker.outcome import TIMEOUTS, outcome_of_stop
+from ..worker.outcome import OVERDUE_S_MAX, TIMEOUTS, outcome_of_stop
 from .outcomes import Fence
 from .outgoing import Outgoing
 from .parent import Parent
@@ -18,6 +20,7 @@ from .slots import Slots
 
 STOP_GRACE_S = 0.5
 TRANSFER_S_MAX = 300
+_BEGIN_MARGIN_S = 0.1
 _LEASE_LOST = "the worker had no contact to a server for longer than its lease"
 
 
@@ -34,6 +37,10 @@ class Held:
     transfer_ends_at: float = -math.inf
     """Infinite while it moves values or its last chunks."""
     has_returned: bool = False
+    holds_permits: bool = False
+    is_overdue: bool = False
+    """Its handler has outlived the grace period, and keeps its permits."""
+    was_shielded: bool = False
     ignored: wire.LeasedJob | None = None
     """What has arrived for its job since it was lost."""
 
@@ -44,11 +51,15 @@ class Attempts:
         self.running: dict[int, Held] = {}
         self.lease_ends_at = 0.0
         self.is_taking = True
+        self.is_paused = False
+        """Its worker is blocked."""
         self._pipe = pipe
         self._parent = parent
         self._outgoing = outgoing
         self.slots = Slots(hello)
         self._grace_ends: dict[Held, float] = {}
+        self._starting: deque[Held] = deque()
+        self._shielded: list[Held] = []
         self._serials = itertools.count()
 
     def claim(self, hello: wire.Hello) -> None:
@@ -73,7 +84,8 @@ class Attempts:
                 return
             self._disown(known, f"attempt {attempt} of the job has arrived")
         held = self.by_job[job_id] = Held(job, fence, next(self._serials))
-        if is_wanted and self.is_taking and self.slots.has_room(job.slots or 1):
+        is_wanted = is_wanted and self.is_taking and not self.is_paused
+        if is_wanted and self.slots.has_room(job.slots or 1):
             self.slots.request(held.serial, job.slots or 1, partial(self._start, held))
         else:
             self._give_back(held)
@@ -87,7 +99,42 @@ class Attempts:
             return self._give_back(held)
         held.phase, held.started_at = "running", now()
         self.running[held.serial] = held
-        self._pipe.send("start", held.serial, held.job.SerializeToString())
+        self._starting.append(held)
+        begin_by = held.started_at + BEGIN_S_MAX
+        self._pipe.send("start", held.serial, held.job.SerializeToString(), begin_by)
+
+    def unbegun(self) -> list[Held]:
+        """Those that the worker has missed, and will decline."""
+        missed, starting = [], self._starting
+        while starting and now() > starting[0].started_at + BEGIN_S_MAX + _BEGIN_MARGIN_S:
+            held = starting.popleft()
+            if held.serial > self._parent.loop.begun and held.serial in self.running:
+                missed.append(held)
+        while starting and starting[0].serial <= self._parent.loop.begun:
+            starting.popleft()
+        return missed
+
+    def pause(self, unbegun: Iterable[Held]) -> None:
+        """Returns these and all that wait. They count for nothing."""
+        self.is_paused = True
+        for held in (*self._waiting(), *unbegun):
+            held.phase = "waiting"
+            self._give_back(held)
+
+    def shield_neighbours(self) -> None:
+        """While one handler blocks the loop, the timeouts of the others wait, and then restart.
+
+        Only once for each, or a loop that is often blocked would let no attempt time out.
+        """
+        blocker = self._parent.loop.blocker
+        while blocker == NOBODY and self._shielded:
+            if (held := self._shielded.pop()).serial in self.running:
+                self.transfer(held, False)
+        for held in self.running.values() if blocker != NOBODY else ():
+            if held.serial != blocker and not held.was_shielded:
+                held.was_shielded = True
+                self._shielded.append(held)
+                self.transfer(held, True)
 
     def report(self, held: Held, outcome: wire.Outcome) -> None:
         outcome.job_id, outcome.attempt = held.fence
@@ -123,7 +170,11 @@ class Attempts:
             self._disown(held, order.message)
         elif held.phase == "waiting":
             self.report(held, outcome_of_stop(order.reason, order.message))
+        elif held.is_overdue:
+            # Only a new connection repeats a stop.
+            self._outgoing.report(held.fence, wire.ProgressReport(is_overdue=True))
         elif held.stop is None:
+            held.holds_permits = order.holds_permits
             self._ask_to_stop(held, order.reason, order.message, order.grace_ms / 1_000)
 
     def disown(self, stale: Iterable[wire.AttemptRef]) -> None:
@@ -137,24 +188,38 @@ class Attempts:
 
     def stop_all(self) -> None:
         for held in self.running.values():
+            held.holds_permits = False
             self._ask_to_stop(held, "worker_stopped", "the worker was stopped", STOP_GRACE_S)
 
     def give_up(self, held: Held, reason: str, message: str) -> None:
         """Ends a running attempt in its handler's place."""
         message += self._parent.blockage()
-        self._abandon(held, message)
+        self._abandon(held, message, reason)
         self.report(held, outcome_of_stop(reason, message))
 
     def end_grace_periods(self) -> None:
         """Finished work that is on its way to the server extends them."""
         for held, ends_at in list(self._grace_ends.items()):
-            if now() < ends_at or held.stop is None:
+            if now() < ends_at or held.stop is None or held.serial > self._parent.loop.begun:
                 continue
             if held.fence in self._outgoing.checkpoints.pending and held.transfer_ends_at < now():
                 self.transfer(held, False)
-            if now() >= min(held.transfer_ends_at + STOP_GRACE_S, ends_at + TRANSFER_S_MAX):
+            if now() < min(held.transfer_ends_at + STOP_GRACE_S, ends_at + TRANSFER_S_MAX):
+                continue
+            if held.holds_permits and not held.is_overdue:
+                self._keep_overdue(held)
+            else:
                 reason, message = held.stop
                 self.give_up(held, reason, f"{message} (the handler did not end in time)")
+
+    def _keep_overdue(self, held: Held) -> None:
+        """Its end would pass its permits on, and the next job would run beside its handler."""
+        held.is_overdue, self._grace_ends[held] = True, now() + OVERDUE_S_MAX
+        self._warn(
+            held, "it did not stop in time, and keeps its permits until it has, for up to 1 h"
+        )
+        self._outgoing.report(held.fence, wire.ProgressReport(is_overdue=True))
+        self._pipe.send("interrupt", held.serial)
 
     def fence(self) -> bool:
         """Stops the worker's own work if its lease has expired. Returns whether it had to."""
@@ -181,9 +246,9 @@ class Attempts:
         self._release(held)
         del self.by_job[held.job.job_id]
 
-    def _abandon(self, held: Held, message: str) -> None:
+    def _abandon(self, held: Held, message: str, reason: str = "lease_lost") -> None:
         self._warn(held, f"abandoned: {message}")
-        self._pipe.send("abandon", held.serial, message)
+        self._pipe.send("abandon", held.serial, message, reason)
         self._outgoing.checkpoints.drop(held.fence)
         self._outgoing.appends.drop(held.fence)
 

@@ -4,7 +4,6 @@ The methods `on_*` are the messages of the worker's process.
 """
 
 import asyncio
-import itertools
 import logging
 import math
 import random
@@ -16,9 +15,10 @@ import grpc
 from ..endpoint import Endpoint
 from ..errors import BatonError
 from ..gen import wire
+from ..loop_state import LoopState
 from ..pipe import Pipe, now
 from ..rpc import error_of_rpc, open_channel
-from .attempts import TRANSFER_S_MAX, Attempts
+from .attempts import TRANSFER_S_MAX, Attempts, Held
 from .outgoing import STALE, Outgoing
 from .parent import Parent
 from .session import Session
@@ -29,13 +29,16 @@ _LEASE_MS_DEFAULT = 7_000
 """Of servers that name no default in their Welcome."""
 # Protobuf merges messages that follow each other.
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
+_RENEWED = "the worker has changed"
 _CRASHED = "the worker's process was killed, or has crashed"
 
 
 class Link:
-    def __init__(self, pipe: Pipe, pid: int, endpoint: Endpoint, hello: wire.Hello) -> None:
+    def __init__(
+        self, pipe: Pipe, pid: int, loop: LoopState, endpoint: Endpoint, hello: wire.Hello
+    ) -> None:
         self._pipe = pipe
-        self._parent = Parent(pid, lambda: (hello.lease_ms or _LEASE_MS_DEFAULT) / 1_000)
+        self._parent = Parent(pid, loop, lambda: (hello.lease_ms or _LEASE_MS_DEFAULT) / 1_000)
         self._endpoint = endpoint
         self._hello = hello
         self._outgoing: Outgoing = Outgoing(lambda: self._attempts.slots.offer())
@@ -68,10 +71,21 @@ class Link:
                 self._attempts.give_up(held, *(held.stop or ("worker_lost", _CRASHED)))
             self._stopped_at = min(self._stopped_at, now())
         self._guard_lease()
+        if unbegun := self._attempts.unbegun():
+            self._pause(unbegun)
+        self._attempts.shield_neighbours()
         self._attempts.end_grace_periods()
         self._attempts.fill()
         if not self._parent.cannot_run():
             self._session.tick()
+
+    def _pause(self, unbegun: list[Held]) -> None:
+        """To its server, a blocked worker drains. A new connection takes that back."""
+        if not self._attempts.is_paused:
+            self._pipe.send("lease", self._attempts.lease_ends_at)
+            self._parent.note_question()
+        self._session.drain()
+        self._attempts.pause(unbegun)
 
     def _is_finished(self) -> bool:
         attempts, session = self._attempts, self._session
@@ -88,27 +102,31 @@ class Link:
         return all(held.phase == "lost" for held in attempts.by_job.values())
 
     async def _stay_connected(self) -> None:
-        addresses = random.sample(self._endpoint.addresses, len(self._endpoint.addresses))
-        failure_count, said = 0, ""
-        for address in itertools.cycle(addresses):
+        routes, failure_count, said = self._endpoint.routes(), 0, ""
+        while True:
             while self._parent.cannot_run():
                 await asyncio.sleep(_TICK_S)
-            before = self._welcomed_at
-            error = await self._connect(address)
+            before, route = self._welcomed_at, routes.current
+            error = await self._connect(route)
             if self._session.is_refused and self._welcomed_at is None:
                 raise error
             if self._welcomed_at not in (None, before):
+                routes.keep(route)
+                if error.message == _RENEWED:
+                    continue
                 said = ""
                 failure_count *= now() - (self._welcomed_at or 0) < 1
+            routes.leave(route)
+            self._pipe.send("disconnected")
             if said != error.code and not self._is_finished():
                 said = error.code
-                self._pipe.send("say", logging.WARNING, f"reconnecting to {address}: {error}")
+                self._pipe.send("say", logging.WARNING, f"reconnecting to {route[0]}: {error}")
             # Sixty tries take about a minute.
             delay_max_s = min(2, 0.2 * 2**failure_count) if failure_count < 60 else 10
             failure_count += 1
             await asyncio.sleep(random.uniform(0, delay_max_s))
 
-    async def _connect(self, address: str) -> BatonError:
+    async def _connect(self, route: tuple[str, str | None]) -> BatonError:
         self._guard_lease()
         self._hello.connection += 1
         hello = wire.Hello()
@@ -116,7 +134,7 @@ class Link:
         self._attempts.claim(hello)
         self._session = Session(self._outgoing, self._receive, self._extend_lease)
         try:
-            self._channel = channel = open_channel(grpc.aio, self._endpoint, address)
+            self._channel = channel = open_channel(grpc.aio, self._endpoint, route)
         except BatonError as error:
             self._session.is_refused = True
             return error
@@ -132,6 +150,7 @@ class Link:
         """Also before each message: after a suspension, that can come before the next tick."""
         if is_fenced := self._attempts.fence():
             self._session.end("the lease has expired")
+            self._pipe.send("lease_lost")
         return is_fenced
 
     def _extend_lease(self, ends_at: float) -> None:
@@ -172,7 +191,7 @@ class Link:
                 self._attempts.disown(message.welcome.stale)
                 self._outgoing.restart(message.welcome)
                 self._pipe.send("welcome", message.welcome.SerializeToString())
-                if not self._attempts.is_taking:
+                if not self._attempts.is_taking or self._attempts.is_paused:
                     self._session.drain()
         self._attempts.fill()
         self._pipe.flush()
@@ -246,6 +265,22 @@ class Link:
 
     def on_alive(self) -> None:
         self._parent.note_answer()
+        if self._attempts.is_paused and self._attempts.is_taking:
+            self._attempts.is_paused = False
+            self._session.end(_RENEWED)
+
+    def on_declined(self, serial: int) -> None:
+        if held := self._attempts.running.get(serial):
+            self._pause([held])
+
+    def on_tasks(self, data: bytes) -> None:
+        """The worker has found more tasks."""
+        new = wire.Hello.FromString(data)
+        new.worker_id, new.pid = self._hello.worker_id, self._hello.pid
+        new.connection, new.lease_ms = self._hello.connection, self._hello.lease_ms
+        self._hello.CopyFrom(new)
+        if self._attempts.is_taking:
+            self._session.end(_RENEWED)
 
     def on_credential(self, credential: str | None) -> None:
         self._endpoint = self._endpoint._replace(credential=credential)

@@ -6,6 +6,7 @@ import signal
 from collections.abc import Callable
 from contextlib import suppress
 
+from ..loop_state import LoopState
 from ..pipe import now
 
 _LOOK_INTERVAL_S = 0.5
@@ -14,7 +15,8 @@ _BLOCKED_LEASES_MAX = 100
 
 
 class Parent:
-    def __init__(self, pid: int, lease_s: Callable[[], float]) -> None:
+    def __init__(self, pid: int, loop: LoopState, lease_s: Callable[[], float]) -> None:
+        self.loop = loop
         self.children: list[int] = []
         """The process groups of its isolated tasks."""
         self._pid = pid

@@ -7,6 +7,7 @@ from typing import Any, NoReturn
 
 from ..endpoint import Endpoint
 from ..errors import BatonError
+from ..loop_state import LoopState
 from ..pipe import Pipe
 
 
@@ -31,7 +32,7 @@ class _Program:
         # The shutdown of grpcio can hang.
         os._exit(0)
 
-    def on_configure(self, pid: int, endpoint: dict[str, Any], hello: bytes) -> None:
+    def on_configure(self, pid: int, loop_fd: int, endpoint: dict[str, Any], hello: bytes) -> None:
         from ..gen.wire import Hello
         from .link import Link
 
@@ -43,7 +44,9 @@ class _Program:
             finally:
                 self._pipe.close()
 
-        link = Link(self._pipe, pid, Endpoint(**endpoint), Hello.FromString(hello))
+        link = Link(
+            self._pipe, pid, LoopState(loop_fd), Endpoint(**endpoint), Hello.FromString(hello)
+        )
         self._pipe.receiver = link
         self._linked = asyncio.create_task(run())
 

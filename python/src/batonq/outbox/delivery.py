@@ -44,10 +44,12 @@ _EARLY_ATTEMPTS_MAX = 9
 class Sender:
     """A channel to one server. Threads can share it."""
 
-    def __init__(self, endpoint: Endpoint, address: str, codec: Codec | None) -> None:
+    def __init__(
+        self, endpoint: Endpoint, route: tuple[str, str | None], codec: Codec | None
+    ) -> None:
         self._endpoint = endpoint
         self._codec = codec
-        self._channel = open_channel(grpc, endpoint, address)
+        self._channel = open_channel(grpc, endpoint, route)
         self._limits: ValueLimits | None = None
 
     def release(self, request_ids: Sequence[str]) -> None:

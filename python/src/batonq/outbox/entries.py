@@ -10,6 +10,7 @@ from ..client.settings import Settings
 from ..client.submissions import Key, Submission, job_of, job_of_call, run_of, start_of
 from ..errors import BatonError, refuse, shown
 from ..tasks import Call, Task
+from ..tracing import trace_parent
 from ..values.opaque import Opaque
 from ..values.sealing import without_secret_escapes
 
@@ -35,11 +36,11 @@ def job_entry(
         if input is not None:
             refuse("a prepared call has its input already")
         input, options, task = task.input, {**task.options, **options}, task.task
-    return entry_of(settings, "job", job_of(task, input, options, settings.secrets_in_text))
+    return entry_of(settings, "job", job_of(settings, task, input, options))
 
 
 def call_entries(settings: Settings, calls: Iterable[Call[Any]]) -> list[NewEntry]:
-    jobs = [job_of_call(call, settings.secrets_in_text) for call in calls]
+    jobs = [job_of_call(settings, call) for call in calls]
     return [entry_of(settings, "job", job) for job in jobs]
 
 
@@ -52,14 +53,14 @@ def run_entry(
             refuse("a prepared call has its input already")
         input, options = workflow.input, {**workflow.options, **options}
         workflow = workflow.workflow
-    return entry_of(settings, "run", run_of(workflow, input, options))
+    return entry_of(settings, "run", run_of(settings, workflow, input, options))
 
 
 def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEntry:
     """A signal with the option `to`."""
     if isinstance(to, str):
         return signal_entry(settings, to, message, to=to)
-    key, run = key_fields(to), start_of(to)
+    key, run = key_fields(to), start_of(settings, to)
     name = f"{key['workflow']} {to.key}"
     if run is None:
         return signal_entry(settings, name, message, to=key)
@@ -84,7 +85,10 @@ def entry_of(
     is_json = one.options.get("inputContentType", "").lower() in ("", "application/json")
     if not is_json and text.startswith("{"):
         text = f'"{b64encode(text.encode()).decode()}"'  # Bytes are base64, also encrypted ones.
-    return NewEntry(new_id(), settings.namespace, kind, one.name, text, one.options)
+    options = one.options
+    if kind != "signal" and (parent := trace_parent()):
+        options = {**options, "traceParent": parent}
+    return NewEntry(new_id(), settings.namespace, kind, one.name, text, options)
 
 
 def _text(settings: Settings, payload: Payload) -> str:

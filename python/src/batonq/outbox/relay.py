@@ -7,7 +7,6 @@ import time
 from collections.abc import Callable
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import closing
-from itertools import cycle
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Any
 
@@ -54,6 +53,7 @@ class Relay:
         for name in options.keys() - EndpointOptions.__annotations__.keys():
             refuse(f'unknown option "{name}" of a relay')
         self._endpoint = read_endpoint(options)
+        self._routes = self._endpoint.routes()
         self._codec = read_codec(codec)
         self._stopping = Event()
         self._thread = Thread(target=self.run, name="baton-relay", daemon=True)
@@ -64,11 +64,10 @@ class Relay:
         """Blocks until `stop()`, and waits out outages of the database and of Baton."""
         from .delivery import Sender  # Producers import this package, but must not load gRPC.
 
-        addresses = cycle(self._endpoint.addresses)
         with ThreadPoolExecutor(_CONCURRENT_CALLS_MAX, "baton-relay") as threads:
             while not self._stopping.is_set():
                 try:
-                    sender = Sender(self._endpoint, next(addresses), self._codec)
+                    sender = Sender(self._endpoint, self._routes.current, self._codec)
                     with closing(sender), closing(self._store):
                         self._serve(sender, threads)
                 except Exception as error:
@@ -77,6 +76,7 @@ class Relay:
                     if reason != self._outage:
                         _log.warning("outbox relay interrupted; retrying: %s", reason)
                     self._outage = reason
+                    self._routes.leave(self._routes.current)
                     self._stopping.wait(_OUTAGE_PAUSE_SECONDS)
 
     def stop(self) -> None:
@@ -94,6 +94,7 @@ class Relay:
     def _serve(self, sender: Sender, threads: Executor) -> None:
         # Even an empty release shows that Baton is there: until then, no claim delays an entry.
         sender.release(self._unreleased)
+        self._routes.keep(self._routes.current)
         while not self._stopping.is_set():
             self._unreleased = []
             if self._relay_once(sender, threads):

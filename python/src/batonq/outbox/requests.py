@@ -4,7 +4,7 @@ import json
 import math
 import re
 from base64 import b64decode
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime, timezone
 from email.utils import parsedate_to_datetime
 from typing import Any, NamedTuple
@@ -15,12 +15,12 @@ from google.protobuf.message import Message
 from ..client.api import Payload
 from ..errors import milliseconds, refuse, shown
 from ..gen import wire
+from ..options import with_wants
 from ..values.opaque import as_opaque, escape
 from .store import Entry
 
 Seal = Callable[[Payload], bytes]
 
-_WANTS = ("requires", "prefers", "slots")
 _NOT_OPTIONS = {"task", "workflow", "definition", "input", "wants", "waitedMs"}
 _RFC_3339 = (
     r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?"
@@ -59,7 +59,9 @@ def rpc_of(entry: Entry, seal: Seal) -> Rpc:
 
 def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
     job = wire.JobSpec(task=entry.name, waited_ms=entry.waited_ms)
-    if wants := {name: options.pop(name) for name in _WANTS if name in options}:
+    _check_names(options.keys() & {"wants"}, set())
+    options = with_wants(options)
+    if wants := options.pop("wants", None):
         _fill(job.wants, wants)
     _fill(job, options)
     text, is_compared = entry.input.encode(), bool(job.idempotency_key)
@@ -108,8 +110,8 @@ def _signal(entry: Entry, options: Mapping[str, Any], seal: Seal) -> Rpc:
     return Rpc("RunService/Send", message)
 
 
-def _check_names(options: Mapping[str, Any], names: set[str]) -> None:
-    for name in options.keys() - names:
+def _check_names(options: Iterable[str], names: set[str]) -> None:
+    for name in set(options) - names:
         refuse(f"unknown option {shown(name)}")
 
 

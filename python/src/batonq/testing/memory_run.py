@@ -26,6 +26,7 @@ from ..gen import wire
 from ..job_error import error_of, job_error
 from ..json_text import to_json
 from ..tasks import Task
+from ..typed.messages import with_classes
 from ..worker.activation import Activation
 from ..worker.outcome import Ended, outcome_of_error
 from .memory_history import MemoryHistory
@@ -133,11 +134,13 @@ class MemoryRun(Generic[R]):
 
     def signal(self, name: str, payload: object = None) -> None:
         """Sends a signal or a message."""
-        self._command(lambda: self._server.signal(name, to_json("payload", payload)))
+        self._command(lambda: self._server.signal(name, to_json("payload", with_classes(payload))))
 
     def ask(self, name: str, payload: object = None) -> Any:
         """Returns the reply. Raises `no_reply` if the function waits or ends without one."""
-        arrival = self._command(lambda: self._server.signal(name, to_json("payload", payload)))
+        arrival = self._command(
+            lambda: self._server.signal(name, to_json("payload", with_classes(payload)))
+        )
         if arrival not in self._server.replies:
             raise BatonError("no_reply", f"The function has not replied to {name}.")
         return json.loads(self._server.replies[arrival])
@@ -310,10 +313,13 @@ class MemoryRun(Generic[R]):
                 args, kwargs = [given], {}
             result = await self._job.call(lambda: mock and mock(*args, **kwargs))
             result = {"runId": str(uuid4())} if kind == "send" else result
-            return {
-                "state": "succeeded",
-                "output": None if result is None else to_json("result", result),
-            }
+            if result is None:
+                output = None
+            elif isinstance(target, Task | Workflow):
+                output = target.signature.result.encode_result(result, is_exact=True)
+            else:
+                output = to_json("result", with_classes(result))
+            return {"state": "succeeded", "output": output}
         except Exception as error:
             outcome = outcome_of_error(error, (*getattr(target, "_fatal", ()), *self._job.fatal))
             # A child run accounts for its own steps.

@@ -10,12 +10,14 @@ from datetime import datetime, timezone
 from functools import cached_property, partial
 from typing import Any
 
+from ..client.guards import WAITER
 from ..context import CURRENT_JOB, LOG_TARGET, JobInfo
 from ..duration import Duration
 from ..errors import BatonError, Cancelled, LeaseLost, TimedOut, WorkerStopped, milliseconds, refuse
 from ..gen import wire
 from ..job_error import error_of
 from ..pipe import now
+from ..typed.shape import EXACT_TAG
 from .chunks import PROGRESS_INTERVAL_S, Chunks, StreamWriter, progress_json
 from .host import Host
 from .job_log import JobLogger
@@ -31,6 +33,11 @@ class Attempt:
     stop_reason: Exception | None = None
     is_over = False
     has_returned = False
+    raised: BaseException | None = None
+    given_up: wire.Outcome | None = None
+    """What the link has reported in its place."""
+    is_reported = False
+    """The process of an isolated task has reported its failure."""
     fatal: Sequence[Any] = ()
     """Of its task and its worker, from `read_fatal`."""
     has_writers = False
@@ -47,25 +54,13 @@ class Attempt:
         self.job = job
         self.listeners: list[Callable[[Exception], object]] = []
         """Called when it must stop."""
+        self.interrupters: list[Callable[[], object]] = []
+        """Called when its grace period is over, but its end is still awaited."""
         self._chunks: dict[str, Chunks] = {}
 
     @cached_property
     def info(self) -> JobInfo:
-        job = self.job
-        created_s = job.created_at.seconds + job.created_at.nanos / 1e9
-        return JobInfo(
-            id=job.job_id,
-            attempt=job.attempt,
-            task=job.task,
-            queue=job.queue,
-            namespace=self.host.namespace,
-            tags=tuple(job.tags),
-            priority=job.priority,
-            created_at=datetime.fromtimestamp(created_s, timezone.utc),
-            max_attempts=job.max_attempts,
-            failure_count=job.failure_count,
-            run_id=job.run_id or None,
-        )
+        return info_of(self.job, self.host.namespace)
 
     @property
     def id(self) -> str:
@@ -188,6 +183,7 @@ class Attempt:
     def enter(self) -> None:
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
+        WAITER.set(self.host.waiter_of(self.serial))
         LOG_TARGET.set(lambda record: self.log.handle(record))
 
     async def settle(self, work: Awaitable[bytes | None]) -> wire.Outcome:
@@ -201,6 +197,7 @@ class Attempt:
         except BaseException as raised:
             if self.is_over:
                 return outcome_of_stop(*self.stop_order)
+            self.raised = raised
             if self.stop_reason is None:
                 outcome = outcome_of_error(raised, () if self.has_returned else self.fatal)
             else:
@@ -211,3 +208,20 @@ class Attempt:
                 await self.chunks.close()
         self._report()
         return outcome
+
+
+def info_of(job: wire.LeasedJob, namespace: str) -> JobInfo:
+    created_s = job.created_at.seconds + job.created_at.nanos / 1e9
+    return JobInfo(
+        id=job.job_id,
+        attempt=job.attempt,
+        task=job.task,
+        queue=job.queue,
+        namespace=namespace,
+        tags=tuple(tag for tag in job.tags if tag != EXACT_TAG),
+        priority=job.priority,
+        created_at=datetime.fromtimestamp(created_s, timezone.utc),
+        max_attempts=job.max_attempts,
+        failure_count=job.failure_count,
+        run_id=job.run_id or None,
+    )

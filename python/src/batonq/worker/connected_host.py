@@ -16,7 +16,7 @@ class ConnectedHost(Host):
         super().__init__(Threads())
         self.settings = settings
         self.namespace = settings.endpoint.namespace
-        self.around = settings.around or self.around
+        self.around = settings.around
         self.fatal = settings.fatal
         self.registered = asyncio.Event()
         self.connection_count = 0

@@ -7,8 +7,10 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ..errors import BatonError
+from ..gen.wire import LeasedJob
 from ..job_error import job_error
 from ..tasks import Task
+from ..typed.shape import EXACT_TAG
 from .attempt import Attempt
 from .outcome import failed
 
@@ -20,25 +22,19 @@ async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
     host, job = attempt.host, attempt.job
 
     def begin() -> Any:
-        text = job.input
-        if job.input_content_type not in JSON_TYPES:
-            text = b'"%b"' % base64.urlsafe_b64encode(text)
-        try:
-            args, kwargs = task.signature.arguments_of(text)
-        except (BatonError, ValueError) as error:
-            raise failed(job_error("invalid_input", str(error))) from None
+        args, kwargs = arguments_of(task, job)
         attempt.raise_if_stopped()
         value = task.function(*args, **kwargs)
-        return finish(value) if inspect.isawaitable(value) else _result_json(task, value)
+        return finish(value) if inspect.isawaitable(value) else result_json(task, job, value)
 
     async def finish(value: Awaitable[object]) -> bytes | None:
-        return _result_json(task, await value)
+        return result_json(task, job, await value)
 
     attempt.enter()
     attempt.fatal = [*task._fatal, *host.fatal]
     if inspect.iscoroutinefunction(task.function):
         return await _until_stopped(attempt, begin)
-    result = await host.threads.run(lambda: host.wrapped(begin))
+    result = await host.threads.run(lambda: host.wrapped(begin), attempt.interrupters)
     if result is None or isinstance(result, bytes):
         return result
     # A decorator has hidden that the function is asynchronous.
@@ -50,16 +46,32 @@ async def _until_stopped(attempt: Attempt, begin: Callable[[], Any]) -> bytes | 
     assert own is not None
     attempt.raise_if_stopped()
     attempt.listeners.append(listener := lambda reason: own.cancel(str(reason)))
+    attempt.interrupters.append(own.cancel)
     try:
         result: bytes | None = await attempt.host.awrapped(begin)
         return result
     finally:
         attempt.listeners.remove(listener)
+        attempt.interrupters.remove(own.cancel)
 
 
-def _result_json(task: Task[..., Any], value: object) -> bytes | None:
+def arguments_of(task: Task[..., Any], job: LeasedJob) -> tuple[list[Any], dict[str, Any]]:
+    """Raises `Ended`."""
+    text = job.input
+    if job.input_content_type not in JSON_TYPES:
+        text = b'"%b"' % base64.urlsafe_b64encode(text)
     try:
-        return None if value is None else task.signature.result.dump("result", value)
+        return task.signature.arguments_of(text)
+    except (BatonError, ValueError) as error:
+        raise failed(job_error("invalid_input", str(error))) from None
+
+
+def result_json(task: Task[..., Any], job: LeasedJob, value: object) -> bytes | None:
+    """Raises `Ended`."""
+    if value is None:
+        return None
+    try:
+        return task.signature.result.encode_result(value, is_exact=EXACT_TAG in job.tags)
     except BatonError as error:
         # The next attempt would repeat the work, and return the same.
         raise failed(job_error("invalid_result", error.message)) from None

@@ -3,15 +3,21 @@
 import asyncio
 import inspect
 import itertools
-from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Callable, Iterator
+from contextlib import (
+    AbstractAsyncContextManager,
+    AbstractContextManager,
+    AsyncExitStack,
+    ExitStack,
+)
 from typing import Any
 
+from ..client.guards import Waiter
 from ..errors import BatonError
 from ..pipe import Pipe
 from .threads import Threads
 
-Around = Callable[[], AbstractContextManager[object]]
+Around = Callable[[], AbstractContextManager[object] | AbstractAsyncContextManager[object]]
 
 
 class Host:
@@ -20,7 +26,8 @@ class Host:
         self.pipe = Pipe(self)
         self.threads = threads
         self.namespace = ""
-        self.around: Around = nullcontext
+        self.around: Any = None
+        """One `Around`, or several with the outermost first."""
         self.fatal: list[Any] = []
         self.numbers = itertools.count(1)
         """For tickets and writers."""
@@ -51,15 +58,35 @@ class Host:
 
     def wrapped(self, function: Callable[[], Any]) -> Any:
         """Calls user code within `around`."""
-        with self.around():
+        if not self.around:
+            return function()
+        with ExitStack() as stack:
+            for manager in self._managers():
+                if not isinstance(manager, AbstractContextManager):
+                    raise TypeError("around a def, `around` must make a plain context manager")
+                stack.enter_context(manager)
             return function()
         raise _swallowed()
 
     async def awrapped(self, function: Callable[[], Any]) -> Any:
-        with self.around():
+        if not self.around:
+            value = function()
+            return await value if inspect.isawaitable(value) else value
+        async with AsyncExitStack() as stack:
+            for manager in self._managers():
+                if isinstance(manager, AbstractAsyncContextManager):
+                    await stack.enter_async_context(manager)
+                else:
+                    stack.enter_context(manager)
             value = function()
             return await value if inspect.isawaitable(value) else value
         raise _swallowed()
+
+    def _managers(self) -> Iterator[Any]:
+        return (one() for one in ([self.around] if callable(self.around) else self.around))
+
+    def waiter_of(self, serial: int) -> Waiter | None:
+        return None
 
 
 def _swallowed() -> RuntimeError:

@@ -4,10 +4,12 @@ import asyncio
 import faulthandler
 import logging
 import os
+import resource
 import signal
 import sys
 import threading
-from contextlib import suppress
+from contextlib import ExitStack, suppress
+from functools import partial
 from importlib import import_module
 from multiprocessing import spawn
 from pkgutil import resolve_name
@@ -15,14 +17,18 @@ from queue import SimpleQueue
 from typing import Any
 
 from ..client.defaults import follow_worker
+from ..client.guards import Waiter
+from ..discovery import members_of
 from ..gen import wire
 from ..tasks import Task
 from .attempt import Attempt
+from .failures import FAILURES, FailureLog, active_sentry, observed
 from .handler import run_handler
 from .host import Host
-from .job_log import capture_logs
+from .job_log import capture_logs, has_console, log_to_console
 from .signals import handling
 from .threads import Threads
+from .waits import JobWaits
 
 
 def main() -> None:
@@ -48,6 +54,7 @@ class _IsolatedHost(Host):
         self._setup = setup
         self._tasks: dict[str, Task[..., Any]] = {}
         self._is_set_up = False
+        self._failures = FailureLog()
         self.namespace = setup["namespace"]
         follow_worker(setup["connection"])
         sys.argv = setup["argv"]
@@ -61,6 +68,13 @@ class _IsolatedHost(Host):
         if self._attempt.serial == serial:
             self._attempt.stop(code, message)
 
+    def on_exit(self) -> None:
+        """The main thread returns, and the interpreter ends as usual."""
+        self._running = self.loop.create_task(self.threads.close(0))
+
+    def waiter_of(self, serial: int) -> Waiter:
+        return JobWaits(serial, partial(self.pipe.send, "wait"), None)
+
     async def _run(self, module: str, attempt: Attempt) -> None:
         async def work() -> bytes | None:
             name = attempt.job.task
@@ -68,14 +82,20 @@ class _IsolatedHost(Host):
                 # Imports can take long, and count for no timeout.
                 with attempt.transfer():
                     self._tasks[name] = await self.threads.run(lambda: self._load(module, name))
+            # Only now has the program set its tools up.
+            stack.enter_context(observed(attempt.job, has_span=False))
             return await run_handler(self._tasks[name], attempt)
 
-        outcome = await attempt.settle(work())
-        attempt.is_over = True
-        # The process will be killed without a flush.
+        with ExitStack() as stack:
+            outcome = await attempt.settle(work())
+            attempt.is_over = True
+            # Sentry gets more from the exception than from the text that the worker has.
+            if is_reported := outcome.kind in FAILURES and bool(active_sentry()):
+                self._failures.add(attempt, outcome)
+        # The process may be killed without a flush.
         with suppress(OSError, ValueError, AttributeError):
             sys.stdout.flush()
-        self.pipe.send("outcome", outcome.SerializeToString())
+        self.pipe.send("outcome", outcome.SerializeToString(), is_reported, _memory_bytes())
 
     def _load(self, module: str, name: str) -> Task[..., Any]:
         setup = self._setup
@@ -84,10 +104,20 @@ class _IsolatedHost(Host):
             if setup["setup"]:
                 resolve_name(setup["setup"])()
             spawn.prepare(setup["main"])
-            if setup["around"]:
-                self.around = resolve_name(setup["around"])
+            self.around = [resolve_name(path) for path in setup["around"]]
             self.fatal = [resolve_name(path) for path in setup["fatal"]]
             self._is_set_up = True
-        members = vars(import_module(module)).values()
+        members = (
+            [resolve_name(module)(name)] if ":" in module else members_of(import_module(module))
+        )
+        if setup["has_console"] and not has_console():
+            log_to_console()
         capture_logs()
-        return {one.name: one for one in members if type(one) is Task}[name]
+        return {one.name: one for one in members if isinstance(one, Task)}[name]
+
+
+def _memory_bytes() -> int:
+    """Resident now; without /proc, at its peak."""
+    with suppress(OSError), open("/proc/self/statm", "rb") as file:
+        return int(file.read().split()[1]) * resource.getpagesize()
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss

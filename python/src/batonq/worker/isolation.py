@@ -10,40 +10,47 @@ import os
 import signal
 import sys
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any
 
+from ..discovery import members_of
 from ..errors import BatonError, refuse
 from ..gen import wire
 from ..job_error import job_error
-from ..pipe import Pipe
+from ..pipe import Pipe, now
 from ..tasks import Task
 from .attempt import Attempt
-from .host import Around
+from .job_log import has_console
 from .outcome import Ended
 
 _LOOK_INTERVAL_S = 0.5
+_EXIT_S_MAX = 5
+"""For `atexit`, and for the buffers of logs and error trackers."""
+
+NoteWait = Callable[[int, str, int], object]
 
 
 def module_of(task: Task[..., Any]) -> str:
     """The module from which another process can import the task."""
+    if task._finder:
+        return task._finder
     for name in (task.function.__module__, *sys.modules):
-        scope = getattr(sys.modules.get(name), "__dict__", {})
-        found = [one for one in list(scope.values()) if type(one) is Task]
-        if "__file__" in scope and any(one.signature is task.signature for one in found):
+        module = sys.modules.get(name)
+        is_in_it = any(one.signature is task.signature for one in members_of(module))
+        if is_in_it and "__file__" in vars(module):
             return name
     refuse(f'the isolated task "{task.name}" must be defined at the top level of a module')
 
 
 def setup_of(
-    modules: Iterable[str], around: Around | None, fatal: list[Any], connection: dict[str, object]
+    modules: Iterable[str], around: list[Any], fatal: list[Any], connection: dict[str, object]
 ) -> dict[str, Any]:
     """What a new process needs to find the user's code."""
-    path = around and _path_of("around", around)
+    arounds = [_path_of("around", one) for one in around]
     paths = [_path_of("fatal", one) for one in fatal]
     main, program = {}, sys.modules["__main__"]
-    if "__main__" in (*modules, *(one.__module__ for one in (around, *fatal) if one)):
+    if "__main__" in (*modules, *(one.__module__ for one in (*around, *fatal))):
         is_named = program.__spec__ and not program.__spec__.name.endswith("__main__")
         if program.__spec__ and is_named:
             main = {"init_main_from_name": program.__spec__.name}
@@ -53,7 +60,7 @@ def setup_of(
         copied = json.loads(json.dumps(connection, default=os.fspath))
     except TypeError:
         copied = None
-    return {"connection": copied, "around": path, "fatal": paths, "main": main, "argv": sys.argv}
+    return {"connection": copied, "around": arounds, "fatal": paths, "main": main, "argv": sys.argv}
 
 
 def _path_of(option: str, code: Any) -> str:
@@ -64,10 +71,11 @@ def _path_of(option: str, code: Any) -> str:
 
 
 class Processes:
-    def __init__(self, link: Pipe, setup: dict[str, Any], jobs_max: int) -> None:
+    def __init__(self, link: Pipe, setup: dict[str, Any], note_wait: NoteWait) -> None:
         self._link = link
         self._setup = setup
-        self._jobs_max = jobs_max
+        self._note_wait = note_wait
+        self._ending: set[asyncio.Task[None]] = set()
         self._idle: list[_Process] = []
         self._all: set[_Process] = set()
 
@@ -80,19 +88,31 @@ class Processes:
         except BaseException:
             await self._kill(process)
             raise
-        if process.job_count < self._jobs_max:
+        setup = self._setup
+        if process.job_count < setup["jobs_max"] and process.memory_bytes <= setup["bytes_max"]:
             self._idle.append(process)
         else:
-            await self._kill(process)
+            self._retire(process)
         if outcome.kind != "succeeded":
             raise Ended(outcome)
         return outcome.result or None
 
     async def close(self) -> None:
+        while self._idle:
+            self._retire(self._idle.pop())
+        await asyncio.gather(*self._ending)
         await asyncio.gather(*map(self._kill, list(self._all)))
 
+    def _retire(self, process: "_Process") -> None:
+        async def end() -> None:
+            await process.exit()
+            await self._kill(process)
+
+        self._ending.add(task := asyncio.create_task(end()))
+        task.add_done_callback(self._ending.discard)
+
     async def _start(self) -> "_Process":
-        process = _Process()
+        process = _Process(self._note_wait)
         await process.start(self._setup)
         self._all.add(process)
         self._link.send("children", [one.popen.pid for one in self._all])
@@ -107,15 +127,19 @@ class Processes:
 class _Process:
     """The methods `on_*` are its messages."""
 
-    job_count = 0
+    job_count = memory_bytes = 0
     _attempt: Attempt | None = None
+
+    def __init__(self, note_wait: NoteWait) -> None:
+        self.on_wait = note_wait
 
     async def start(self, setup: dict[str, Any]) -> None:
         self._pipe = Pipe(self)
         self._crash_report = tempfile.TemporaryFile()  # noqa: SIM115 - Closed by `kill`.
         fd = self._crash_report.fileno()
         self.popen = await self._pipe.spawn(f"{__package__}.isolated", fd, is_apart=True)
-        self._pipe.send("configure", {**setup, "crash_fd": fd, "level": logging.root.level})
+        logs = {"level": logging.root.level, "has_console": has_console()}
+        self._pipe.send("configure", {**setup, **logs, "crash_fd": fd})
 
     async def run(self, module: str, attempt: Attempt) -> wire.Outcome:
         attempt.raise_if_stopped()
@@ -126,6 +150,7 @@ class _Process:
         attempt.listeners.append(
             lambda _: self._pipe.send("stop", attempt.serial, *attempt.stop_order)
         )
+        attempt.interrupters.append(self._signal)
         # The pipe does not tell of a crash while a fork of the process has it open.
         while not self._outcome.done():
             code = self.popen.poll()
@@ -133,11 +158,21 @@ class _Process:
             if code is not None and not self._outcome.done():
                 raise self._crash(code)
         self._attempt = None
+        attempt.interrupters.remove(self._signal)
         return wire.Outcome.FromString(self._outcome.result())
 
-    async def kill(self) -> None:
+    async def exit(self) -> None:
+        self._pipe.send("exit")
+        deadline = now() + _EXIT_S_MAX
+        while self.popen.poll() is None and now() < deadline:
+            await asyncio.sleep(0.02)
+
+    def _signal(self) -> None:
         with suppress(OSError):
             os.killpg(self.popen.pid, signal.SIGKILL)
+
+    async def kill(self) -> None:
+        self._signal()
         self._pipe.close()
         self._crash_report.close()
         while self.popen.poll() is None:
@@ -151,7 +186,10 @@ class _Process:
         error = job_error("process_crashed", f"the process of the attempt {how}", stack)
         return Ended(wire.Outcome(kind="retry", error=error))
 
-    def on_outcome(self, data: bytes) -> None:
+    def on_outcome(self, data: bytes, is_reported: bool, memory_bytes: int) -> None:
+        self.memory_bytes = memory_bytes
+        if self._attempt is not None:
+            self._attempt.is_reported = is_reported
         self._outcome.set_result(data)
 
     def on_log(self, *message: object) -> None:

@@ -35,7 +35,12 @@ class _Capture(logging.Handler):
     # Not `emit`, which takes a lock that an interrupted thread could leave locked.
     def handle(self, record: logging.LogRecord) -> bool:
         if target := LOG_TARGET.get():
-            target(record)
+            # A target may log the record again.
+            token = LOG_TARGET.set(None)
+            try:
+                target(record)
+            finally:
+                LOG_TARGET.reset(token)
         # Python prints warnings by itself only while a logger has no handler at all.
         if logging.lastResort and record.levelno >= logging.lastResort.level:
             logger: logging.Logger | None = logging.getLogger(record.name)
@@ -51,6 +56,25 @@ _CAPTURE = _Capture()
 
 def capture_logs() -> None:
     logging.root.addHandler(_CAPTURE)
+
+
+def has_console() -> bool:
+    return any(one is not _CAPTURE for one in logging.root.handlers)
+
+
+def log_to_console() -> None:
+    handler = logging.StreamHandler()
+    handler.setFormatter(logging.Formatter("%(asctime)s %(levelname)s %(message)s"))
+    # Django's own records already have their handlers.
+    handler.addFilter(lambda record: not record.name.startswith("django."))
+    logging.root.addHandler(handler)
+
+
+def log_by_default() -> None:
+    """Does nothing if the application has configured the root logger."""
+    if not has_console():
+        logging.root.setLevel(logging.INFO)
+        log_to_console()
 
 
 def _entry_of(record: logging.LogRecord) -> LogEntry:

@@ -9,6 +9,8 @@ from ..gen.wire import JobError, Outcome
 from ..job_error import error_of, job_error, message_of
 
 TIMEOUTS = ("timed_out", "heartbeat_timed_out", "deadline_exceeded")
+OVERDUE_S_MAX = 3_600
+"""How long code that was told to stop keeps its permits. It may never end."""
 
 
 class Ended(Exception):

@@ -11,6 +11,7 @@ from google.protobuf.message import Message
 from ..errors import BatonError
 from ..gen import wire
 from ..json_text import to_json
+from ..options import with_wants
 from ..values import escape
 from .host import Host
 
@@ -20,28 +21,18 @@ _logger = logging.getLogger("batonq.worker")
 
 def task_message(name: str, definition: Mapping[str, Any]) -> wire.TaskDefinition:
     """From the form that REST takes."""
-    fields = _with_wants(definition)
+    fields = with_wants(definition)
     schema = fields.pop("inputSchema", None)
-    fields["limits"] = [
-        {**limit, **{key: str(limit[key]) for key in ("permits", "weight") if key in limit}}
-        for limit in fields.get("limits", ())
-    ]
     text = to_json("schema", schema) if schema else b""
     return ParseDict(fields, wire.TaskDefinition(name=name, input_schema=text))
 
 
 def schedule_message(name: str, schedule: Mapping[str, Any]) -> wire.ScheduleSpec:
-    rule, job = dict(schedule["rule"]), _with_wants(schedule["job"])
+    rule, job = dict(schedule["rule"]), with_wants(schedule["job"])
     rule.update({f"{kind}Times": choice for kind, choice in rule.pop("clockChange", {}).items()})
     text = escape(to_json("input", job.pop("input")))
     message = wire.ScheduleSpec(name=name, job=wire.JobSpec(input=text))
     return ParseDict({**schedule, "rule": rule, "job": job}, message)
-
-
-def _with_wants(options: Mapping[str, Any]) -> dict[str, Any]:
-    fields = dict(options)
-    wants = {name: fields.pop(name) for name in ("requires", "prefers", "slots") if name in fields}
-    return {**fields, "wants": wants or None}
 
 
 async def register(
@@ -56,7 +47,7 @@ async def register(
         steps = wire.RemovedSteps(names=removed.get(name))
         request = wire.PutWorkflowRequest(definition=definition, is_new_only=True, removed=steps)
         await _call(host, "WorkflowService/Put", request, f'the workflow "{name}"')
-    if schedules.schedules:
+    if schedules.schedules or schedules.is_pruning:
         reply = await _call(host, "ScheduleService/Apply", schedules, "the schedules")
         for one in wire.ApplySchedulesResponse.FromString(reply).schedules:
             if one.result == "foreign":

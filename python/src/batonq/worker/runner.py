@@ -5,40 +5,75 @@ import logging
 import os
 from collections.abc import Callable
 from contextlib import suppress
+from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
-from ..client.guards import WORKER_LOOPS
+from .. import tracing
+from ..client.guards import WORKER_LOOPS, Waiter
+from ..context import CURRENT_JOB
 from ..errors import BatonError
 from ..gen import wire
 from ..job_error import job_error
+from ..loop_state import LoopState
 from ..pipe import now
 from ..values import PAYLOAD_BYTES_MAX_DEFAULT, ValueLimits
 from .attempt import Attempt
 from .attempt_values import AttemptValues
+from .block_watch import BlockWatch
 from .connected_host import ConnectedHost
+from .failures import FAILURES, FailureLog, observed
 from .function_job import run_function
 from .handler import run_handler
 from .isolation import Processes
-from .outcome import failed
+from .namesakes import judge_namesakes
+from .outcome import TIMEOUTS, failed, outcome_of_stop
 from .registration import register
 from .settings import Settings
+from .waits import LOOK_INTERVAL_S, JobWaits, Waits
+
+if TYPE_CHECKING:
+    from .monitoring import Monitoring
 
 _CLEAN_UP_S = 0.5
 _TOKEN_INTERVAL_S = 5
-_FAILURE_WINDOW_S = 10
-_FAILURES_LOGGED_MAX = 10
 _logger = logging.getLogger("batonq.worker")
 
 
 class Runner(ConnectedHost):
-    def __init__(self, settings: Settings, on_ready: Callable[[], object]) -> None:
+    is_connected = False
+
+    def __init__(
+        self, settings: Settings, on_ready: Callable[[], object], monitoring: "Monitoring | None"
+    ) -> None:
         super().__init__(settings)
         self._on_ready = on_ready
-        self._processes = Processes(self.pipe, settings.isolation, settings.jobs_per_process)
+        self._monitoring = monitoring
+        self._waits = Waits(self._is_full, settings.serves)
+        self._processes = Processes(self.pipe, settings.isolation, self._waits.note)
         self._attempts: dict[int, tuple[Attempt, asyncio.Task[None]]] = {}
         self._chores: dict[str, asyncio.Task[None]] = {}
         self._refusal: BatonError | None = None
-        self._failure_window = self._failure_count = 0
+        self._failures = FailureLog()
+        self._loop_state = LoopState()
+        self.block_watch = BlockWatch(self._loop_state, self._attempt_of)
+
+    @property
+    def running_count(self) -> int:
+        return len(self._attempts)
+
+    def waiter_of(self, serial: int) -> Waiter:
+        return JobWaits(serial, self._waits.note, self._waits)
+
+    def _is_full(self, serials: list[int]) -> bool:
+        held = filter(None, map(self._attempts.get, serials))
+        return sum(attempt.job.slots or 1 for attempt, _ in held) >= self.settings.hello.slots
+
+    def _attempt_of(self, task: asyncio.Task[Any]) -> Attempt | None:
+        own = next((one for one, its in list(self._attempts.values()) if its is task), None)
+        # Since Python 3.12, also of a task that a handler has made.
+        context: Any = getattr(task, "get_context", dict)()
+        job = own or context.get(CURRENT_JOB)
+        return job if isinstance(job, Attempt) else None
 
     async def start(self) -> None:
         settings, endpoint = self.settings, self.settings.endpoint
@@ -46,9 +81,11 @@ class Runner(ConnectedHost):
             endpoint = endpoint._replace(credential=await self.threads.run(token))
             self._chores["token"] = self.loop.create_task(self._renew(token))
         settings.hello.worker_id, settings.hello.pid = str(uuid4()), os.getpid()
-        self._link = await self.pipe.spawn("batonq.link.program")
+        self._link = await self.pipe.spawn("batonq.link.program", fd := self._loop_state.fd)
+        os.close(fd)
         hello = settings.hello.SerializeToString()
-        self.pipe.send("configure", os.getpid(), endpoint._asdict(), hello)
+        self.pipe.send("configure", os.getpid(), fd, endpoint._asdict(), hello)
+        self._chores["waits"] = self.loop.create_task(self._watch_waits())
 
     async def wait(self) -> int:
         """Returns the exit code of the link. Raises `BatonError` if the worker was refused."""
@@ -57,6 +94,8 @@ class Runner(ConnectedHost):
             await self.pipe.closed.wait()
         finally:
             WORKER_LOOPS.discard(self.loop)
+            self.is_connected = False
+            self.block_watch.close()
             tasks = [task for _, task in self._attempts.values()]
             for serial in list(self._attempts):
                 self.on_abandon(serial, "the worker has stopped")
@@ -83,6 +122,11 @@ class Runner(ConnectedHost):
             _logger.info("connected to %s, with the tasks %s", welcome.server, names)
 
         welcome = wire.Welcome.FromString(data)
+        refusal = judge_namesakes(self.settings, welcome.namesakes.namesakes)
+        if refusal and not self.settings.has_connected:
+            self._refusal = refusal
+            return self.pipe.send("shut_down")
+        self.is_connected = self.settings.has_connected = True
         self.connection_count += 1
         self.features = welcome.features.split()
         self.limits = ValueLimits(
@@ -97,6 +141,17 @@ class Runner(ConnectedHost):
     def on_lease(self, ends_at: float) -> None:
         self._lease_ends_at = ends_at
         self.pipe.send("alive")
+        if self._monitoring:
+            self._monitoring.contacts.inc()
+
+    def on_disconnected(self) -> None:
+        if self._monitoring and self.is_connected:
+            self._monitoring.connection_losses.inc()
+        self.is_connected = False
+
+    def on_lease_lost(self) -> None:
+        if self._monitoring:
+            self._monitoring.lease_losses.inc()
 
     def on_draining(self) -> None:
         self.is_draining = True
@@ -107,35 +162,59 @@ class Runner(ConnectedHost):
     def on_say(self, level: int, text: str) -> None:
         _logger.log(level, "%s", text)
 
-    def on_start(self, serial: int, data: bytes) -> None:
+    def on_start(self, serial: int, data: bytes, begin_by: float) -> None:
         attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
-        self._attempts[serial] = attempt, self.loop.create_task(self._run(attempt))
+        self._attempts[serial] = attempt, self.loop.create_task(self._run(attempt, begin_by))
 
     def on_stop(self, serial: int, code: str, message: str) -> None:
         if serial in self._attempts:
             self._attempts[serial][0].stop(code, message)
 
-    def on_abandon(self, serial: int, message: str) -> None:
+    def on_interrupt(self, serial: int) -> None:
+        for interrupt in self._attempts[serial][0].interrupters if serial in self._attempts else ():
+            interrupt()
+
+    def on_abandon(self, serial: int, message: str, reason: str = "lease_lost") -> None:
         if serial in self._attempts and not self._attempts[serial][0].is_over:
             attempt, task = self._attempts[serial]
-            attempt.is_over = True
+            attempt.is_over, attempt.given_up = True, outcome_of_stop(reason, message)
             attempt.stop("lease_lost", message)
             task.cancel(message)
             task.add_done_callback(lambda _: self._attempts.pop(serial, None))
 
-    async def _run(self, attempt: Attempt) -> None:
+    async def _run(self, attempt: Attempt, begin_by: float) -> None:
+        if not self._begin(attempt, begin_by):
+            del self._attempts[attempt.serial]
+            return self.pipe.send("declined", attempt.serial)
+        began_at = now()
+        with observed(attempt.job):
+            outcome = await self._finish(attempt)
+            if outcome.kind in FAILURES:
+                self._failures.add(attempt, outcome)
+        self._waits.forget(attempt.serial)
+        if self._monitoring:
+            self._monitoring.count(attempt.job.task, outcome.kind, now() - began_at)
+
+    def _begin(self, attempt: Attempt, begin_by: float) -> bool:
+        """The link returns a job that has not begun in time. The second look excludes a race."""
+        has_timed_out = attempt.stop_order[0] in TIMEOUTS[:2]
+        if self._refusal or has_timed_out or now() > begin_by:
+            return False
+        self._loop_state.begun = attempt.serial
+        return now() <= begin_by
+
+    async def _finish(self, attempt: Attempt) -> wire.Outcome:
         values = AttemptValues(attempt, self.settings.codec, lambda: self.limits)
         attempt.seal_chunks = values.seal_chunks
         outcome = await attempt.settle(self._work(attempt, values))
-        if attempt.is_over:
-            return
+        if attempt.given_up:
+            return attempt.given_up
         if not values.is_plain(outcome.result):
             outcome = await values.seal_result(outcome)
         attempt.is_over, attempt.seal_chunks = True, None
         del self._attempts[attempt.serial]
         self.pipe.send("outcome", attempt.serial, outcome.SerializeToString())
-        if outcome.kind in ("retry", "failed", "timed_out"):
-            self._log_failure(attempt, outcome.error)
+        return outcome
 
     async def _work(self, attempt: Attempt, values: AttemptValues) -> bytes | None:
         settings, name = self.settings, attempt.job.task
@@ -151,20 +230,14 @@ class Runner(ConnectedHost):
         if attempt.job.has_streams:
             attempt.chunks.announce()
         if name in settings.modules:
+            attempt.job.trace_parent = tracing.trace_parent() or attempt.job.trace_parent
             return await self._processes.run(settings.modules[name], attempt)
         return await run_handler(settings.tasks[name], attempt)
 
-    def _log_failure(self, attempt: Attempt, error: wire.JobError) -> None:
-        window = int(now() / _FAILURE_WINDOW_S)
-        self._failure_count = self._failure_count + 1 if window == self._failure_window else 1
-        self._failure_window = window
-        if self._failure_count <= _FAILURES_LOGGED_MAX:
-            # Only the server finds all that a message can hold of a secret.
-            text = "see the job" if attempt.redactor else error.stack or error.message
-            job = attempt.job
-            _logger.warning("%s %s #%d failed: %s", job.task, job.job_id, job.attempt, text)
-        elif self._failure_count == _FAILURES_LOGGED_MAX + 1:
-            _logger.warning("further failures of these %d s are not logged", _FAILURE_WINDOW_S)
+    async def _watch_waits(self) -> None:
+        while True:
+            await asyncio.sleep(LOOK_INTERVAL_S)
+            self._waits.look()
 
     async def _renew(self, token: Callable[[], str]) -> None:
         while True:

@@ -1,5 +1,6 @@
 """The options of a worker, checked and with their defaults."""
 
+import math
 import os
 import socket
 import sys
@@ -9,14 +10,16 @@ from typing import Annotated, Any, Literal
 
 from typing_extensions import TypedDict
 
-from .. import __version__
 from ..client.defaults import worker_options
 from ..context import AroundStep
+from ..discovery import members_of, source_of
 from ..duration import Duration
 from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse, shown
 from ..fatal_errors import FatalErrors, read_fatal
 from ..gen import wire
+from ..middleware import read_code
+from ..network import USER_AGENT
 from ..options import read_options
 from ..secret_text import read_secrets_in_text
 from ..tasks import Task
@@ -56,6 +59,14 @@ class _PlainOptions(TypedDict, total=False):
     """`module:function`, called first in each process of isolated tasks."""
     jobs_per_process: Annotated[int, 1, 1_000_000_000]
     """Then such a process is replaced, which frees leaked memory. Default: 1,000."""
+    megabytes_per_process: Annotated[int, 1, 1_000_000_000]
+    """Such a process is also replaced after a job that leaves it larger. Default: no limit."""
+    prune_schedules: bool
+    """Deletes the schedules of its `source` that the code no longer has."""
+    metrics_port: Annotated[int, 0, 65_535]
+    """Serves /metrics, /health and /ready. Default: `BATON_WORKER_METRICS_PORT`, or none."""
+    metrics_host: str
+    """Default: `BATON_METRICS_HOST`, or 127.0.0.1."""
 
 
 class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
@@ -67,9 +78,9 @@ class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
     """Encrypts payloads. Default: `BATON_CODEC_KEYS`."""
     secrets_in_text: bool | None
     """For the jobs that handlers enqueue. Default: as for `Client`."""
-    around: Around | None
-    """Makes a context manager that wraps each handler and step, in its thread."""
-    around_step: AroundStep | None
+    around: Around | str | Sequence[Around | str] | None
+    """Middleware: each makes a context manager that wraps each handler and step, in its thread."""
+    around_step: AroundStep | str | None
     """Makes a context manager, plain or asynchronous, for each attempt of a step."""
     fatal: FatalErrors | None
     """Errors of tasks and steps that count like `Fatal`."""
@@ -92,19 +103,35 @@ class Settings:
         self.endpoint = read_endpoint(connection)
         self.codec = read_codec(connection.get("codec"))
         read_secrets_in_text(connection.get("secrets_in_text"))
-        self.around = options.get("around")
-        self.around_step = options.get("around_step")
-        if self.around_step is not None and not callable(self.around_step):
-            refuse(f"around_step must make a context manager, got {shown(self.around_step)}")
+        around = options.get("around") or []
+        arounds = around if isinstance(around, list | tuple) else [around]
+        self.around = [code for one in arounds if (code := read_code("around", one))]
+        self.around_step = read_code("around_step", options.get("around_step"))
         self.fatal = read_fatal(options.get("fatal"))
         self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
-        self.jobs_per_process: int = plain.get("jobsPerProcess", 1_000)
+        self.metrics_address = _metrics_address(plain)
+        if plain.get("pruneSchedules") and "source" not in plain:
+            refuse("prune_schedules needs a source, or it would delete those of other programs")
+        self.has_connected = False
+        self.isolation: dict[str, Any] = {
+            "namespace": self.endpoint.namespace,
+            "setup": plain.get("setup"),
+            "jobs_max": plain.get("jobsPerProcess", 1_000),
+            "bytes_max": plain.get("megabytesPerProcess", math.inf) * 2**20,
+        }
+        self._plain = plain
+        self._found: dict[str, Task[..., Any] | Function] = {}
+        self.add(given)
 
-        found = _by_name(given)
+    def serves(self, task: str, queue: str) -> bool:
+        return task in self.tasks and queue in self.hello.queues
+
+    def add(self, given: Iterable[object]) -> None:
+        plain = self._plain
+        found = self._found = _by_name(given, self._found)
         self.tasks = {name: one for name, one in found.items() if isinstance(one, Task)}
         self.functions = {name: one for name, one in found.items() if not isinstance(one, Task)}
         self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
-        self.isolation = {"namespace": self.endpoint.namespace, "setup": plain.get("setup")}
         if self.modules:
             self.isolation.update(
                 setup_of(self.modules.values(), self.around, self.fatal, self.connection)
@@ -112,6 +139,7 @@ class Settings:
         self.schedules = wire.ApplySchedulesRequest(
             source=plain.get("source", "worker"),
             version=plain.get("version"),
+            is_pruning=plain.get("pruneSchedules"),
             schedules=[
                 schedule_message(*named)
                 for one in found.values()
@@ -142,15 +170,31 @@ class Settings:
             automatic_prefetch=None if "prefetch" in plain else wire.AutomaticPrefetch(),
             labels={**version, **plain.get("labels", {})},
             code_versions={one.name: self.code_versions[n] for n, one in self.functions.items()},
+            sources=wire.TaskSources(
+                by_task={name: source_of(one.function) for name, one in self._found.items()}
+            ),
             host=host,
             knows_rules=True,
-            sdk=f"batonq/{__version__}",
+            sdk=USER_AGENT,
             lease_ms=plain.get("leaseMs", 0),
         )
 
 
-def _by_name(given: Iterable[object]) -> dict[str, Task[..., Any] | Function]:
-    found: dict[str, Task[..., Any] | Function] = {}
+def _metrics_address(plain: dict[str, Any]) -> tuple[str, int] | None:
+    port = plain.get("metricsPort", os.environ.get("BATON_WORKER_METRICS_PORT", "").strip())
+    if str(port).lower() in ("", "off"):
+        return None
+    if not str(port).isdecimal() or int(port) > 65_535:
+        refuse(f"BATON_WORKER_METRICS_PORT must be a port or off, got {shown(port)}")
+    return plain.get("metricsHost") or os.environ.get("BATON_METRICS_HOST") or "127.0.0.1", int(
+        port
+    )
+
+
+def _by_name(
+    given: Iterable[object], known: dict[str, Task[..., Any] | Function]
+) -> dict[str, Task[..., Any] | Function]:
+    found = dict(known)
     for one in _members(given):
         name = one.name if isinstance(one, Task) else FUNCTION_PREFIX + one.name
         # The copies that `using` makes share their schedules.
@@ -163,11 +207,7 @@ def _by_name(given: Iterable[object]) -> dict[str, Task[..., Any] | Function]:
 def _members(given: Iterable[object]) -> Iterator[Task[..., Any] | Function]:
     for one in given if isinstance(given, Iterable) and not isinstance(given, str) else [given]:
         if isinstance(one, ModuleType):
-            # By `type`: `isinstance` would evaluate lazy objects, such as a framework's request.
-            members = [(type(member), member) for member in vars(one).values()]
-            yield from (
-                it for kind, it in members if kind is Task or hasattr(kind, "task_definition")
-            )
+            yield from members_of(one)
         elif isinstance(one, Task | Function):
             yield one
         else:

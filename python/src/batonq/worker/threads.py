@@ -21,7 +21,7 @@ class Abandoned(BaseException):
 
 class _Work:
     thread: threading.Thread | None = None
-    is_abandoned = False
+    is_interrupted = is_thread_reused = False
     value: Any = None
     error: BaseException | None = None
 
@@ -43,18 +43,25 @@ class Threads:
         self._idle_count = given_count
         self._abandoned: list[threading.Thread] = []
 
-    async def run(self, function: Callable[[], T]) -> T:
-        """Cancelling it raises `Abandoned` in the thread, at its next line of Python."""
+    async def run(
+        self, function: Callable[[], T], interrupters: list[Callable[[], object]] | None = None
+    ) -> T:
+        """Cancelling it raises `Abandoned` in the thread, at its next line of Python.
+
+        `interrupters` gets a function that does the same, but lets this call wait for the thread.
+        """
         if self._idle_count:
             self._idle_count -= 1
         else:
             threading.Thread(target=self.serve, name="baton-handler", daemon=True).start()
         work = _Work(function, self._loop.create_future())
+        if interrupters is not None:
+            interrupters.append(lambda: self._interrupt(work))
         self._queue.put(work)
         try:
             await work.done
         except asyncio.CancelledError:
-            self._abandon(work)
+            self._interrupt(work)
             raise
         if work.error is not None:
             raise work.error
@@ -78,32 +85,36 @@ class Threads:
         if work is None:
             self._queue.put(None)
             return False
-        with work.lock:
-            if work.is_abandoned:
-                return False
-            work.thread = threading.current_thread()
         try:
-            work.value = work.context.run(work.function)
-        except BaseException as error:
-            work.error = error
-        with work.lock:
-            work.thread = None
-            # An interrupted thread is not reused: the exception may still be on its way.
-            if work.is_abandoned:
-                return False
-        self._finished.add(work)
-        return True
+            with work.lock:
+                if work.is_interrupted:
+                    raise Abandoned
+                work.thread = threading.current_thread()
+            try:
+                work.value = work.context.run(work.function)
+            except BaseException as error:
+                work.error = error
+            with work.lock:
+                # After an interruption, the exception may still be on its way.
+                work.thread, work.is_thread_reused = None, not work.is_interrupted
+        except Abandoned as error:
+            work.thread, work.error = None, work.error or error
+        try:
+            self._finished.add(work)
+        except Abandoned:
+            self._finished.add(work)
+        return work.is_thread_reused
 
     def _deliver(self, finished: list[_Work]) -> None:
-        self._idle_count += len(finished)
         for work in finished:
-            if not work.done.cancelled():
+            self._idle_count += work.is_thread_reused
+            if not work.done.done():
                 work.done.set_result(None)
 
-    def _abandon(self, work: _Work) -> None:
+    def _interrupt(self, work: _Work) -> None:
         with work.lock:
-            work.is_abandoned = True
-            if work.thread is not None:
+            is_first, work.is_interrupted = not work.is_interrupted, True
+            if work.thread is not None and is_first:
                 self._abandoned = [one for one in (*self._abandoned, work.thread) if one.is_alive()]
                 ident = ctypes.c_ulong(work.thread.ident or 0)
                 ctypes.pythonapi.PyThreadState_SetAsyncExc(ident, ctypes.py_object(Abandoned))

@@ -5,11 +5,12 @@ import logging
 import os
 import signal
 import threading
+import traceback
 from collections.abc import Iterable
 from concurrent.futures import Future
 from contextlib import suppress
 from types import ModuleType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from typing_extensions import Self, Unpack
 
@@ -21,6 +22,9 @@ from .job_log import capture_logs
 from .runner import Runner
 from .settings import Settings, WorkerOptions
 from .signals import handling
+
+if TYPE_CHECKING:
+    from .monitoring import Monitoring
 
 _logger = logging.getLogger("batonq.worker")
 
@@ -105,24 +109,62 @@ class Worker:
         # Not `asyncio.run`, which would wait for handlers that ignore their cancellation.
         loop = asyncio.new_event_loop()
         try:
-            loop.run_until_complete(self._serve(started))
+            _run_through_exits(loop, loop.create_task(self._serve(started)))
         finally:
             if left := [task for task in asyncio.all_tasks(loop) if task.cancel()]:
                 loop.run_until_complete(asyncio.wait(left, timeout=1))
             loop.close()
 
+    def _add(self, tasks: Iterable[Task[..., Any]]) -> None:
+        """Serves these too. Any thread may call it."""
+        self._settings.add(tasks)
+        if self._runner is not None:
+            self._runner.pipe.send("tasks", self._settings.hello.SerializeToString())
+
     async def _serve(self, started: Future[None]) -> None:
+        if self._is_started:
+            refuse("a worker can be started only once")
+        self._is_started = True
+        monitoring = self._monitor()
+        try:
+            await self._run_links(started, monitoring)
+        finally:
+            if monitoring:
+                monitoring.close()
+
+    def _monitor(self) -> "Monitoring | None":
+        settings = self._settings
+        if settings.metrics_address is None:
+            return None
+        from .monitoring import Monitoring, Reading
+
+        def read() -> Reading:
+            if (it := self._runner) is None:
+                return Reading()
+            return Reading(
+                it.running_count, it.is_connected, it.is_draining, it.block_watch.blocked_s
+            )
+
+        host, port = settings.metrics_address
+        try:
+            names = [task.name for task in settings.hello.tasks]
+            monitoring = Monitoring((host, port), names, settings.hello.slots, read)
+        except OSError as error:
+            # Its jobs matter more, and its probes fail visibly.
+            _logger.error("cannot serve metrics and probes on %s:%d: %s", host, port, error)
+            return None
+        _logger.info("serving metrics and probes on %s:%d", host, monitoring.port)
+        return monitoring
+
+    async def _run_links(self, started: Future[None], monitoring: "Monitoring | None") -> None:
         def on_ready() -> None:
             if not started.done():
                 started.set_result(None)
 
-        if self._is_started:
-            refuse("a worker can be started only once")
-        self._is_started = True
         capture_logs()
         follow_worker(self._settings.connection)
         while not self._is_ending:
-            runner = Runner(self._settings, on_ready)
+            runner = Runner(self._settings, on_ready, monitoring)
             await runner.start()
             self._runner = runner
             if self._is_ending:
@@ -153,3 +195,16 @@ class Worker:
             self.stop()
         else:
             self.drain()
+
+
+def _run_through_exits(loop: asyncio.AbstractEventLoop, main: asyncio.Task[None]) -> None:
+    """`sys.exit` in any task stops its loop. That task has the error, and passes it to its job."""
+    while not main.done():
+        try:
+            loop.run_until_complete(main)
+        except (SystemExit, KeyboardInterrupt) as error:
+            codes = (frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__))
+            # Outside of a callback, it is from a signal handler of the program.
+            if main.done() or asyncio.Handle._run.__code__ not in codes:
+                raise
+    main.result()

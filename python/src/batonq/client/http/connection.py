@@ -19,6 +19,10 @@ _IDLE_SECONDS_MAX = 50
 BODY_BYTES_MAX = 256 * 1024 * 1024
 
 
+class _Closed(ConnectionError):
+    pass
+
+
 class Response:
     """What has arrived of a response. The parser calls the `on_` methods."""
 
@@ -28,11 +32,14 @@ class Response:
         self.body = bytearray()
         self.is_complete = False
         self.keeps_alive = False
+        self.is_framed = False
         self.parser = HttpResponseParser(self)
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        if name.lower() == b"content-type":
+        name = name.lower()
+        if name == b"content-type":
             self.content_type = value.partition(b";")[0].strip().lower()
+        self.is_framed |= name in (b"content-length", b"transfer-encoding")
 
     def on_headers_complete(self) -> None:
         status = self.parser.get_status_code()
@@ -81,6 +88,10 @@ class Connection:
         """Waits for the next bytes of an incomplete response."""
         try:
             response.parser.feed_data(await self._receive(deadline))
+        except _Closed:
+            if not response.status or response.is_framed:
+                raise
+            response.is_complete = True  # RFC 9112 §6.3
         except (HttpParserError, HttpParserUpgrade):
             raise ConnectionError("the response is not HTTP/1.1; is this the gRPC port?") from None
         if len(response.body) > BODY_BYTES_MAX:
@@ -153,5 +164,5 @@ def seconds_until(deadline: float) -> float:
 
 def _unless_closed(data: bytes) -> bytes:
     if not data:
-        raise ConnectionError("the server closed the connection")
+        raise _Closed("the server closed the connection")
     return data

@@ -5,6 +5,7 @@ import time
 from collections import deque
 from collections.abc import Iterator
 
+from ...network import USER_AGENT
 from ..settings import Server
 from .connection import Connection, TlsConnection, seconds_until
 from .driver import Driver
@@ -17,8 +18,9 @@ _CONNECT_SECONDS_MAX = 4
 class Pool:
     """Threads and event loops share it: `append` and `pop` of a deque are atomic."""
 
-    def __init__(self, server: Server, driver: Driver) -> None:
+    def __init__(self, server: Server, driver: Driver, proxy: str | None) -> None:
         self.server = server
+        self._proxy = proxy
         self._driver = driver
         self._idle: deque[Connection] = deque(maxlen=IDLE_CONNECTIONS_MAX)
 
@@ -52,7 +54,32 @@ class Pool:
     def _connect(self, deadline: float) -> Connection:
         host, tls = self.server.host, self.server.tls
         seconds = seconds_until(min(deadline, time.monotonic() + _CONNECT_SECONDS_MAX))
-        sock = socket.create_connection((host, self.server.port), seconds)
+        address = host, self.server.port
+        if self._proxy is None:
+            sock = socket.create_connection(address, seconds)
+        else:
+            sock = _tunnel(self._proxy, address, seconds)
         if tls is None:
             return Connection(sock, self._driver)
         return TlsConnection(sock, self._driver, tls.context(), tls.server_name or host)
+
+
+def _tunnel(proxy: str, address: tuple[str, int], seconds: float) -> socket.socket:
+    """By CONNECT, as gRPC does."""
+    from base64 import b64encode
+    from http.client import HTTPConnection, HTTPException
+    from urllib.parse import unquote, urlsplit
+
+    parts, headers = urlsplit(proxy), {"User-Agent": USER_AGENT}
+    if parts.username is not None:
+        login = unquote(f"{parts.username}:{parts.password or ''}")
+        headers["Proxy-Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
+    connection = HTTPConnection(parts.hostname or "", parts.port, seconds)
+    connection.set_tunnel(*address, headers)
+    try:
+        connection.connect()
+    except (OSError, HTTPException) as error:
+        connection.close()
+        raise ConnectionError(f"through the proxy {parts.hostname}: {error}") from None
+    sock: socket.socket = connection.sock
+    return sock

@@ -3,11 +3,14 @@
 import json
 import math
 import time
+from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
 from random import SystemRandom
 from typing import Literal, NamedTuple
 
 from ...errors import BatonError
+from ...network import Routes
+from ...tracing import trace_parent
 from ..guards import refuse_in_function
 from ..settings import Settings
 from .connection import Response
@@ -46,18 +49,31 @@ class Request(NamedTuple):
     """How long the server may hold it."""
 
 
+SUBSTITUTES: list[Callable[["Transport", Request], Awaitable[Response]]] = []
+"""The last one answers in the place of all servers, as in eager mode."""
+
+
 class Transport:
     """Stays with one server until it fails, and then moves to the next."""
 
     def __init__(self, settings: Settings, driver: Driver) -> None:
         self.settings = settings
         self.driver = driver
-        self._pools = [Pool(server, driver) for server in settings.servers]
-        self.pool = _random.choice(self._pools)
+        self._pools = Routes(
+            [server.host for server in settings.servers],
+            settings.proxy,
+            lambda route: Pool(settings.servers[route.server], driver, route.proxy),
+        )
+
+    @property
+    def pool(self) -> Pool:
+        return self._pools.current
 
     async def send(self, request: Request, deadline: float = math.inf) -> Response:
         """Returns a successful response. Errors of a change in doubt have `mayHaveHappened`."""
         refuse_in_function()
+        if SUBSTITUTES:
+            return await SUBSTITUTES[-1](self, request)
         seconds = self.settings.timeout_seconds + request.wait_seconds
         deadline = min(deadline, time.monotonic() + seconds)
         # A long poll must not hold up the call that it waits for.
@@ -84,7 +100,9 @@ class Transport:
                     raise
                 if response.keeps_alive:
                     pool.give_back(connection)
-                return checked(pool, response)
+                checked(pool, response)
+                self._pools.keep(pool)
+                return response
             except (OSError, BatonError) as cause:
                 error = self.note_failure(pool, cause)
             is_in_doubt |= connection is not None and error.code in _LOST
@@ -109,6 +127,8 @@ class Transport:
             head += f"authorization: Bearer {await self.driver.offload(settings.credential)}\r\n"
         elif settings.credential:
             head += f"authorization: Bearer {settings.credential}\r\n"
+        if request.method == "POST" and (parent := trace_parent()):
+            head += f"traceparent: {parent}\r\n"
         if request.body:
             head += f"content-type: {request.content_type}\r\n"
             head += f"content-length: {len(request.body)}\r\n"
@@ -123,13 +143,12 @@ class Transport:
             error = BatonError(code, f"the request to Baton at {pool.server.url} failed: {cause}")
         if error.code in _LOST:
             pool.close()  # Its other connections may be as dead, and each would cost a timeout.
-            if self.pool is pool:
-                self.pool = self._pools[(self._pools.index(pool) + 1) % len(self._pools)]
+            self._pools.leave(pool)
         return error
 
     def close(self) -> None:
         """Closes the idle connections."""
-        for pool in self._pools:
+        for pool in self._pools.all():
             pool.close()
 
 

@@ -7,7 +7,15 @@ from contextlib import closing
 
 from ...errors import BatonError
 from ..guards import refuse_blocking_wait
-from .transport import TRANSIENT, Request, Transport, backoff_seconds, checked, problem_of
+from .transport import (
+    SUBSTITUTES,
+    TRANSIENT,
+    Request,
+    Transport,
+    backoff_seconds,
+    checked,
+    problem_of,
+)
 
 _OUTAGE_SECONDS_MAX = 300
 # Servers send a keep-alive every 15 s.
@@ -26,13 +34,14 @@ class Wait:
     def __init__(self, seconds: float = math.inf, late: BatonError | None = None) -> None:
         self.deadline = time.monotonic() + seconds
         self.response_deadline = self.deadline + _LAST_RESPONSE_SECONDS
+        self.poll_seconds_max: float = _POLL_SECONDS
         self._late = late
         self._failures = 0
         self._lost_at = 0.0
 
     def poll_seconds(self) -> float:
         """How long the server may hold the next request."""
-        return max(0, min(_POLL_SECONDS, self.deadline - time.monotonic()))
+        return max(0, min(self.poll_seconds_max, self.deadline - time.monotonic()))
 
     def note_contact(self) -> None:
         """Ends an outage."""
@@ -62,6 +71,8 @@ async def events(
 ) -> AsyncGenerator[bytes, None]:
     """Yields the data of events. A stream that ends is opened again, unless `is_complete`."""
     refuse_blocking_wait(transport.driver)
+    if SUBSTITUTES:
+        await transport.send(Request("GET", path()))
     while True:
         pool = transport.pool
         request = Request("GET", path(), headers="accept: text/event-stream\r\n")

@@ -1,20 +1,25 @@
 """`manage.py baton_worker`"""
 
-import logging
 from argparse import ArgumentParser
-from contextlib import nullcontext
+from contextlib import ExitStack
+from threading import Thread
 from typing import Any
 
+from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
 
 from batonq import BatonError, Worker
-from batonq.__main__ import add_worker_arguments, log_by_default
+from batonq.__main__ import add_worker_arguments
 from batonq.django import outbox
+from batonq.django.connections import like_a_request
 from batonq.django.relay_process import relay_process
-from batonq.django.settings import worker_options
-from batonq.django.worker import discover, like_a_request, queues_of
+from batonq.django.settings import handler_options, has_backend, is_set, worker_options
+from batonq.django.worker import discover, queues_of
+from batonq.worker.job_log import log_by_default
 from batonq.worker.settings import WorkerOptions
+
+_NO_TASKS = "Found no tasks. Put them in an app's tasks.py, or name their module."
 
 
 class Command(BaseCommand):
@@ -26,35 +31,66 @@ class Command(BaseCommand):
             "modules", nargs="*", help="modules besides each app's tasks and workflows"
         )
         parser.add_argument("--no-relay", action="store_true", help="do not relay the outbox")
+        parser.add_argument(
+            "--no-path-lookup",
+            action="store_true",
+            help="do not import other modules for the tasks that are enqueued from them",
+        )
         add_worker_arguments(parser)
 
     def handle(self, *_: Any, **flags: Any) -> None:
+        if is_set("eager"):
+            raise CommandError('With BATON["eager"], tasks run where they are enqueued.')
         tasks = discover(flags["modules"])
-        if not tasks:
-            raise CommandError(
-                "Found no tasks. Put them in an app's tasks.py, or name their module."
-            )
-        given = {
-            name: flags[name]
-            for name in WorkerOptions.__annotations__
-            if flags.get(name) is not None
-        }
-        if given.keys() & {"address", "namespace"}:
-            raise CommandError(
-                "Set address and namespace in the setting BATON: the relay and views need them too."
-            )
-        options: Any = {"queues": queues_of(tasks), **worker_options(), **given}
-        has_relay = outbox.has_outbox() and not flags["no_relay"]
+        looks_up = has_backend() and not flags["no_path_lookup"]
+        if not tasks and not looks_up:
+            raise CommandError(_NO_TASKS)
+        options = _options_of(flags)
         connections.close_all()  # Those of the checks would stay idle.
-        if not logging.root.handlers:
-            log_by_default()
-            # Django's own records already have their handlers.
-            logging.root.handlers[0].addFilter(lambda one: not one.name.startswith("django."))
+        log_by_default()
         try:
-            worker = Worker(tasks, around=like_a_request, setup="django:setup", **options)
-            self.stdout.write(f"Tasks: {', '.join(sorted(task.name for task in tasks))}")
-            self.stdout.write(f"Queues: {', '.join(options['queues'])}")
-            with relay_process() if has_relay else nullcontext():
-                worker.run()
+            with ExitStack() as stack:
+                if outbox.has_outbox() and not flags["no_relay"]:
+                    stack.enter_context(relay_process())
+                self._work(tasks, options, stack if looks_up else None)
         except BatonError as error:
             raise CommandError(error.message) from error
+
+    def _work(self, tasks: list[Any], options: dict[str, Any], lookups: ExitStack | None) -> None:
+        if lookups:
+            from batonq.django.path_lookup import PathLookup
+
+            lookup = PathLookup(task.name for task in tasks)
+            lookups.callback(lookup.stopping.set)
+            if not tasks:
+                self.stderr.write(f"{_NO_TASKS} Waiting until one is enqueued.")
+                tasks = lookup.wait_for_tasks()
+        options = {"queues": queues_of(tasks), **options}
+        worker = Worker(tasks, setup="django:setup", **options)
+        self.stdout.write(f"Tasks: {', '.join(sorted(task.name for task in tasks))}")
+        self.stdout.write(f"Queues: {', '.join(options['queues'])}")
+        for name, one in (named for task in tasks for named in task.schedules.items()):
+            if (
+                "cron" in one["rule"]
+                and "timeZone" not in one["rule"]
+                and settings.TIME_ZONE != "UTC"
+            ):
+                self.stderr.write(f'The schedule "{name}" is in UTC. For TIME_ZONE, use @periodic.')
+        if lookups:
+            Thread(target=lookup.run, args=[worker._add], name="baton-lookup", daemon=True).start()
+        worker.run()
+
+
+def _options_of(flags: dict[str, Any]) -> dict[str, Any]:
+    flags = {**flags, "version": flags["source_version"]}
+    given = {
+        name: flags[name] for name in WorkerOptions.__annotations__ if flags.get(name) is not None
+    }
+    if given.keys() & {"address", "namespace"}:
+        raise CommandError(
+            "Set address and namespace in the setting BATON: the relay and views need them too."
+        )
+    options = {**worker_options(), **handler_options(), **given}
+    around = options.get("around") or []
+    arounds = around if isinstance(around, list | tuple) else [around]
+    return {**options, "around": [like_a_request, *arounds]}

@@ -1,0 +1,60 @@
+"""Finds tasks and workflows in modules, and says where they are defined."""
+
+import os
+import sys
+from collections.abc import Callable, Iterator
+from types import ModuleType
+from typing import Any
+
+_SOURCE_CHARACTERS_MAX = 256
+
+
+def members_of(module: ModuleType | None) -> Iterator[Any]:
+    """The tasks and workflows at its top level."""
+    # By `type`: `isinstance` would evaluate lazy objects, such as a framework's request.
+    members = list(getattr(module, "__dict__", {}).values())
+    return (one for one in members if hasattr(type(one), "_is_work"))
+
+
+def source_of(function: Callable[..., Any]) -> str:
+    """Such as `shop.tasks:charge`. A script has the name under which it would be imported."""
+    module = getattr(function, "__module__", None) or ""
+    if module in ("__main__", "__mp_main__"):
+        main = sys.modules.get(module)
+        file = os.path.basename(getattr(main, "__file__", None) or module)
+        module = getattr(getattr(main, "__spec__", None), "name", None) or file.removesuffix(".py")
+    return f"{module}:{getattr(function, '__qualname__', '')}"[-_SOURCE_CHARACTERS_MAX:]
+
+
+def file_that_defines(module: str, function: str, name: str) -> str | None:
+    """The file of a module whose `function` is decorated, and given no other `name`.
+
+    It imports nothing, so the names may come from anywhere.
+    """
+    import ast
+
+    try:
+        with open(file := _file_of(module) or "", "rb") as source:
+            statements = ast.parse(source.read()).body
+    except (OSError, SyntaxError, ValueError):
+        return None
+    for one in statements:
+        if isinstance(one, ast.FunctionDef | ast.AsyncFunctionDef) and one.name == function:
+            options = (it for call in one.decorator_list for it in getattr(call, "keywords", ()))
+            names = [getattr(it.value, "value", None) for it in options if it.arg == "name"]
+            return file if one.decorator_list and names in ([], [name]) else None
+    return None
+
+
+def _file_of(module: str) -> str | None:
+    from importlib.machinery import PathFinder
+    from importlib.util import find_spec
+
+    first, *parts = module.split(".")
+    if not all(part.isidentifier() for part in (first, *parts)):
+        return None
+    spec = find_spec(first)
+    for part in parts:
+        folders = spec and spec.submodule_search_locations
+        spec = PathFinder.find_spec(part, list(folders)) if folders else None
+    return spec.origin if spec else None

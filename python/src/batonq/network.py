@@ -1,0 +1,141 @@
+"""How clients, workers and relays reach a server: proxies, certificate authorities and a name."""
+
+import os
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
+
+from . import __version__
+from .errors import refuse
+
+if TYPE_CHECKING:
+    from ssl import SSLContext
+
+T = TypeVar("T")
+
+USER_AGENT = f"batonq/{__version__}"
+
+_PROXY_VARIABLES = ("grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy")
+
+
+class Route(NamedTuple):
+    """`server` is an index. Without a `proxy`, the connection is direct."""
+
+    server: int
+    proxy: str | None
+
+
+class Routes(Generic[T]):
+    """The ways to some servers, to be tried in turn.
+
+    A proxy of the environment comes after the direct way, since many are only for the internet.
+    The way that has reached a server stays: the other one may hang for longer than a lease.
+    """
+
+    def __init__(
+        self, hosts: Iterable[str], proxy: str | bool | None, make: Callable[[Route], T]
+    ) -> None:
+        routes = [Route(at, way) for at, host in enumerate(hosts) for way in _ways(host, proxy)]
+        self._routes = sorted(routes, key=lambda route: route.proxy is not None)
+        self._made = {route: make(route) for route in routes}
+        first = [one for one in self._routes if bool(one.proxy) == bool(self._routes[0].proxy)]
+        self._current = first[int.from_bytes(os.urandom(2), "big") % len(first)]
+
+    @property
+    def current(self) -> T:
+        return self._made[self._current]
+
+    def __len__(self) -> int:
+        return len(self._routes)
+
+    def all(self) -> list[T]:
+        return list(self._made.values())
+
+    def leave(self, failed: T) -> None:
+        routes, current = self._routes, self._current
+        if self._made[current] == failed:
+            self._current = routes[
+                (routes.index(current) + 1 if current in routes else 0) % len(routes)
+            ]
+
+    def keep(self, reached: T) -> None:
+        for own in self._routes if len(self._routes) > 1 else ():
+            if self._made[own] == reached:
+                self._routes = [it for it in self._routes if it == own or it.server != own.server]
+
+
+def read_proxy(given: object) -> str | bool | None:
+    """The option `proxy`, or `BATON_PROXY`. None: the rule of `Routes`."""
+    if given is None:
+        given = os.environ.get("BATON_PROXY") or None
+    if given is None or given is False or given == "false":
+        return None if given is None else False
+    if not isinstance(given, str) or not (url := _proxy_url(given)):
+        # It is not quoted, because it may have a password.
+        refuse("proxy must be False or a URL such as http://proxy.example.com:3128")
+    return url
+
+
+def _ways(host: str, proxy: str | bool | None) -> list[str | None]:
+    named = proxy or next(filter(None, map(os.environ.get, _PROXY_VARIABLES)), "")
+    url = _proxy_url(named) if proxy is not False and isinstance(named, str) and named else None
+    if url is None or _is_exempt(host.strip("[]"), is_loopback_too=not proxy):
+        return [None]
+    return [url] if proxy else [None, url]
+
+
+def _proxy_url(text: str) -> str | None:
+    from urllib.parse import urlsplit
+
+    url = text.strip() if "://" in text else f"http://{text.strip()}"
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        if parts.scheme == "http" and parts.hostname:
+            return f"http://{parts.netloc}" + ("" if parts.port else ":80")
+    return None
+
+
+def _is_exempt(host: str, *, is_loopback_too: bool) -> bool:
+    from ipaddress import ip_address, ip_network
+
+    variables = ("no_grpc_proxy", "no_proxy", "NO_PROXY")
+    listed = next(filter(None, map(os.environ.get, variables)), "")
+    listed += ",localhost,127.0.0.0/8,::1" * is_loopback_too
+    for entry in filter(
+        None, (one.strip().lower().lstrip("*.") or one.strip() for one in listed.split(","))
+    ):
+        if entry == "*" or f".{host.lower()}".endswith(f".{entry}"):
+            return True
+        with suppress(ValueError):
+            if ip_address(host) in ip_network(entry, strict=False):
+                return True
+    return False
+
+
+def trusting_context(ca_file: str | None) -> "SSLContext":
+    """Trusts this file alone, or else the system's authorities, as `SSL_CERT_FILE` names them."""
+    import ssl
+
+    context = ssl.create_default_context(cafile=ca_file)
+    if not ca_file and (of_grpc := os.environ.get("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH")):
+        with suppress(OSError):
+            context.load_verify_locations(of_grpc)
+    return context
+
+
+def system_authorities() -> bytes | None:
+    """The same as PEM, for gRPC. None if the system has none."""
+    import ssl
+    from pathlib import Path
+
+    context = trusting_context(None)
+    # OpenSSL reads these only when it needs one.
+    for folder in filter(None, [ssl.get_default_verify_paths().capath]):
+        for file in Path(folder).glob("????????.[0-9]"):
+            with suppress(OSError):
+                context.load_verify_locations(file)
+    found = [ssl.DER_cert_to_PEM_cert(one).encode() for one in context.get_ca_certs(True)]
+    # That list omits a self-signed certificate that is no authority.
+    with suppress(OSError):
+        found.append(Path(os.environ.get("SSL_CERT_FILE", "")).read_bytes())
+    return b"".join(found) or None

@@ -1,0 +1,219 @@
+"""Adds to the JSON of a value what its annotation cannot tell a reader."""
+
+from base64 import urlsafe_b64encode
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from typing import Any, Literal, Protocol
+
+from .difference import Leeway
+from .records import MARK, fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
+from .restoring import SCALAR_NAMES
+
+Node = Mapping[str, Any]
+Path = tuple[str | int, ...]
+Level = Literal["omit", "unset", "types"]
+"""Each says more, and fewer older workers can read it."""
+
+_NATIVE = (type(None), bool, int, float, str)
+_COLLECTIONS = (list, tuple, set, frozenset, deque)
+_ANY: Node = {"type": "any"}
+
+
+class Layout(Protocol):
+    def nodes(self) -> list[dict[str, Any]]: ...
+    def plain(self, value: object) -> Any: ...
+
+
+class Marking:
+    """One walk over a value, its JSON and Pydantic's schema."""
+
+    def __init__(
+        self, layout_of: Callable[[type], Layout], level: Level, *, keeps_unset: bool = True
+    ) -> None:
+        self.untyped: dict[int, str] = {}
+        """What loses its type because none is declared, by `id`."""
+        self.has_iterator = False
+        self._ambiguous: set[int] = set()
+        self._layout_of = layout_of
+        self._level = level
+        self._keeps_unset = keeps_unset
+        self._named: dict[str, Node] = {}
+
+    @property
+    def leeway(self) -> Leeway:
+        return Leeway(self.untyped, self._ambiguous, self._keeps_unset)
+
+    def mark(self, name: str, value: object, plain: Any, layout: Layout) -> Any:
+        """It changes `plain`. Without an annotation, the level `types` keeps dates and the like."""
+        types: list[Any] = []
+        self._keeps_scalars = self._level == "types" and not layout.nodes()
+        plain = self._visit(value, plain, self._root(layout), types, (), name)
+        if not types:
+            return plain
+        return (
+            {**plain, MARK: {"types": types}}
+            if isinstance(plain, dict)
+            else wrap(plain, types=types)
+        )
+
+    def _root(self, layout: Layout) -> list[Node]:
+        nodes = layout.nodes()
+        self._named.update((node["ref"], node) for node in nodes if "ref" in node)
+        return choices(nodes[0] if nodes else _ANY, self._named)
+
+    def _visit(
+        self, value: Any, plain: Any, options: list[Node], types: list[Any], path: Path, place: str
+    ) -> Any:
+        """`types` and `path` are those of the record around it."""
+        self.has_iterator |= isinstance(value, Iterator)
+        is_untyped = bool(options) and all(one["type"] == "any" for one in options)
+        is_ambiguous = len(options) > 1 and not is_untyped and value is not None
+        if is_untyped and self._keeps_scalars and name_of(type(value)) in SCALAR_NAMES:
+            is_untyped, is_ambiguous = False, type(value) not in (*_NATIVE, *_COLLECTIONS)
+        if is_untyped and type(value) not in (*_NATIVE, list, dict):
+            self._note_untyped(value, plain, place)
+            return plain
+        if is_record(value):
+            return self._visit_record(value, plain, options, types, path, place)
+        if isinstance(value, Mapping) and isinstance(plain, dict):
+            self._visit_mapping(value, plain, options, types, path, place)
+        elif isinstance(value, _COLLECTIONS) and isinstance(plain, list):
+            for at, one in enumerate(value if len(value) == len(plain) else ()):
+                inner = self._inner(options, lambda node: _item(node, at))  # noqa: B023
+                plain[at] = self._visit(one, plain[at], inner, types, (*path, at), f"{place}[]")
+        if is_ambiguous:
+            self._ambiguous.add(id(value))
+        is_marked = (is_ambiguous and type(value) not in (list, dict)) or is_binary(value)
+        if is_marked and self._level == "types":
+            types.append([path, name_of(type(value))])
+            # A model would write UTF-8.
+            return urlsafe_b64encode(value).decode() if type(value) is bytes else plain
+        return plain
+
+    def _visit_mapping(
+        self, value: Any, plain: Any, options: list[Node], types: list[Any], path: Path, place: str
+    ) -> None:
+        keys = self._inner(options, lambda node: node.get("keys_schema", _ANY))
+        if all(one["type"] == "any" for one in keys) and set(map(type, value)) - {str}:
+            return self._note_untyped(value, plain, f"a key of {place}")
+        if len(keys) > 1:
+            self._ambiguous.update(map(id, value))
+        is_named = any(one["type"] == "typed-dict" for one in options)
+        pairs = zip(value, value if is_named else plain, strict=False)
+        for own, key in list(pairs if is_named or len(value) == len(plain) else ()):
+            if key in plain:
+                inner = self._inner(options, lambda node: _member(node, key))  # noqa: B023
+                where = f"{place}.{key}" if is_named else f"{place}[]"
+                plain[key] = self._visit(value[own], plain[key], inner, types, (*path, key), where)
+
+    def _visit_record(
+        self, value: Any, plain: Any, options: list[Node], types: list[Any], path: Path, place: str
+    ) -> Any:
+        kind, members = type(value), fields_of(value)
+        unset = [name for name in members if is_model(value) and name not in value.model_fields_set]
+        unset = unset if self._keeps_unset else []
+        if options and not any(isinstance(value, one.get("cls", ())) for one in options):
+            self._note_untyped(value, plain, place)
+            return plain
+        same = [one for one in options if one.get("cls") is kind]
+        is_named = self._level == "types" and (len(options) > 1 or not same or bool(unset))
+        if is_named:
+            layout = self._layout_of(kind)
+            plain, same = layout.plain(value), self._root(layout)
+        elif not same:
+            return plain
+        fields, own = self._fields(same[0]), list[Any]()
+        if getattr(kind, "__pydantic_root_model__", False):
+            inner = choices(same[0]["schema"], self._named)
+            plain = self._visit(value.root, plain, inner, types, path, place)
+        elif isinstance(plain, dict):
+            for name, one in members.items():
+                if (key := key_of(value, name)) in plain and name in fields:
+                    inner, where = choices(fields[name]["schema"], self._named), f"{place}.{name}"
+                    plain[key] = self._visit(one, plain[key], inner, own, (key,), where)
+            for key, one in (getattr(value, "__pydantic_extra__", None) or {}).items():
+                self._visit(one, plain.get(key), [_ANY], own, (key,), f"{place}.{key}")
+            if self._level == "omit" and reads_unknown_members(value):
+                for name in filter(lambda name: _is_default(value, name), unset):
+                    plain.pop(key_of(value, name), None)
+            own += [[(), name_of(kind)]] * is_named
+            unset = [name for name in unset if key_of(value, name) in plain]
+            mark = {**({"unset": unset} if unset else {}), **({"types": own} if own else {})}
+            return {**plain, MARK: mark} if mark else plain
+        types += [[path, name_of(kind)]] * is_named
+        return plain
+
+    def _fields(self, record: Node) -> Mapping[str, Node]:
+        inner = choices(record.get("schema", _ANY), self._named)
+        fields = inner[0].get("fields", {}) if inner else {}
+        return {one["name"]: one for one in fields} if isinstance(fields, list) else fields
+
+    def _inner(self, options: list[Node], part: Callable[[Node], Node | None]) -> list[Node]:
+        containers = (one for one in options if one["type"] in _CONTAINERS)
+        parts = filter(None, map(part, containers))
+        return [one for node in parts for one in choices(node, self._named)]
+
+    def _note_untyped(self, value: object, plain: object, place: str) -> None:
+        # Such as a member of a string enum, which can stand for its JSON.
+        is_equal = (value == plain) is True
+        self.untyped[id(value)] = "" if is_equal else f"{place} ({type(value).__name__})"
+
+
+_CONTAINERS = ("any", "list", "tuple", "set", "frozenset", "deque", "dict", "typed-dict", "call")
+
+
+def choices(node: Node, named: Mapping[str, Node]) -> list[Node]:
+    """The alternatives of a schema other than None, without validators and defaults."""
+    kind = node["type"]
+    if kind in ("union", "tagged-union"):
+        given = node["choices"].values() if kind == "tagged-union" else node["choices"]
+        parts = [one[0] if isinstance(one, tuple) else one for one in given]
+    elif kind == "definition-ref":
+        parts = [named[node["schema_ref"]]]
+    elif inner := node.get("lax_schema") or node.get("json_schema") or node.get("schema"):
+        if kind in ("model", "dataclass", "json"):
+            return [node]
+        parts = [inner]
+    else:
+        return [] if kind == "none" else [node]
+    found = (one for part in parts if isinstance(part, dict) for one in choices(part, named))
+    return list({id(one): one for one in found}.values())
+
+
+def wrap(plain: object, **mark: object) -> dict[str, Any]:
+    return {MARK: {**mark, "value": plain}}
+
+
+def is_binary(value: object) -> bool:
+    """Whether it is bytes that a model cannot write."""
+    if type(value) is bytes:
+        try:
+            value.decode()
+        except UnicodeError:
+            return True
+    return False
+
+
+def _item(node: Node, at: int) -> Node | None:
+    if node["type"] == "call":  # A named tuple.
+        items = [one["schema"] for one in node["arguments_schema"].get("arguments_schema", ())]
+    else:
+        items = node.get("items_schema", _ANY)
+    if node["type"] in ("dict", "typed-dict"):
+        return None
+    return (items[min(at, len(items) - 1)] if items else None) if isinstance(items, list) else items
+
+
+def _member(node: Node, key: str) -> Node | None:
+    if node["type"] == "typed-dict":
+        return node["fields"].get(key, {}).get("schema", _ANY)  # type: ignore[no-any-return]
+    return node.get("values_schema", _ANY) if node["type"] in ("any", "dict") else None
+
+
+def _is_default(model: Any, name: str) -> bool:
+    # A default factory can need the other fields.
+    with suppress(TypeError, ValueError):
+        default = type(model).model_fields[name].get_default(call_default_factory=True)
+        return (default == getattr(model, name)) is True
+    return False

@@ -1,0 +1,72 @@
+"""Payloads of signals, messages and replies. Their sender does not know the reader's annotation."""
+
+import json
+import sys
+from functools import lru_cache
+from typing import Any
+
+from typing_extensions import TypeAliasType
+
+from ..errors import BatonError, refuse
+from ..untidy import tolerate
+from .marking import choices
+from .records import MARK, is_record, name_of, reads_unknown_members
+from .shape import Shape, shape_of
+
+_OWN_JSON = ("str", "int", "float", "bool", "list", "dict", "literal", "any")
+_NAMED = ("model", "dataclass", "typed-dict")
+
+
+def with_classes(payload: Any) -> Any:
+    """Each model and dataclass in it as JSON that names its class."""
+    if is_record(payload):
+        try:
+            marked = json.loads(shape_of(type(payload)).encode("payload", payload, may_omit=True))
+        except BatonError as error:
+            tolerate(error.message)
+            return payload
+        if isinstance(marked, dict) and _may_be_mistaken(payload):
+            marked[MARK] = {**marked.get(MARK, {}), "like": name_of(type(payload))}
+        return marked
+    if type(payload) is dict:
+        return {key: with_classes(one) for key, one in payload.items()}
+    return [with_classes(one) for one in payload] if type(payload) in (list, tuple) else payload
+
+
+@lru_cache(maxsize=1_000)
+def nested(typed_dict: Any) -> Any:
+    """On its own, Pydantic would read the bytes of a TypedDict as UTF-8. Senders write base64."""
+    make: Any = TypeAliasType
+    return make("Payload", typed_dict)
+
+
+def require_unambiguous(subject: str, shape: Shape) -> None:
+    """Refuses an annotation such as `str | bytes`: outside of a record, JSON cannot tell."""
+    nodes = shape.nodes()
+    named, parts = {node["ref"]: node for node in nodes if "ref" in node}, nodes[:1]
+    for part in parts:
+        options = choices(part, named)
+        kinds = [one["type"] for one in options]
+        if len(kinds) > 1 and (unclear := set(kinds) - {*_OWN_JSON, *_NAMED}):
+            refuse(
+                f"{subject} cannot tell {min(unclear)} from the other types of its union; "
+                "send the value as a field of a dataclass or model"
+            )
+        for one in options:
+            inner = one.get("items_schema") or one.get("values_schema") or []
+            inner = inner if isinstance(inner, list) else [inner]
+            parts += [new for new in inner if all(new is not old for old in parts)]
+
+
+def _may_be_mistaken(record: Any) -> bool:
+    """An older worker cannot read a mark in such a model, so it gets one only beside a twin."""
+    if not reads_unknown_members(record):
+        return True
+    kind = type(record)
+    if any(getattr(base, "model_fields", None) for base in kind.__bases__):
+        return True
+    members = getattr(sys.modules.get(kind.__module__), "__dict__", {}).values()
+    others = (one for one in list(members) if issubclass(type(one), type) and one is not kind)
+    return "<locals>" in kind.__qualname__ or any(
+        kind.model_fields.keys() <= getattr(one, "model_fields", {}).keys() for one in others
+    )

@@ -1,0 +1,56 @@
+"""Pydantic models and dataclasses, and the member in which JSON says more about them."""
+
+import copy
+from collections.abc import Callable
+from typing import Any
+
+MARK = "$batonq"
+"""Its members: `unset` fields, `types` as pairs of a path and a class, the class that a message is
+`like`, why a result is `lost`, and the `value` if that is no object."""
+
+
+def is_model(value: object) -> bool:
+    return hasattr(type(value), "model_fields") and hasattr(value, "model_fields_set")
+
+
+def is_record(value: object) -> bool:
+    return is_model(value) or hasattr(type(value), "__dataclass_fields__")
+
+
+def fields_of(record: Any) -> dict[str, Any]:
+    if is_model(record):
+        return {name: getattr(record, name, None) for name in type(record).model_fields}
+    from dataclasses import fields
+
+    return {field.name: getattr(record, field.name, None) for field in fields(record)}
+
+
+def key_of(record: Any, field: str) -> str:
+    """The name of a field in JSON."""
+    info = getattr(type(record), "__pydantic_fields__", None) or getattr(
+        type(record), "model_fields", {}
+    )
+    return getattr(info.get(field), "serialization_alias", None) or field
+
+
+def reads_unknown_members(record: Any) -> bool:
+    """Whether an older worker would refuse a mark, or keep it as a field."""
+    return is_model(record) and type(record).model_config.get("extra") in ("forbid", "allow")
+
+
+def name_of(kind: type) -> str:
+    return f"{kind.__module__}:{kind.__qualname__}".removeprefix("builtins:")
+
+
+def replaced(value: Any, replace: Callable[[Any], Any]) -> Any:
+    """A copy in which `replace` has got each member that is neither a record nor a collection."""
+    if is_record(value):
+        other = copy.copy(value)
+        for name, member in fields_of(value).items():
+            object.__setattr__(other, name, replaced(member, replace))
+        return other
+    if type(value) is dict:
+        return {key: replaced(member, replace) for key, member in value.items()}
+    if type(value) in (list, tuple):
+        return type(value)(replaced(member, replace) for member in value)
+    return replace(value)

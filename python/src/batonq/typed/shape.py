@@ -1,0 +1,313 @@
+"""Converts between JSON and the values of one annotation. Pydantic is imported on first use."""
+
+import json
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import cached_property, lru_cache
+from typing import TYPE_CHECKING, Any
+
+from ..errors import BatonError
+from ..json_text import check_unmasked, not_json, tagged_json, to_json
+from ..secret_text import with_references
+from ..untidy import tolerate
+from .difference import difference
+from .marking import Level, Marking, is_binary, wrap
+from .records import MARK, replaced
+from .restoring import Restoring, unset_fields, without_marks
+
+if TYPE_CHECKING:
+    from pydantic import ConfigDict, TypeAdapter
+
+CONFIG: "ConfigDict" = {
+    "ser_json_bytes": "base64",
+    "val_json_bytes": "base64",
+    "ser_json_inf_nan": "constants",
+}
+EXACT_TAG = "batonq:exact"
+"""Of a job whose result Python reads by its annotation. Other readers may not expect marks."""
+_ISSUES_SHOWN_MAX = 5
+_MARK_BYTES = f'"{MARK}"'.encode()
+_SCALARS = (type(None), bool, int, float, str)
+_COMPOSED = ("model", "dataclass", "union", "tagged-union")
+
+
+class Changed(BatonError):
+    """A value fits its annotation, but would not arrive as it is."""
+
+    def __init__(self, name: str, change: str) -> None:
+        super().__init__("invalid_argument", f"{name} cannot be sent: {change}", {"field": name})
+
+
+class Shape:
+    """In its methods, `name` is `input` or `result`. It begins the messages of errors."""
+
+    def __init__(self, annotation: Any = Any) -> None:
+        self._adapter: TypeAdapter[Any] | None = None
+        self._annotation = annotation
+        if annotation is not Any:
+            import pydantic
+
+            try:
+                self._adapter = pydantic.TypeAdapter(annotation, config=CONFIG)
+            except pydantic.PydanticUserError:
+                # Models have a configuration of their own.
+                self._adapter = pydantic.TypeAdapter(annotation)
+
+    def encode(
+        self, name: str, value: object, *, may_omit: bool = False, is_public: bool = False
+    ) -> bytes:
+        """JSON from which `load` gives the value as Pydantic would give it to a function.
+
+        `may_omit`: only Python reads it. `is_public`: it gets marks only for its types, and keeps
+        its form. Raises `Changed`, and the errors of `dump` and `load`.
+        """
+        if value is None or (type(value) is self._annotation and type(value) in _SCALARS):
+            text = _write(name, value)
+            if value is None:
+                self.load(name, text)
+            return text
+        refusal, text = None, b""
+        try:
+            text = self.dump(name, value)
+            if not difference(value, self._read(name, text), name):
+                return text
+        except BatonError as error:
+            refusal = error
+        if text:
+            # An iterator is used up.
+            marking = Marking(shape_of, "unset", keeps_unset=not is_public)
+            marked = marking.mark(name, value, json.loads(text), self)
+            if marking.has_iterator and not refusal:
+                return _write(name, marked)
+        levels: list[Level] = ["omit", "unset"] if may_omit else ["unset"]
+        change = None
+        for source, wanted in self._sources(value):
+            for level in [*levels, "types"] if self._adapter else levels[-1:]:
+                with suppress(BatonError, TypeError, ValueError, RecursionError):
+                    marking = Marking(shape_of, level, keeps_unset=not is_public)
+                    marked = marking.mark(name, source, self.plain(source), self)
+                    if is_public and isinstance(marked, dict) and "value" in marked.get(MARK, ()):
+                        continue
+                    text = _write(name, marked)
+                    found = difference(wanted, self._read(name, text), name, marking.leeway)
+                    if found is None:
+                        break
+                    change = found
+            else:
+                continue
+            for place in filter(None, marking.untyped.values()):
+                tolerate(f"{place} arrives as plain JSON; annotate its type to keep it")
+            return text
+        raise refusal if refusal and not change else Changed(name, change or "it would change")
+
+    def encode_result(self, value: object, *, is_exact: bool) -> bytes:
+        """The work is done, so a value that would change fails its reader, and not its job."""
+        try:
+            if is_exact and self._adapter is None:
+                marking = Marking(shape_of, "types")
+                return to_json("result", marking.mark("result", value, self.plain(value), self))
+            return self.encode("result", value, is_public=not is_exact)
+        except Changed as change:
+            text = self.dump("result", value)
+            if is_exact:
+                return to_json("result", wrap(json.loads(text), lost=change.message))
+            tolerate(change.message)
+            return text
+        except (TypeError, ValueError) as error:
+            raise not_json("result", error) from None
+        except BatonError as error:
+            if error.code != "invalid_result":
+                raise
+            return self.dump("result", value)
+
+    def _sources(self, value: object) -> Iterator[tuple[object, object]]:
+        """What to write, and what must arrive. They differ where a validator must run only once."""
+        try:
+            wanted, again = self.convert(value), self.convert(value)
+        except Exception:
+            wanted = again = value
+        # A default factory that draws an id would make each repeat of a call another input.
+        if difference(wanted, again, ""):
+            yield value, value
+        yield wanted, wanted
+        if difference(value, wanted, ""):
+            yield value, wanted
+
+    def dump(self, name: str, value: object) -> bytes:
+        """Plain JSON. Raises `invalid_argument` if the value has none."""
+        if self._adapter is None or value is None:
+            return _write(name, value)
+        try:
+            return _write(name, self._plain(value))
+        except (TypeError, ValueError, RecursionError) as error:
+            raise not_json(name, error) from None
+
+    def plain(self, value: object) -> Any:
+        """For `Marking`, which writes the bytes that a model cannot."""
+        if self._adapter is None:
+            return json.loads(tagged_json("value", value))
+        try:
+            return self._plain(value)
+        except ValueError:
+            return self._plain(replaced(value, lambda one: b"" if is_binary(one) else one))
+
+    def _plain(self, value: object) -> Any:
+        assert self._adapter is not None
+        plain = self._adapter.dump_python(
+            value, mode="json", by_alias=True, round_trip=True, warnings=False
+        )
+        check_unmasked(value, plain)
+        return plain
+
+    def convert(self, value: object) -> Any:
+        """Validates a Python value, or JSON in which some members are Python values."""
+        if self._adapter is None:
+            return value
+        return self._adapter.validate_python(value, strict=False)
+
+    def _read(self, name: str, text: bytes) -> Any:
+        return self.load(name, with_references(text, secrets_in_text=True))
+
+    def load(self, name: str, text: bytes) -> Any:
+        """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""
+        value = self._restore(name, text) if _MARK_BYTES in text else self._validate(name, text)
+        if name == "result" and self._has_aliases:
+            _check_aliases(value)
+        return value
+
+    def _restore(self, name: str, text: bytes, *, hints: bool = True) -> Any:
+        marked = json.loads(text)
+        if self._adapter is None and "lost" in _top_mark(marked):
+            return without_marks(marked)
+        restoring = Restoring(shape_of, self, hints=hints)
+        try:
+            if self._adapter is None and "types" not in _top_mark(marked):
+                return without_marks(marked)
+            value = restoring.restore(marked)
+            if restoring.has_types:
+                value = self.convert(value)
+            else:
+                value = self._validate(name, tagged_json(name, value))
+            unset_fields(value, marked)
+            return value
+        except (LookupError, TypeError, ValueError, AttributeError) as error:
+            if hints and b'"like"' in text:
+                return self._restore(name, text, hints=False)
+            if hasattr(error, "errors"):
+                raise _invalid(name, error) from None
+            raise BatonError(f"invalid_{name}", f"{name}: {error}") from None
+
+    @cached_property
+    def is_composed(self) -> bool:
+        """Whether its values can need marks."""
+        return any(node["type"] in _COMPOSED for node in self.nodes())
+
+    @cached_property
+    def _has_aliases(self) -> bool:
+        return self._adapter is not None and "serialization_alias" in repr(
+            self._adapter.core_schema
+        )
+
+    def _validate(self, name: str, text: bytes) -> Any:
+        if self._adapter is None:
+            return json.loads(text)
+        try:
+            return self._adapter.validate_json(text)
+        except ValueError as error:
+            refusal: Any = error
+        if refusal.errors()[0]["type"] == "json_invalid":
+            # Pydantic's parser refuses lone surrogates, which JSON allows.
+            value = json.loads(text)
+            try:
+                return self._adapter.validate_python(value)
+            except ValueError as error:
+                refusal = error
+        raise _invalid(name, refusal)
+
+    def nodes(self) -> list[dict[str, Any]]:
+        """All parts of Pydantic's schema, its root first."""
+        return self._nodes
+
+    @cached_property
+    def _nodes(self) -> list[dict[str, Any]]:
+        seen: dict[int, Any] = {}
+        parts: list[Any] = [self._adapter.core_schema] if self._adapter else []
+        for part in parts:
+            if isinstance(part, dict | list | tuple) and id(part) not in seen:
+                seen[id(part)] = part
+                parts += part.values() if isinstance(part, dict) else part
+        return [
+            one for one in seen.values() if isinstance(one, dict) and type(one.get("type")) is str
+        ]
+
+    def schema(self) -> dict[str, Any] | None:
+        """Its JSON Schema, if it has one."""
+        if self._adapter is None:
+            return None
+        import pydantic
+
+        from .json_schema import ServerSchema
+
+        try:
+            schema = self._adapter.json_schema(schema_generator=ServerSchema)
+            to_json("schema", schema)
+        except (pydantic.PydanticUserError, BatonError):
+            return None
+        return schema
+
+
+def shape_of(annotation: Any) -> Shape:
+    """Cached. The values of a type that Pydantic does not know stay plain JSON."""
+    try:
+        return _shape_of(annotation)
+    except TypeError:
+        return _shape_of.__wrapped__(annotation)
+
+
+@lru_cache(maxsize=1_000)
+def _shape_of(annotation: Any) -> Shape:
+    import pydantic
+
+    try:
+        return Shape(annotation)
+    except pydantic.PydanticUserError:
+        return Shape()
+
+
+def _write(name: str, value: object) -> bytes:
+    return (tagged_json if name == "input" else to_json)(name, value)
+
+
+def _top_mark(marked: Any) -> Any:
+    mark = marked.get(MARK) if isinstance(marked, dict) else None
+    return mark if isinstance(mark, dict) else {}
+
+
+def _check_aliases(read: Any) -> None:
+    """Refuses a field that has its default because it is written under a name that it ignores."""
+    if hasattr(read, "model_fields_set"):
+        for name, field in type(read).model_fields.items():
+            is_one_way = field.serialization_alias not in (None, field.validation_alias or name)
+            if is_one_way and not field.exclude and name not in read.model_fields_set:
+                message = (
+                    f"{type(read).__name__}.{name} would be lost; give it one alias for both ways"
+                )
+                raise BatonError("invalid_result", message)
+        read = vars(read)
+    if isinstance(read, dict | list | tuple):
+        for member in read.values() if isinstance(read, dict) else read:
+            _check_aliases(member)
+
+
+def _invalid(name: str, error: Any) -> BatonError:
+    issues = error.errors()[:_ISSUES_SHOWN_MAX]
+    texts = [
+        name
+        + "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in issue["loc"])
+        + f": {issue['msg']}"
+        for issue in issues
+    ]
+    if more := error.error_count() - len(issues):
+        texts.append(f"and {more} more")
+    details = [{"path": list(issue["loc"]), "message": issue["msg"]} for issue in issues]
+    return BatonError(f"invalid_{name}", "; ".join(texts), {"issues": details})

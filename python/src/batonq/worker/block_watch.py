@@ -1,0 +1,73 @@
+"""Notices a blocked event loop, and names the handler that blocks it."""
+
+import asyncio
+import logging
+import sys
+import threading
+import traceback
+from collections.abc import Callable
+from typing import Any
+
+from ..loop_state import NOBODY, LoopState
+from ..pipe import now
+from .attempt import Attempt
+
+_INTERVAL_S = 0.25
+_BLOCKED_S = 0.75
+_logger = logging.getLogger("batonq.worker")
+
+
+class BlockWatch:
+    """`attempt_of` finds the attempt of a task, from another thread."""
+
+    def __init__(
+        self, state: LoopState, attempt_of: Callable[[asyncio.Task[Any]], Attempt | None]
+    ) -> None:
+        self._state = state
+        self._attempt_of = attempt_of
+        self._loop = asyncio.get_running_loop()
+        self._thread_id = threading.get_ident()
+        self._closed = threading.Event()
+        self._told: set[str] = set()
+        self._beat()
+        threading.Thread(target=self._watch, name="baton-block-watch", daemon=True).start()
+
+    @property
+    def blocked_s(self) -> float:
+        return now() - self._beat_at
+
+    def close(self) -> None:
+        self._closed.set()
+        self._timer.cancel()
+
+    def _beat(self) -> None:
+        self._beat_at, self._state.blocker = now(), NOBODY
+        self._timer = self._loop.call_later(_INTERVAL_S, self._beat)
+
+    def _watch(self) -> None:
+        before = None
+        while not self._closed.wait(_INTERVAL_S):
+            task = _running_task(self._loop) if self.blocked_s > _INTERVAL_S else None
+            # A busy loop runs many tasks.
+            if task and task is before and self.blocked_s > _BLOCKED_S:
+                self._blame(task)
+            before = task
+
+    def _blame(self, task: asyncio.Task[Any]) -> None:
+        if (attempt := self._attempt_of(task)) is None:
+            return
+        self._state.blocker, name = attempt.serial, attempt.job.task
+        if name not in self._told and (frame := sys._current_frames().get(self._thread_id)):
+            self._told.add(name)
+            _logger.warning(
+                "%s %s blocks the event loop, and the worker begins no job meanwhile; "
+                "make it a def, or isolate it:\n%s",
+                *(name, attempt.id, "".join(traceback.format_stack(frame, 8)).rstrip()),
+            )
+
+
+def _running_task(loop: asyncio.AbstractEventLoop) -> asyncio.Task[Any] | None:
+    try:
+        return asyncio.current_task(loop)
+    except RuntimeError:
+        return None

@@ -1,0 +1,103 @@
+"""Shows failed attempts: in the log, in their spans, and in Sentry if the program uses it."""
+
+import logging
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from typing import Any
+
+from .. import tracing
+from ..client.views import RemoteTraceback
+from ..context import LOG_TARGET
+from ..gen import wire
+from ..pipe import now
+from .attempt import Attempt
+from .outcome import Ended
+
+FAILURES = ("retry", "failed", "timed_out")
+_WINDOW_S = 10
+_RETRIES_LOGGED_MAX = 10
+_logger = logging.getLogger("batonq.worker")
+
+
+def active_sentry() -> Any:
+    sentry: Any = sys.modules.get("sentry_sdk")
+    return sentry if hasattr(sentry, "get_client") and sentry.get_client().is_active() else None
+
+
+@contextmanager
+def observed(job: wire.LeasedJob, *, has_span: bool = True) -> Iterator[None]:
+    """Gives an attempt its span, and a scope of Sentry that no other job shares."""
+    with ExitStack() as stack:
+        if sentry := active_sentry():
+            scope = stack.enter_context(sentry.isolation_scope())
+            scope.clear_breadcrumbs()
+            scope.set_transaction_name(job.task)
+            scope.set_tag("baton.task", job.task)
+            scope.set_tag("baton.job_id", job.job_id)
+        if tracing.is_tracing():
+            stack.enter_context(tracing.continuing(job.trace_parent))
+        if tracing.is_tracing() and has_span:
+            attributes: dict[str, str | int] = {
+                "messaging.system": "baton",
+                "messaging.operation.type": "process",
+                "messaging.destination.name": job.queue,
+                "messaging.message.id": job.job_id,
+                "baton.task": job.task,
+                "baton.attempt": job.attempt,
+            }
+            stack.enter_context(tracing.span(f"run {job.task}", attributes, "CONSUMER"))
+        yield
+
+
+class FailureLog:
+    """The last attempt of a job is an error. One that is retried is a warning."""
+
+    _window = _count = 0
+
+    def add(self, attempt: Attempt, outcome: wire.Outcome) -> None:
+        """Call it within `observed`."""
+        job, told = attempt.job, outcome.error
+        if attempt.redactor:
+            # Only the server finds all that a message can hold of a secret.
+            told = wire.JobError(code=attempt.redactor.text(told.code), message="see the job")
+        tracing.record_failure(told.code, told.message, told.stack)
+        is_last = outcome.kind == "failed" or told.code == "deadline_exceeded"
+        is_last |= job.failure_count + 1 >= job.max_attempts
+        if attempt.is_reported or not (is_last or self._has_room()):
+            return
+        error = _exception_of(None if attempt.redactor else attempt, told)
+        # Since version 3, Sentry's default set-up takes no errors from the log.
+        if is_last and (sentry := active_sentry()):
+            with suppress(Exception):
+                sentry.capture_exception(error)
+        LOG_TARGET.set(None)
+        _logger.log(
+            logging.ERROR if is_last else logging.WARNING,
+            "%s %s #%d failed: %s",
+            *(job.task, job.job_id, job.attempt, told.message),
+            exc_info=error,
+            extra={"task": job.task, "job_id": job.job_id, "attempt": job.attempt},
+        )
+
+    def _has_room(self) -> bool:
+        window = int(now() / _WINDOW_S)
+        self._count = self._count + 1 if window == self._window else 1
+        self._window = window
+        if self._count == _RETRIES_LOGGED_MAX + 1:
+            _logger.warning("further retries of these %d s are not logged", _WINDOW_S)
+        return self._count <= _RETRIES_LOGGED_MAX
+
+
+def _exception_of(attempt: Attempt | None, told: wire.JobError) -> BaseException:
+    raised = attempt.raised if attempt else None
+    if attempt and attempt.stop_reason and not isinstance(raised, Exception):
+        return attempt.stop_reason.with_traceback(raised.__traceback__ if raised else None)
+    if raised is not None and not isinstance(raised, Ended):
+        return raised
+    # Error trackers group by class.
+    error: Exception = type(told.code.replace("\0", ""), (Exception,), {"__module__": "batonq"})(
+        told.message
+    )
+    error.__cause__ = RemoteTraceback(f"\n{told.stack}") if told.stack else None
+    return error

@@ -1,0 +1,37 @@
+"""Tasks of this worker that another one defines elsewhere. A job of such a name runs either."""
+
+import inspect
+import logging
+import os
+from collections.abc import Iterable
+from contextlib import suppress
+
+from ..discovery import file_that_defines
+from ..errors import BatonError
+from ..gen import wire
+from .settings import Settings
+
+_logger = logging.getLogger("batonq.worker")
+
+
+def judge_namesakes(settings: Settings, namesakes: Iterable[wire.Namesake]) -> BatonError | None:
+    """Two functions of this code base give the refusal. Any other may have moved, and a warning."""
+    refusal, hello = None, settings.hello
+    for other in namesakes:
+        own = settings.tasks.get(other.task) or settings.functions[other.task]
+        module, _, function = other.source.partition(":")
+        file = file_that_defines(module, function, own.name)
+        with suppress(OSError, TypeError):
+            own_file = inspect.getfile(inspect.unwrap(own.function))
+            if file and function == own.function.__name__ and os.path.samefile(file, own_file):
+                continue
+        problem = (
+            f'{hello.sources.by_task[other.task]} defines "{own.name}", and so does {other.source} on the '
+            f"worker {other.worker}; a job of that name can run either"
+        )
+        queue = next(task.queue for task in hello.tasks if task.name == other.task) or "default"
+        if file and queue in other.queues:
+            message = f'{problem}. Give one another name, with name="..."'
+            refusal = BatonError("invalid_argument", message)
+        _logger.warning('%s. Unless it has moved, give one another name, with name="..."', problem)
+    return refusal

@@ -1,0 +1,99 @@
+"""Handlers that wait for other jobs keep their slots. This notices when that leaves none."""
+
+import logging
+import threading
+from collections import Counter
+from collections.abc import Callable
+
+from ..client.views import Job
+from ..errors import BatonError
+from ..pipe import now
+from ..untidy import warn_once
+
+LOOK_INTERVAL_S = 2
+_WARNING_S = 10
+_ADVICE = "call it from a @durable function, or give it a queue and a worker of its own"
+_logger = logging.getLogger("batonq.worker")
+
+
+class Waits:
+    """Attempts are named by their serials. Any thread may call it."""
+
+    def __init__(
+        self, is_full: Callable[[list[int]], bool], serves: Callable[[str, str], bool]
+    ) -> None:
+        """`is_full`: these attempts take all slots. `serves` takes a task and a queue."""
+        self._is_full = is_full
+        self._serves = serves
+        self._lock = threading.RLock()
+        self._counts: Counter[int] = Counter()
+        self._stuck_until: dict[int, float] = {}
+        self._subject = ""
+        self._changed_at, self._is_told = now(), False
+
+    def note(self, serial: int, subject: str, change: int) -> None:
+        with self._lock:
+            self._counts[serial] += change
+            self._subject, self._changed_at, self._is_told = subject, now(), False
+            if self._counts[serial] <= 0:
+                self.forget(serial)
+
+    def forget(self, serial: int) -> None:
+        with self._lock:
+            self._counts.pop(serial, None)
+            self._stuck_until.pop(serial, None)
+
+    def look(self) -> None:
+        """Other workers may still help, so this only tells."""
+        with self._lock:
+            is_due = not self._is_told and now() > self._changed_at + _WARNING_S
+            if is_due and self._is_full(list(self._counts)):
+                self._is_told = True
+                _logger.error(
+                    "All slots of this worker wait for other work, such as %s. "
+                    "If that needs one of them, this is a deadlock; %s.",
+                    *(self._subject, _ADVICE),
+                )
+
+    def check(self, serial: int, awaited: Job) -> None:
+        """Refuses the wait that completes a deadlock, which frees a slot."""
+        holds = {hold.kind: hold.message for hold in awaited.holds}
+        if "limit_reached" in holds:
+            warn_once(
+                f"A job waits for one of {awaited.task}, which waits for a limit. "
+                f"If the first holds the permit, this is a deadlock; {_ADVICE}."
+            )
+        # In the singular, the server says that no other worker has the task.
+        is_alone = " of the worker " in holds.get("slots_busy", "")
+        if not is_alone or not self._serves(awaited.task, awaited.queue):
+            return
+        with self._lock:
+            self._stuck_until[serial] = now() + 2 * LOOK_INTERVAL_S
+            if self._is_full([one for one, until in self._stuck_until.items() if now() < until]):
+                self._stuck_until.clear()
+                raise BatonError(
+                    "deadlock",
+                    f"job {awaited.id} ({awaited.task}) cannot start: all slots of its only worker "
+                    f"wait for such jobs; {_ADVICE}",
+                    {"jobId": awaited.id},
+                )
+
+
+class JobWaits:
+    """The `Waiter` of one attempt."""
+
+    look_interval_s: float = LOOK_INTERVAL_S
+
+    def __init__(
+        self, serial: int, note: Callable[[int, str, int], object], waits: Waits | None
+    ) -> None:
+        self._serial = serial
+        self._note = note
+        self._waits = waits
+
+    def note(self, subject: str, change: int) -> None:
+        self._note(self._serial, subject, change)
+
+    def check(self, awaited: Job) -> None:
+        if self._waits:
+            self._waits.check(self._serial, awaited)
