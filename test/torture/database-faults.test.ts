@@ -32,6 +32,8 @@ test("a server that freezes inside a transaction does not block the others", asy
   const other = await aServer(stage, databaseUrl(database), { name: "other" });
   const atOther = aClient(stage, other.address);
   const observer = await anObserver(stage, database);
+  // A first call also makes its lane and its connections, and would time out before it writes.
+  await client.enqueue(TASK, 1, { idempotencyKey: "earlier" });
   proxy.delay(500);
   const cutOff = client.enqueue(TASK, 1, { idempotencyKey: "same" }).catch(() => undefined);
 

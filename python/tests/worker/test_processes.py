@@ -82,8 +82,27 @@ def test_isolated_processes_are_reused_and_recycled(baton):
     pids = [(job := tasks.own_pid.enqueue()).result(60) for _ in range(3)]
 
     assert os.getpid() != pids[0] == pids[1] != pids[2]
-    assert not is_alive(pids[0])
+    until(lambda: not is_alive(pids[0]))
     assert [line.message for line in until(lambda: list(job.logs()))] == ["from a process"]
+
+
+@pytest.mark.parametrize("limit", [{"jobs_per_process": 1}, {"megabytes_per_process": 1}, {}])
+def test_an_isolated_process_ends_cleanly(baton, tmp_path, limit):
+    worker = baton.worker([tasks], **limit)
+    tasks.say_goodbye.enqueue(str(tmp_path / "goodbye")).result(60)
+
+    if not limit:
+        worker.drain()
+
+    until((tmp_path / "goodbye").exists)
+
+
+def test_an_exit_in_a_child_task_fails_only_its_job(worker):
+    with pytest.raises(JobFailedError, match="SystemExit"):
+        tasks.exit_in_child.enqueue().result(60)
+
+    assert tasks.hold_gil.enqueue(0).result(60) == 1
+    assert worker.poll() is None
 
 
 def test_a_segmentation_fault_fails_one_job_and_shows_its_line(baton):

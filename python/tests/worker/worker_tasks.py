@@ -1,5 +1,7 @@
 """Tasks for workers in other processes."""
 
+import asyncio
+import atexit
 import ctypes
 import logging
 import multiprocessing
@@ -72,6 +74,19 @@ def enqueue_isolated() -> str:
 @task
 def enqueue_next() -> str:
     return hold_gil.enqueue(0).id
+
+
+@task(isolate=True)
+def say_goodbye(path: str) -> None:
+    atexit.register(Path(path).touch)
+
+
+@task(max_attempts=1)
+async def exit_in_child() -> None:
+    async def part():
+        sys.exit(0)
+
+    await asyncio.gather(part())
 
 
 def until(look):

@@ -26,8 +26,8 @@ def judge_namesakes(settings: Settings, namesakes: Iterable[wire.Namesake]) -> B
             if file and function == own.function.__name__ and os.path.samefile(file, own_file):
                 continue
         problem = (
-            f'{hello.sources.by_task[other.task]} defines "{own.name}", and so does {other.source} on the '
-            f"worker {other.worker}; a job of that name can run either"
+            f'{hello.sources.by_task[other.task]} defines "{own.name}", and so does {other.source} '
+            f"on the worker {other.worker}; a job of that name can run either"
         )
         queue = next(task.queue for task in hello.tasks if task.name == other.task) or "default"
         if file and queue in other.queues:

@@ -9,12 +9,13 @@ const NAMES = { streams: ["out"], messages: ["live"], state: ["status"] };
 const KEY = { workflow: "live", key: "7", startInput: "null" };
 const NEEDS = ["runs:read", "payloads:read", "runs:change"] as const;
 
-/** Over the network: tests that alter injected requests must alter only the call with the token. */
+/** Over the network: tests that alter injected requests must alter only the call with the token. Without a run, it is for a key. */
 async function create(origin: string, { namespace, authorization }: Tenant, runId: string) {
-  const response = await fetch(`${origin}/api/v1/runs/${runId}/tokens?namespace=${namespace}`, {
+  const [path, body] = runId === "" ? ["", { ...NAMES, key: KEY }] : [`/runs/${runId}`, NAMES];
+  const response = await fetch(`${origin}/api/v1${path}/tokens?namespace=${namespace}`, {
     method: "POST",
     headers: { "content-type": "application/json", ...(authorization && { authorization }) },
-    body: JSON.stringify(NAMES),
+    body: JSON.stringify(body),
   });
   return httpAnswer(response.status, await response.text(), {});
 }
@@ -72,6 +73,12 @@ export const RUN_TOKEN_CASES = {
         rest("POST /api/v1/live/messages/ask", { body: { name: "live", waitMs: 0 } }),
         aFunctionRun,
       ),
+      {
+        ...withToken(rest("POST /api/v1/live/messages", { body: { name: "live" } }), (theirs) =>
+          aFunctionRun(theirs).then(() => ""),
+        ),
+        alsoNeeds: [...NEEDS, "runs:start"],
+      },
     ],
   },
 } satisfies Cases;

@@ -75,6 +75,11 @@ describe("what fits a schema", () => {
     ["a multiple that binary fractions miss", { multipleOf: 0.1 }, 0.3],
     ["a format, which is the worker's to judge", { type: "string", format: "uri" }, "x"],
     ["a pattern that only older JavaScript takes", { pattern: String.raw`^\#\d$` }, "#1"],
+    [
+      "an input that only its worker can check",
+      { type: "null", "x-workerChecks": "$m" },
+      { $m: 1 },
+    ],
     ["a referenced schema", { $ref: "#/$defs/a", $defs: { a: { type: "string" } } }, "x"],
   ] as const) {
     it(`is accepted: ${what}`, async () => {

@@ -1,0 +1,172 @@
+"""One job never harms another."""
+
+import asyncio
+import os
+import sys
+import threading
+from importlib import import_module
+
+import pytest
+from worker_tasks import until
+
+from batonq import BatonError, JobFailedError, current_job, task
+from batonq.client.http.driver import block
+
+
+@pytest.fixture
+def blocker():
+    """A task that blocks the event loop until `release` is set."""
+    began, release = threading.Event(), threading.Event()
+
+    @task
+    async def blocks():
+        began.set()
+        release.wait(100)
+
+    yield blocks, began, release
+    release.set()
+
+
+@task(max_attempts=1, attempt_timeout=1, cancel_grace=0)
+def healthy() -> int:
+    return current_job().info.failure_count
+
+
+def states_of_workers(baton):
+    return [one["state"] for one in block(baton.client._api.get("/workers"))["items"]]
+
+
+@pytest.mark.parametrize("has_other_worker", [False, True])
+def test_a_blocked_worker_returns_the_jobs_that_it_cannot_begin(baton, blocker, has_other_worker):
+    blocks, began, release = blocker
+    baton.worker([blocks, healthy])
+    blocking = blocks.enqueue()
+    began.wait(60)
+
+    jobs = [healthy.enqueue() for _ in range(5)]
+    until(lambda: states_of_workers(baton) == ["draining"])
+    baton.worker([healthy]) if has_other_worker else release.set()
+
+    assert [job.result(60) for job in jobs] == [0] * 5
+    release.set()
+    blocking.result(60)
+    assert blocking.get().attempt == 1
+    until(lambda: set(states_of_workers(baton)) == {"active"})
+
+
+def test_running_jobs_do_not_time_out_for_a_neighbour_that_blocks(baton, blocker, caplog):
+    blocks, began, release = blocker
+
+    @task(max_attempts=1, attempt_timeout=4, cancel_grace=0)
+    def in_thread():
+        current_job().progress(1)
+        return began.wait(60)
+
+    @task(max_attempts=1, attempt_timeout=4, cancel_grace=0)
+    async def on_loop():
+        current_job().progress(1)
+        return await asyncio.to_thread(began.wait, 60)
+
+    baton.worker([blocks, in_thread, on_loop])
+    jobs = [in_thread.enqueue(), on_loop.enqueue()]
+    until(lambda: all(job.get().progress for job in jobs))
+
+    with pytest.raises(JobFailedError, match="blocked the worker"):
+        blocks.using(max_attempts=1, attempt_timeout=5, cancel_grace=0).enqueue().result(60)
+    release.set()
+
+    assert [job.result(60) for job in jobs] == [True, True]
+    assert "blocks the event loop" in caplog.text and "release.wait(100)" in caplog.text
+
+
+def test_a_handler_keeps_its_permit_until_its_thread_ends(baton):
+    inside, lock = [], threading.Lock()
+
+    @task(attempt_timeout=0.2, cancel_grace=0, max_attempts=1, limits=[{"count": 1}])
+    def convert(is_stubborn: bool) -> int:
+        inside.append(1)
+        try:
+            # No exception can interrupt it.
+            return lock.acquire(timeout=100) if is_stubborn else len(inside)
+        finally:
+            inside.pop()
+
+    baton.worker([convert])
+    with lock:
+        first = convert.enqueue(True)
+        until(lambda: inside)
+        second = convert.using(attempt_timeout=60).enqueue(False)
+
+        until(lambda: any(f"Job {first.id}" in hold.message for hold in second.get().holds))
+
+    assert second.result(60) == 1
+    assert first.get().error.code == "timed_out"
+
+
+def test_waits_for_subtasks_that_fill_all_slots_do_not_hang(baton):
+    together = threading.Barrier(2)
+
+    @task
+    def child() -> int:
+        return 1
+
+    @task(max_attempts=1)
+    def parent() -> int:
+        together.wait(60)
+        return child.enqueue().result()
+
+    baton.worker([parent, child], slots=2)
+    jobs = [parent.enqueue(), parent.enqueue()]
+    until(lambda: all(job.get().finished_at for job in jobs))
+
+    ends = {job.get().state: job.get().error for job in jobs}
+    assert ends.keys() == {"succeeded", "dead"} and ends["dead"].code == "deadlock"
+
+
+@pytest.fixture
+def module_with(tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+
+    def make(options=""):
+        name = f"app_{os.urandom(4).hex()}"
+        code = f"from batonq import task\n@task({options})\ndef delete(): return __name__\n"
+        (tmp_path / f"{name}.py").write_text(code)
+        sys.path_importer_cache.clear()
+        return import_module(name)
+
+    return make
+
+
+def test_two_functions_of_one_code_base_cannot_share_a_name(baton, module_with, caplog):
+    users, invoices = module_with(), module_with()
+    baton.worker([users])
+
+    with pytest.raises(BatonError, match=f"and so does {users.__name__}:delete"):
+        baton.worker([invoices])
+
+    invoices.delete.enqueue()
+    assert 'both define "delete"' in caplog.text
+
+
+def test_a_function_can_move_in_a_rolling_deployment(baton, module_with, caplog):
+    old, new = module_with(), module_with()
+    before = baton.worker([old])
+    os.remove(old.__file__)
+
+    baton.worker([new])
+
+    assert "Unless it has moved" in caplog.text
+    findings = block(baton.client._api.get("/diagnosis"))["findings"]
+    assert any(new.__name__ in one["message"] for one in findings)
+    before.drain()
+    until(lambda: states_of_workers(baton).count("active") == 1)
+    assert new.delete.enqueue().result(60) == new.__name__
+
+
+def test_equal_names_in_queues_of_their_own_keep_working(baton, module_with):
+    modules = [module_with(f'queue="{queue}"') for queue in ("users", "invoices")]
+    for module in modules:
+        baton.worker([module])
+
+    assert [one.delete.enqueue().result(60) for one in modules] == [one.__name__ for one in modules]
