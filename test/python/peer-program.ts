@@ -2,6 +2,9 @@
 import { text } from "node:stream/consumers";
 
 import { createClient, createOutbox, createWorker, task } from "@baton/sdk";
+import { context, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { TracerProvider } from "@opentelemetry/sdk-trace";
 import { Client, Pool } from "pg";
 
 import { startTestPostgres } from "../../packages/server/test/run-postgres.ts";
@@ -24,6 +27,22 @@ if (role === "postgres") {
   const client = createClient();
   const { id } = await client.enqueue(wrap, { order: 7 }, { idempotencyKey: "order-7" });
   await serve(id);
+  client.close();
+  await worker.stop();
+} else if (role === "traced") {
+  trace.setGlobalTracerProvider(new TracerProvider());
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  const client = createClient();
+  const forward = task({
+    name: "forward",
+    run: async (name: string) => {
+      await client.enqueue(name, {});
+      return trace.getActiveSpan()?.spanContext().spanId;
+    },
+  });
+  const worker = createWorker({ tasks: [forward] });
+  await worker.start();
+  await serve();
   client.close();
   await worker.stop();
 } else if (role === "relay") {

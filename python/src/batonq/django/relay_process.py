@@ -58,6 +58,8 @@ def _run_child(stopping: Event) -> None:
 
 def _serve(parent_pid: int) -> None:
     django.setup()
+    # By default, the setting `LOGGING` disables the loggers that were imported before it.
+    logging.getLogger("batonq.outbox").disabled = False
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     with Relay(relay_store(), **worker_options()):
         while os.getppid() == parent_pid:

@@ -4,6 +4,7 @@ import logging
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from functools import cache
 from typing import Any
 
 from .. import tracing
@@ -22,19 +23,31 @@ _logger = logging.getLogger("batonq.worker")
 
 def active_sentry() -> Any:
     sentry: Any = sys.modules.get("sentry_sdk")
-    return sentry if hasattr(sentry, "get_client") and sentry.get_client().is_active() else None
+    if not hasattr(sentry, "get_client") or not sentry.get_client().is_active():
+        return None
+    _hide_own_variables(sentry)
+    return sentry
+
+
+@cache
+def _hide_own_variables(sentry: Any) -> None:
+    """They have inputs and credentials under names that Sentry's scrubber does not know."""
+
+    def hide(event: Any, _hint: object) -> Any:
+        for kind in ("exception", "threads"):
+            for one in event.get(kind, {}).get("values", ()):
+                for frame in (one.get("stacktrace") or {}).get("frames", ()):
+                    if (frame.get("module") or "").startswith("batonq."):
+                        frame.pop("vars", None)
+        return event
+
+    sentry.get_global_scope().add_event_processor(hide)
 
 
 @contextmanager
 def observed(job: wire.LeasedJob, *, has_span: bool = True) -> Iterator[None]:
     """Gives an attempt its span, and a scope of Sentry that no other job shares."""
     with ExitStack() as stack:
-        if sentry := active_sentry():
-            scope = stack.enter_context(sentry.isolation_scope())
-            scope.clear_breadcrumbs()
-            scope.set_transaction_name(job.task)
-            scope.set_tag("baton.task", job.task)
-            scope.set_tag("baton.job_id", job.job_id)
         if tracing.is_tracing():
             stack.enter_context(tracing.continuing(job.trace_parent))
         if tracing.is_tracing() and has_span:
@@ -47,7 +60,23 @@ def observed(job: wire.LeasedJob, *, has_span: bool = True) -> Iterator[None]:
                 "baton.attempt": job.attempt,
             }
             stack.enter_context(tracing.span(f"run {job.task}", attributes, "CONSUMER"))
+        if sentry := active_sentry():
+            scope = stack.enter_context(sentry.isolation_scope())
+            # Else all jobs of a process would be in one trace.
+            parent = tracing.trace_parent() or job.trace_parent
+            ids = parent.split("-")[1:3] or [job.job_id.replace("-", "")]
+            sentry.continue_trace({"sentry-trace": "-".join(ids)})
+            scope.clear_breadcrumbs()
+            scope.set_transaction_name(job.task)
+            scope.set_tag("baton.task", job.task)
+            scope.set_tag("baton.job_id", job.job_id)
+            scope.add_event_processor(_unless_of_django)
         yield
+
+
+def _unless_of_django(event: Any, _hint: object) -> Any:
+    """Django logs a failed task too, which would be a second event."""
+    return None if event.get("logger") in ("django.tasks", "django_tasks") else event
 
 
 class FailureLog:
@@ -70,6 +99,10 @@ class FailureLog:
         # Since version 3, Sentry's default set-up takes no errors from the log.
         if is_last and (sentry := active_sentry()):
             with suppress(Exception):
+                if attempt.redactor:
+                    sentry.get_isolation_scope().clear_breadcrumbs()
+                # Since version 3, the latest query has replaced the name.
+                sentry.get_current_scope().set_transaction_name(job.task)
                 sentry.capture_exception(error)
         LOG_TARGET.set(None)
         _logger.log(

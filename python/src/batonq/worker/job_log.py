@@ -56,6 +56,8 @@ _CAPTURE = _Capture()
 
 def capture_logs() -> None:
     logging.root.addHandler(_CAPTURE)
+    # By default, `dictConfig` disables the loggers of all modules that were imported before it.
+    logging.getLogger("batonq.worker").disabled = False
 
 
 def has_console() -> bool:
