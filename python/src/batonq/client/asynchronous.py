@@ -68,11 +68,13 @@ class AsyncJobHandle(Handle, Generic[R]):
 
     async def result(self, timeout: Duration | None = None) -> R:
         """Waits for the end. Raises `JobFailedError`, or `deadline_exceeded` while it continues."""
+        await self._job.locate(timeout)
         result: R = await self._job.result(timeout)
         return result
 
     async def get(self) -> Job:
         """Returns the job as it is now, with its attempts."""
+        await self._job.locate()
         return await self._job.get()
 
     async def cancel(self, reason: str | None = None) -> None:

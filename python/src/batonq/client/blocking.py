@@ -68,11 +68,13 @@ class JobHandle(Handle, Generic[R]):
 
     def result(self, timeout: Duration | None = None) -> R:
         """Waits for the end. Raises `JobFailedError`, or `deadline_exceeded` while it continues."""
+        block(self._job.locate(timeout))
         result: R = block(self._job.result(timeout))
         return result
 
     def get(self) -> Job:
         """Returns the job as it is now, with its attempts."""
+        block(self._job.locate())
         return block(self._job.get())
 
     def cancel(self, reason: str | None = None) -> None:
@@ -167,7 +169,7 @@ class RunHandle(Handle, Generic[R]):
 
     def send(self, name: str, payload: Any = None, *, id: str | None = None) -> SentMessage:
         """`client.runs.send` to this run."""
-        return block(runs.send(self._run.api, self._run.own_id, runs.Message(name, payload, id)))
+        return block(runs.send(self._run.api, self.id, runs.Message(name, payload, id)))
 
     def ask(
         self,
@@ -178,13 +180,11 @@ class RunHandle(Handle, Generic[R]):
         timeout: Duration | None = None,
     ) -> Any:
         """`client.runs.ask` to this run."""
-        return block(
-            runs.ask(self._run.api, self._run.own_id, runs.Message(name, payload, id), timeout)
-        )
+        return block(runs.ask(self._run.api, self.id, runs.Message(name, payload, id), timeout))
 
     def state(self, name: str) -> Any:
         """Returns a value that the run has published, or None."""
-        return block(runs.state(self._run.api, self._run.own_id, name))
+        return block(runs.state(self._run.api, self.id, name))
 
     def watch(self) -> Generator[Run, None, None]:
         """Yields the run now, and after each change until its end."""

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from urllib.parse import urlencode
 
 from ..celery_names import missing_attribute
-from ..errors import BatonError, refuse, shown
+from ..duration import Duration
+from ..errors import BatonError, milliseconds, refuse, shown
 from ..signature import Signature
 from ..typed.restoring import without_marks
 from .api import Api, body_of, segment
@@ -21,8 +22,29 @@ FINAL_STATES = ("succeeded", "dead", "failed", "cancelled")
 OUTBOX_PREFIX = "outbox-"
 _ID = re.compile(r"[0-9a-fA-F-]{36}")
 
-LOCATORS: list[Callable[[str, str], str]] = []
-"""Of frameworks. From a collection and the id of an outbox entry to that of its job or run."""
+_DELIVERY_S_MAX = 60
+
+LOCATORS: list[Callable[[str, str, float], str]] = []
+"""Of frameworks. From a collection, an outbox entry and seconds to wait, to its job or run."""
+
+
+def _is_of_outbox(id: object) -> bool:
+    return bool(LOCATORS) and isinstance(id, str) and id.startswith(OUTBOX_PREFIX)
+
+
+def own_id_of(collection: str, id: str, timeout: Duration | None = None) -> str:
+    """The server's id. For an entry of the outbox, it blocks until that is delivered."""
+    if not _is_of_outbox(id):
+        return id
+    seconds = _DELIVERY_S_MAX if timeout is None else milliseconds("timeout", timeout) / 1_000
+    return LOCATORS[-1](collection, id, seconds)
+
+
+async def located(api: Api, collection: str, id: str, timeout: Duration | None = None) -> str:
+    """`own_id_of`, without blocking an event loop."""
+    if not _is_of_outbox(id):
+        return id
+    return await api.transport.driver.offload(lambda: own_id_of(collection, id, timeout))
 
 
 class Remote:
@@ -42,19 +64,19 @@ class Remote:
         self.id = id
         self.is_duplicate = is_duplicate
         self._signature = signature
-        self._own_id = None if id.startswith(OUTBOX_PREFIX) else id
+        self._own_id = id
 
-    @property
-    def own_id(self) -> str:
-        """Blocks until an entry of the outbox is delivered."""
-        self._own_id = self._own_id or LOCATORS[-1](self.collection, self.id)
+    async def locate(self, timeout: Duration | None = None) -> str:
+        """Returns the server's id. Each operation awaits it before it uses `path`."""
+        self._own_id = await located(self.api, self.collection, self._own_id, timeout)
         return self._own_id
 
     @property
     def path(self) -> str:
-        return f"/{self.collection}/{self.own_id}"
+        return f"/{self.collection}/{self._own_id}"
 
     async def logs(self) -> AsyncGenerator[LogLine, None]:
+        await self.locate()
         query = ""
         while True:
             page = await self.api.get(f"{self.path}/logs{query}")
@@ -71,6 +93,7 @@ class Remote:
             query = urlencode({"after": after, "follow": json.dumps(follow)})
             return f"{self.path}/streams/{segment('stream', name)}?{query}"
 
+        await self.locate()
         last = math.inf
         if not follow:
             # A stopping server also ends the response, so that does not say that all was read.
@@ -90,6 +113,7 @@ class Remote:
                     yield view_of(StreamChunk, event)
 
     async def cancel(self, fields: Mapping[str, Any]) -> None:
+        await self.locate()
         try:
             await self.api.transport.send(Request("POST", f"{self.path}/cancel", body_of(fields)))
         except BatonError as error:
@@ -100,6 +124,7 @@ class Remote:
 
     async def changes(self, view: type[Any]) -> AsyncGenerator[Any, None]:
         """Yields the whole job or run now, and after each change until its end."""
+        await self.locate()
         texts = events(self.api.transport, lambda: f"{self.path}/events", Wait())
         async with aclosing(texts):
             async for text in texts:

@@ -16,7 +16,7 @@ from .api import Api, Payload, body_of, defining, new_id, segment, wait_of
 from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
-from .remote import Remote
+from .remote import Remote, located
 from .submissions import Key, run_of, start_of, take_detour, workflow_name
 from .views import Run, RunFailedError, SentMessage, view_of
 
@@ -38,10 +38,12 @@ class RemoteRun(Remote):
     collection = "runs"
 
     async def get(self) -> Run:
+        await self.locate()
         return view_of(Run, await self.api.get(self.path))
 
     async def result(self, timeout: Duration | None) -> Any:
         wait = wait_of(timeout, f"run {self.id} has not ended", {"runId": self.id})
+        await self.locate(timeout)
         while True:
             with waiting_for(f"run {self.id}"):
                 run = await self._ended(wait)
@@ -65,6 +67,7 @@ class RemoteRun(Remote):
         await self._signal(f"approval:{step}", decision, {"execution": execution})
 
     async def _signal(self, name: str, payload: bytes, fields: Mapping[str, Any]) -> None:
+        await self.locate()
         body = body_of({**fields, "requestId": new_id()}, payload=payload)
         await self.api.call(Request("POST", f"{self.path}/signals/{segment('name', name)}", body))
 
@@ -122,7 +125,7 @@ async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | Non
 
 
 async def state(api: Api, to: Key | str, name: str) -> Any:
-    address = {"runId": to} if isinstance(to, str) else key_fields(to)
+    address = {"runId": await located(api, "runs", to)} if isinstance(to, str) else key_fields(to)
     answer = await api.get("/state?" + urlencode({**address, "name": name}))
     return answer["values"].get(name)
 
@@ -158,7 +161,7 @@ async def _addressed(
     fields = {"name": message.name, "id": new_id() if message.id is None else message.id}
     [payload] = await api.seal(message.encoded())
     if isinstance(to, str):
-        return {**fields, "to": to}, {"payload": payload}
+        return {**fields, "to": await located(api, "runs", to)}, {"payload": payload}
     key, run = key_fields(to), start_of(api.settings, to)
     if run is None:
         return {**fields, "to": key}, {"payload": payload}

@@ -28,7 +28,6 @@ from . import sqlite
 from .settings import is_set, outbox_database
 
 _CLOCK_SKEW_MAX = timedelta(days=1)
-_DELIVERY_SECONDS_MAX = 60
 _TABLES = {"postgresql": "baton_outbox.entry", "sqlite": "baton_outbox_entry"}
 
 
@@ -68,7 +67,11 @@ def through_outbox(
     # The relay serves one namespace of one installation.
     if own and (own.namespace, own.servers[0].url) == (settings.namespace, settings.servers[0].url):
         entries = [entry_of(settings, kind, one) for one in submissions]
-        return [insert_tagged(entry) for entry in entries]
+        # A tag of its own would make a repeat another job, which its key refuses.
+        return [
+            OUTBOX_PREFIX + insert(one) if "idempotencyKey" in one.options else insert_tagged(one)
+            for one in entries
+        ]
     blocks = getattr(connections[outbox_database()], "atomic_blocks", ())
     if not all(getattr(one, "_from_testcase", False) for one in blocks):
         warnings.warn(
@@ -91,10 +94,21 @@ def insert_tagged(entry: NewEntry) -> str:
     return tag
 
 
-def locate(collection: str, tag: str) -> str:
+def locate(collection: str, tag: str, seconds: float) -> str:
     """The id of the job or run of `insert_tagged`, once a relay has delivered it."""
-    deadline = time.monotonic() + _DELIVERY_SECONDS_MAX
-    # In this order: an entry is deleted only after its job exists.
+    connection = connections[outbox_database()]
+    # No request ends in the thread that asyncio lends, so nothing else would close it.
+    is_borrowed = connection.connection is None
+    try:
+        # In this order: an entry is deleted only after its job exists.
+        _await_delivery(tag, time.monotonic() + seconds)
+    finally:
+        if is_borrowed:
+            connection.close()
+    return tagged(collection, tag)
+
+
+def _await_delivery(tag: str, deadline: float) -> None:
     while entry := find(tag.removeprefix(OUTBOX_PREFIX)):
         if entry.is_quarantined:
             raise BatonError("invalid_argument", f"{tag} is quarantined: {entry.error}")
@@ -104,7 +118,6 @@ def locate(collection: str, tag: str) -> str:
             message = f"{tag} is still in the outbox; is manage.py baton_worker running?"
             raise BatonError("deadline_exceeded", message)
         time.sleep(0.1)
-    return tagged(collection, tag)
 
 
 def tagged(collection: str, tag: str) -> str:
@@ -118,7 +131,7 @@ def tagged(collection: str, tag: str) -> str:
         if page["nextCursor"] is None:
             raise BatonError(
                 f"{collection[:-1]}_not_found",
-                f"{tag} was rolled back, was a duplicate by its key, or has expired",
+                f"{tag} was rolled back, has an idempotency key, was a duplicate, or has expired",
             )
         query["cursor"] = page["nextCursor"]
 

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Literal, NamedTuple
 
 from ..client.api import Payload, new_id
+from ..client.remote import own_id_of
 from ..client.runs import Message, key_fields
 from ..client.settings import Settings
 from ..client.submissions import Key, Submission, job_of, job_of_call, run_of, start_of
@@ -59,6 +60,7 @@ def run_entry(
 def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEntry:
     """A signal with the option `to`."""
     if isinstance(to, str):
+        to = own_id_of("runs", to)
         return signal_entry(settings, to, message, to=to)
     key, run = key_fields(to), start_of(settings, to)
     name = f"{key['workflow']} {to.key}"
@@ -74,6 +76,7 @@ def signal_entry(settings: Settings, target: str, message: Message, **more: Any)
         if not isinstance(text, str) or not text:
             refuse(f"{field} must be a string that is not empty, got {shown(text)}")
     # Entries with one name and debounce key are relayed in order.
+    target = target if more else own_id_of("runs", target)
     signal = Submission(target, message.encoded(), {**options, **more, "debounce": {"key": ""}})
     return entry_of(settings, "signal", signal)
 
