@@ -7,27 +7,36 @@ from pathlib import Path
 
 import pytest
 
-pytest.importorskip("django", "6", reason="django.tasks needs Django 6, and so Python 3.12")
+pytest.importorskip("django", "5.2")
 
 HERE = Path(__file__).parent
+
+
+def run(*arguments, folder, database=""):
+    environment = {
+        **os.environ,
+        "PYTHONPATH": os.pathsep.join(map(str, [HERE / "django_project", HERE.parent])),
+        "DJANGO_SETTINGS_MODULE": "shop.settings",
+        "SHOP_DATABASE": database,
+    }
+    command = [sys.executable, *arguments]
+    with subprocess.Popen(command, cwd=folder, env=environment, start_new_session=True) as child:
+        try:
+            assert child.wait() == 0
+        finally:
+            with suppress(ProcessLookupError):  # After a timeout, its workers are left.
+                os.killpg(child.pid, signal.SIGKILL)
 
 
 @pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
 def test_a_view_enqueues_in_its_transaction_and_a_killed_worker_loses_nothing(
     baton, request, tmp_path, vendor
 ):
-    environment = {
-        **os.environ,
-        "PYTHONPATH": os.pathsep.join(map(str, [HERE / "django_project", HERE.parent])),
-        "DJANGO_SETTINGS_MODULE": "shop.settings",
-        "SHOP_DATABASE": request.getfixturevalue("database") if vendor == "postgresql" else "",
-    }
+    database = request.getfixturevalue("database") if vendor == "postgresql" else ""
     program = "import django; django.setup(); import scenario; scenario.main()"
 
-    command = [sys.executable, "-c", program]
-    with subprocess.Popen(command, cwd=tmp_path, env=environment, start_new_session=True) as child:
-        try:
-            assert child.wait() == 0
-        finally:
-            with suppress(ProcessLookupError):  # After a timeout, its workers are left.
-                os.killpg(child.pid, signal.SIGKILL)
+    run("-c", program, folder=tmp_path, database=database)
+
+
+def test_eager_tasks_run_in_a_test_case(tmp_path):
+    run("-m", "django", "test", "shop.tests", folder=tmp_path)

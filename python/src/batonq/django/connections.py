@@ -15,6 +15,11 @@ class like_a_request:
         close_old_connections()
 
     def __exit__(self, *_: object) -> None:
+        for connection in connections.all(initialized_only=True):
+            # An `atomic` that was left open would fail each later job of this thread.
+            if connection.in_atomic_block:
+                connection.close()
+                del connections[connection.alias]
         self.__enter__()
 
     async def __aenter__(self) -> None:

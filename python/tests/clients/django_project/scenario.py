@@ -9,22 +9,25 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from clients.peers import until
+from clients.peers import noted, until
 from django.core.management import call_command
-from django.db import transaction
-from django.tasks.exceptions import TaskResultDoesNotExist
-from django.test import Client
+from django.db import connection, transaction
+from django.test import Client, override_settings
 from django.utils import timezone
+from opentelemetry import trace
+from shop import elsewhere, tasks
+from shop.compat import exceptions
 from shop.models import Order
 from shop.tasks import Declined, break_connection, count, refund, repeat, ship, tally
 
-from batonq import default_client
+from batonq import BatonError, default_async_client, default_client
+from batonq.client.http.driver import block
 from batonq.django import DjangoOutbox
 
 
 @contextmanager
 def worker(*flags, **environment):
-    command = [sys.executable, "-m", "django", "baton_worker", "--slots=1", *flags]
+    command = [sys.executable, "-m", "django", "baton_worker", "--source=shop", *flags]
     with subprocess.Popen(command, env={**os.environ, **environment}) as process:
         try:
             yield process
@@ -37,38 +40,64 @@ def finished(result):
     return result
 
 
+def schedule_names():
+    return [one["name"] for one in block(default_client()._api.get("/schedules"))["items"]]
+
+
 def main():
     call_command("migrate", run_syncdb=True, verbosity=0)
     rolled_back = Client().post("/order", {"declined": "yes"}).text
     result = ship.get_result(Client().post("/order").text)
     assert (result.status, result.args) == ("READY", [Order.objects.get().pk])
+    with transaction.atomic():
+        waiting = tasks.count_isolated.enqueue()
+    with pytest.raises(BatonError, match="still in the outbox"):
+        waiting.result(0.1)
 
-    with worker("--lease=3s", SHOP_HANGS="yes"):
+    with worker("--lease=3s", "--source-version=1", SHOP_HANGS="yes"):
         until(Path("hanging").exists)
-    with worker("--lease=1m") as process:
+        until(Path("tick").exists)
+        assert default_client().schedules.get("yearly").rule["timeZone"] == "Asia/Tokyo"
+    with worker("--slots=2", "--source-version=2", "--prune-schedules") as process:
         assert finished(result).return_value == [result.id, result.attempts]
         assert result.attempts >= 2
         assert Order.objects.get().state == "shipped"
         assert Path(f"{result.id}-SUCCESSFUL").exists()
         for unknown in (rolled_back, "nothing"):
-            with pytest.raises(TaskResultDoesNotExist):
+            with pytest.raises(exceptions.TaskResultDoesNotExist):
                 ship.get_result(unknown)
-        a_failure_shows_its_line()
+        until(lambda: schedule_names() == ["shop.tasks.remind"])
+        a_failure_shows_its_line_in_sentry_and_in_the_trace_of_its_request()
         options_and_async_tasks_work()
         arguments_are_text()
         native_tasks_work()
+        native_tasks_can_be_transactional()
+        a_key_holds_in_and_outside_of_transactions()
+        if connection.vendor == "postgresql":
+            tasks_are_found_by_their_path()
+            a_time_limit_kills_the_process()
+            each_job_has_its_connection()
+            a_step_commits_with_its_result()
         process.terminate()
         assert process.wait() == 0
 
 
-def a_failure_shows_its_line():
-    result = finished(refund.enqueue(5))
+def a_failure_shows_its_line_in_sentry_and_in_the_trace_of_its_request():
+    with trace.get_tracer("shop").start_as_current_span("request"):
+        result = finished(refund.get_result(Client().post("/complain").text))
 
     assert result.status == "FAILED"
     assert [error.exception_class for error in result.errors] == [Declined] * 2
     assert Path(f"{result.id}-FAILED").exists()
-    stack = default_client().job(result.id).get().error.stack
-    assert 'shop/tasks.py", line' in stack and "raise Declined(" in stack
+    job = default_client().job(result.id).get()
+    assert 'shop/tasks.py", line' in job.error.stack and "raise Declined(" in job.error.stack
+    [request] = noted("spans", name="request")
+    failed = {"name": "run shop.tasks.refund", "status": "ERROR", "parent": request["id"]}
+    until(lambda: len(noted("spans", **failed)) == 2)
+    [event] = noted("events")
+    assert (event["job"], event["exception"]["values"][-1]["type"]) == (job.id, "Declined")
+    assert event["contexts"]["trace"]["trace_id"] == request["trace"]
+    assert event["transaction"] == "shop.tasks.refund"
 
 
 def options_and_async_tasks_work():
@@ -95,7 +124,8 @@ def arguments_are_text():
 
 
 def native_tasks_work():
-    with transaction.atomic(), pytest.warns(RuntimeWarning, match="DjangoOutbox"):
+    warning = pytest.warns(RuntimeWarning, match="DjangoOutbox")
+    with override_settings(BATON={}), transaction.atomic(), warning:
         run = tally.start()
     with transaction.atomic():
         for digit in (7, 8, 9):
@@ -103,3 +133,63 @@ def native_tasks_work():
 
     assert run.result() == [7, 8, 9, 1, 1]
     assert [break_connection.enqueue().result() for _ in range(3)] == [False] * 3
+
+
+def native_tasks_can_be_transactional():
+    with transaction.atomic():
+        lost = tasks.count_isolated.enqueue()
+        transaction.set_rollback(True)
+    with transaction.atomic():
+        job, run = tasks.count_isolated.enqueue(), tally.start()
+        [other] = default_client().enqueue_many([tasks.count_isolated.prepare()])
+
+    assert asyncio.run(default_async_client().job(job.id).result()) == other.result() == 1
+    asyncio.run(default_async_client().runs.handle(run.id).signal("digit", 1))
+    default_client().runs.send(run.id, "digit", 2)
+    with transaction.atomic():
+        DjangoOutbox().signal(run.id, "digit", 3)
+    assert run.result(60) == [1, 2, 3, 1, 1]
+    with pytest.raises(BatonError, match="rolled back"):
+        lost.get()
+
+
+def a_key_holds_in_and_outside_of_transactions():
+    once = tasks.count_isolated.using(idempotency_key="once")
+    with transaction.atomic():
+        jobs = [once.enqueue(), once.enqueue()]
+
+    for job in jobs:
+        with pytest.raises(BatonError, match="has an idempotency key"):
+            job.get()
+    assert once.enqueue().is_duplicate
+
+
+def tasks_are_found_by_their_path():
+    with transaction.atomic():
+        written = elsewhere.written.enqueue()
+    results = [written, elsewhere.direct.enqueue(), elsewhere.apart.enqueue()]
+
+    assert [finished(one).return_value for one in results] == ["written", "direct", True]
+
+
+def a_time_limit_kills_the_process():
+    result = finished(tasks.spin.enqueue())
+
+    assert result.status == "FAILED" and "timeout" in result.errors[0].traceback
+    until(lambda: noted("events", job=result.id))
+    with pytest.raises(ProcessLookupError):
+        os.kill(int(Path("spinning").read_text()), 0)
+
+
+def each_job_has_its_connection():
+    results = [tasks.meet.enqueue() for _ in range(2)]
+
+    assert [finished(one).return_value for one in results] == [2, 2]
+    assert finished(tasks.are_sessions_closed.enqueue()).return_value
+    finished(tasks.leave_atomic_open.enqueue())
+    # Threads take turns.
+    assert not any(finished(tasks.is_in_atomic.enqueue()).return_value for _ in range(10))
+
+
+def a_step_commits_with_its_result():
+    assert tasks.book.start().result() == Order.objects.get(state="booked").pk

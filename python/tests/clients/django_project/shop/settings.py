@@ -1,11 +1,18 @@
 import os
 
+import django
+from clients.peers import record_telemetry
 from psycopg.conninfo import conninfo_to_dict
+
+record_telemetry()
 
 SECRET_KEY = "test"
 ALLOWED_HOSTS = ["testserver"]
 ROOT_URLCONF = "shop.urls"
-INSTALLED_APPS = ["batonq.django", "shop"]
+INSTALLED_APPS = ["batonq.django", "shop", *(["django_tasks"] if django.VERSION < (6,) else [])]
+DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
+TIME_ZONE = "Asia/Tokyo"
+BATON = {"transactional": True}
 TASKS = {
     "default": {
         "BACKEND": "batonq.django.BatonBackend",
@@ -13,6 +20,13 @@ TASKS = {
         "OPTIONS": {
             "*": {"retry": {"base": 0}, "max_attempts": 20},
             "shop.tasks.refund": {"max_attempts": 2},
+            "shop.tasks.spin": {
+                "isolate": True,
+                "attempt_timeout": "500ms",
+                "cancel_grace": 0,
+                "max_attempts": 1,
+            },
+            "shop.elsewhere.apart": {"isolate": True},
         },
     }
 }

@@ -1,15 +1,17 @@
+import asyncio
 import os
 import sys
 from pathlib import Path
 from threading import Event
 
-from django.db import connection
+from asgiref.sync import sync_to_async
+from django.db import connection, transaction
 from django.dispatch import receiver
-from django.tasks import task
-from django.tasks.signals import task_finished, task_started
 
 import batonq
+from batonq.django import periodic
 
+from .compat import signals, task
 from .models import Order
 
 
@@ -28,6 +30,7 @@ def ship(context, order_id):
 
 @task
 def refund(amount):
+    Order.objects.count()
     raise Declined(f"cannot refund {amount}")
 
 
@@ -39,6 +42,66 @@ def repeat(text):
 @task
 async def count(*, state):
     return await Order.objects.filter(state=state).acount()
+
+
+@periodic(every="1s", kwargs={"text": "tick"})
+@task
+def remind(text):
+    Path(text).touch()
+
+
+if os.environ.get("SHOP_HANGS"):
+    periodic(name="yearly", cron="0 9 1 1 *", args=["new year"])(remind)
+
+
+@task
+def spin():
+    Path("spinning").write_text(str(os.getpid()))
+    sum(range(10**15))  # No signal or exception interrupts it.
+
+
+@task
+def leave_atomic_open():
+    transaction.atomic().__enter__()
+    Order.objects.count()
+
+
+@task
+def is_in_atomic():
+    return connection.in_atomic_block
+
+
+_sessions = []
+
+
+@task
+async def meet():
+    """Returns the connections of two jobs that run at the same time."""
+
+    def session():
+        Order.objects.count()
+        return connection.connection
+
+    _sessions.append(await sync_to_async(session)())
+    while len(_sessions) < 2:
+        await asyncio.sleep(0.01)
+    return len(set(map(id, _sessions)))
+
+
+@task
+def are_sessions_closed():
+    return all(one.closed for one in _sessions)
+
+
+@batonq.durable
+async def book(ctx) -> int:
+    def create(_connection) -> int:
+        order = Order.objects.create(state="booked")
+        if batonq.current_step().attempt == 1:
+            raise Declined
+        return order.pk
+
+    return await ctx.transaction("create", transaction.atomic, create)
 
 
 @batonq.task(max_attempts=1)
@@ -62,6 +125,6 @@ async def tally(ctx) -> list[int]:
     return [*digits, await ctx.step("read", read), await ctx.call("more", count_isolated.prepare())]
 
 
-@receiver([task_started, task_finished])
+@receiver([signals.task_started, signals.task_finished])
 def note(task_result, **_):
     Path(f"{task_result.id}-{task_result.status}").touch()

@@ -3,7 +3,7 @@ from django.http import HttpResponse
 from django.urls import path
 
 from .models import Order
-from .tasks import ship
+from .tasks import refund, ship
 
 
 @transaction.atomic
@@ -13,4 +13,9 @@ def order(request):
     return HttpResponse(result.id)
 
 
-urlpatterns = [path("order", order)]
+@transaction.atomic
+def complain(request):
+    return HttpResponse(refund.enqueue(5).id)
+
+
+urlpatterns = [path("order", order), path("complain", complain)]
