@@ -26,7 +26,7 @@ def source_of(function: Callable[..., Any]) -> str:
     return f"{module}:{getattr(function, '__qualname__', '')}"[-_SOURCE_CHARACTERS_MAX:]
 
 
-def file_that_defines(module: str, function: str, name: str) -> str | None:
+def file_that_defines(module: str, function: str, name: str | None = None) -> str | None:
     """The file of a module whose `function` is decorated, and given no other `name`.
 
     It imports nothing, so the names may come from anywhere.
@@ -35,14 +35,17 @@ def file_that_defines(module: str, function: str, name: str) -> str | None:
 
     try:
         with open(file := _file_of(module) or "", "rb") as source:
-            statements = ast.parse(source.read()).body
+            nodes: list[ast.AST] = [ast.parse(source.read())]
     except (OSError, SyntaxError, ValueError):
         return None
-    for one in statements:
-        if isinstance(one, ast.FunctionDef | ast.AsyncFunctionDef) and one.name == function:
+    for one in nodes:
+        if not isinstance(one, ast.FunctionDef | ast.AsyncFunctionDef):
+            # Such as `if` and `try`.
+            nodes += () if isinstance(one, ast.ClassDef | ast.expr) else ast.iter_child_nodes(one)
+        elif one.name == function and one.decorator_list:
             options = (it for call in one.decorator_list for it in getattr(call, "keywords", ()))
             names = [getattr(it.value, "value", None) for it in options if it.arg == "name"]
-            return file if one.decorator_list and names in ([], [name]) else None
+            return file if name is None or names in ([], [name]) else None
     return None
 
 

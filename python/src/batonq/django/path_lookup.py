@@ -1,10 +1,8 @@
 """Finds the tasks of Django that were enqueued from modules which the worker has not imported."""
 
-import ast
 import logging
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from pathlib import Path
 from threading import Event
 from typing import Any
 
@@ -12,7 +10,7 @@ from django.db import Error, connections
 
 from ..client import default_client
 from ..client.http.driver import block
-from ..discovery import _file_of
+from ..discovery import file_that_defines
 from ..errors import BatonError
 from ..tasks import Task
 from ..untidy import warn_once
@@ -49,32 +47,14 @@ class PathLookup:
         for path in sorted(_names() - self._seen):
             self._seen.add(path)
             # A name from the server must not make the worker import just any module.
-            if _is_decorated_function(path):
+            module, _, function = path.rpartition(".")
+            if file_that_defines(module, function):
                 try:
                     found.append(task_at(path))
                     _logger.info("found the task %s by its path", path)
                 except Exception:
                     _logger.exception("cannot import the task %s", path)
         return found
-
-
-def _is_decorated_function(path: str) -> bool:
-    """Imports nothing."""
-    module, _, function = path.rpartition(".")
-    try:
-        tree = ast.parse(Path(_file_of(module) or "").read_bytes())
-    except (OSError, SyntaxError, ValueError):
-        return False
-    return any(one.name == function and one.decorator_list for one in _functions(tree))
-
-
-def _functions(node: ast.AST) -> Iterator[ast.FunctionDef | ast.AsyncFunctionDef]:
-    """Those of the module, also within `if` or `try`."""
-    for child in ast.iter_child_nodes(node):
-        if isinstance(child, ast.FunctionDef | ast.AsyncFunctionDef):
-            yield child
-        elif not isinstance(child, ast.ClassDef | ast.expr):
-            yield from _functions(child)
 
 
 def _names() -> set[str]:

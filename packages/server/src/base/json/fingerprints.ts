@@ -30,8 +30,13 @@ export function fingerprintsOf(
   };
 }
 
+/** What the Python SDK adds to an object, unless that changes its meaning. Its earlier release sent the same call without it. */
+const PYTHON_NOTE =
+  /(?:,|(?<=\{))"\$batonq":\{(?:"unset":\[[\w",]*\])?,?(?:"like":"[\w.:<>]*")?\}/g;
+
 /** Each upload or encryption of one value gives another text, but the same fingerprint. */
-export function comparable(payload: string): string {
+export function comparable(given: string): string {
+  const payload = given.includes('"$batonq"') ? withoutNotes(given) : given;
   if (!hasOpaque(payload)) return payload;
   return unescapeOpaque(payload, ({ text, fingerprint }) =>
     fingerprint === "" ? text : `{"$baton":"${fingerprint}"}`,
@@ -41,6 +46,13 @@ export function comparable(payload: string): string {
 /** The same for payloads that differ only in their notation, the order of their members, or their upload. */
 export function contentOf(payload: string): string {
   return sortedJson(readJson(comparable(payload)));
+}
+
+function withoutNotes(payload: string): string {
+  // A first member leaves its comma behind, so it stays.
+  return payload.replaceAll(PYTHON_NOTE, (note, at: number) =>
+    note.startsWith(",") || payload[at + note.length] === "}" ? "" : note,
+  );
 }
 
 function sortedJson(value: unknown): string {

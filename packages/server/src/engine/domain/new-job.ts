@@ -149,11 +149,14 @@ export function newJobExtra(
 /** Tells whether two jobs with one idempotency key ask for the same. */
 export function fingerprintOf(spec: JobSpec): Fingerprints {
   const { idempotencyKey: _key, traceParent: _trace, waitedMs: _waited, retry, ...rest } = spec;
+  // It only says that Python will read the result.
+  const tags = spec.tags?.filter((tag) => tag !== "batonq:exact");
   const around = (input = spec.input): unknown => {
     // What is left away means the same as its default.
     const filled = {
       ...rest,
       input,
+      tags: tags?.length === 0 && spec.tags?.length === 1 ? undefined : tags,
       queue: spec.queue ?? DEFAULT_QUEUE,
       priority: spec.priority ?? 0,
       debounce: spec.debounce && [
