@@ -79,7 +79,7 @@ def read_proxy(given: object) -> str | bool | None:
 def _ways(host: str, proxy: str | bool | None) -> list[str | None]:
     named = proxy or next(filter(None, map(os.environ.get, _PROXY_VARIABLES)), "")
     url = _proxy_url(named) if proxy is not False and isinstance(named, str) and named else None
-    if url is None or _is_exempt(host.strip("[]"), is_loopback_too=not proxy):
+    if url is None or _is_exempt(host.strip("[]."), is_loopback_too=not proxy):
         return [None]
     return [url] if proxy else [None, url]
 
@@ -91,7 +91,7 @@ def _proxy_url(text: str) -> str | None:
     with suppress(ValueError):
         parts = urlsplit(url)
         if parts.scheme == "http" and parts.hostname:
-            return f"http://{parts.netloc}" + ("" if parts.port else ":80")
+            return f"http://{parts.netloc.removesuffix(':')}" + ("" if parts.port else ":80")
     return None
 
 
@@ -101,10 +101,9 @@ def _is_exempt(host: str, *, is_loopback_too: bool) -> bool:
     variables = ("no_grpc_proxy", "no_proxy", "NO_PROXY")
     listed = next(filter(None, map(os.environ.get, variables)), "")
     listed += ",localhost,127.0.0.0/8,::1" * is_loopback_too
-    for entry in filter(
-        None, (one.strip().lower().lstrip("*.") or one.strip() for one in listed.split(","))
-    ):
-        if entry == "*" or f".{host.lower()}".endswith(f".{entry}"):
+    for given in map(str.strip, listed.lower().split(",")):
+        entry = given.strip("*.[]")
+        if given == "*" or (entry and f".{host.lower()}".endswith(f".{entry}")):
             return True
         with suppress(ValueError):
             if ip_address(host) in ip_network(entry, strict=False):

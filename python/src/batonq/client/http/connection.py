@@ -1,5 +1,6 @@
 """One HTTP/1.1 connection. llhttp parses its responses; every failure is an `OSError`."""
 
+import json
 import os
 import ssl
 import time
@@ -89,7 +90,7 @@ class Connection:
         try:
             response.parser.feed_data(await self._receive(deadline))
         except _Closed:
-            if not response.status or response.is_framed:
+            if not response.status or response.is_framed or _is_cut(response):
                 raise
             response.is_complete = True  # RFC 9112 §6.3
         except (HttpParserError, HttpParserUpgrade):
@@ -160,6 +161,16 @@ def seconds_until(deadline: float) -> float:
     if seconds <= 0:
         raise TimeoutError("timed out")
     return seconds
+
+
+def _is_cut(response: Response) -> bool:
+    """Without a length, only its content tells the end of a body from a broken connection."""
+    try:
+        if response.content_type == b"application/json":
+            json.loads(response.body)
+    except ValueError:
+        return True
+    return False
 
 
 def _unless_closed(data: bytes) -> bytes:
