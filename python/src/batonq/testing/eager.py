@@ -6,12 +6,12 @@ import inspect
 import json
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from contextvars import copy_context
 from datetime import datetime, timezone
-from typing import Any
+from functools import wraps
+from typing import Any, TypeVar, cast
 
 from ..client.api import new_id
 from ..client.http.connection import Response
@@ -29,30 +29,48 @@ from ..worker.handler import JSON_TYPES, arguments_of, result_json
 from ..worker.outcome import outcome_of_error
 from .eager_job import EagerJob
 
+F = TypeVar("F", bound=Callable[..., Any])
+
 _JOBS_KEPT_MAX = 10_000
 _SNOOZES_MAX = 100
 _BYTES_MAX = 100 * 1024 * 1024
 _STATES = {"succeeded": "succeeded", "cancelled": "cancelled"}
 
 
-@contextmanager
-def eager() -> Iterator[None]:
+def eager() -> "_Eager":
     """In this block, `enqueue` runs its task in place, and needs no server.
 
     Arguments and results are encoded as usual. Retries follow at once; delays and limits do not
-    apply. It is also a decorator.
+    apply. It is also a decorator of functions.
     """
-    SUBSTITUTES.append(answer := _EagerServer().answer)
-    try:
-        yield
-    finally:
-        SUBSTITUTES.remove(answer)
+    return _Eager()
+
+
+class _Eager:
+    def __enter__(self) -> None:
+        self._answer = _EagerServer().answer
+        SUBSTITUTES.append(self._answer)
+
+    def __exit__(self, *_: object) -> None:
+        SUBSTITUTES.remove(self._answer)
+
+    def __call__(self, function: F) -> F:
+        def blocking(*args: Any, **kwargs: Any) -> Any:
+            with eager():
+                return function(*args, **kwargs)
+
+        async def awaiting(*args: Any, **kwargs: Any) -> Any:
+            with eager():
+                return await function(*args, **kwargs)
+
+        is_async = inspect.iscoroutinefunction(function)
+        return cast(F, wraps(function)(awaiting if is_async else blocking))
 
 
 class _EagerServer:
     def __init__(self) -> None:
         self._jobs: dict[str, dict[str, Any]] = {}
-        self._by_key: dict[tuple[str, str], str] = {}
+        self._by_key: dict[tuple[str, str, str], str] = {}
 
     async def answer(self, transport: Transport, request: Request) -> Response:
         response = Response()
@@ -85,16 +103,26 @@ class _EagerServer:
         )
 
     async def _submit(self, transport: Transport, spec: dict[str, Any]) -> dict[str, Any]:
-        task, key = _task_named(spec["task"]), (spec["task"], spec.get("idempotencyKey", ""))
+        task, namespace = _task_named(spec["task"]), transport.settings.namespace
+        key = namespace, task.name, spec.get("idempotencyKey", "")
         if key in self._by_key:
             return {"id": self._by_key[key], "isDuplicate": True}
         job, started_at = _leased(task, spec), datetime.now(timezone.utc)
-        if key[1]:
+        if key[-1]:
             self._by_key[key] = job.job_id
-        attempts = []
+        if len(self._jobs) >= _JOBS_KEPT_MAX:
+            del self._jobs[next(iter(self._jobs))]
+        attempts: list[dict[str, Any]] = []
+        stored = self._jobs[job.job_id] = {
+            **spec,
+            **{"id": job.job_id, "queue": job.queue, "priority": job.priority, "state": "running"},
+            **{"attempts": attempts, "maxAttempts": job.max_attempts},
+            **{"createdAt": started_at, "startedAt": started_at},
+        }
         while True:
             job.attempt += 1
-            context = EagerJob(job, transport.settings.namespace)
+            context = EagerJob(job, namespace)
+            stored.update(attempt=job.attempt, failureCount=job.failure_count)
             if isinstance(transport.driver, BlockingDriver):
                 outcome = copy_context().run(_attempt, task, context)
             else:
@@ -107,13 +135,7 @@ class _EagerServer:
             is_retried = outcome.kind == "retry" and job.failure_count < job.max_attempts
             if not is_retried and outcome.kind != "snoozed":
                 break
-        if len(self._jobs) >= _JOBS_KEPT_MAX:
-            del self._jobs[next(iter(self._jobs))]
-        self._jobs[job.job_id] = {
-            **spec,
-            **{"id": job.job_id, "queue": job.queue, "priority": job.priority},
-            **{"attempt": job.attempt, "attempts": attempts, "maxAttempts": job.max_attempts},
-            **{"createdAt": started_at, "startedAt": started_at},
+        stored |= {
             "finishedAt": datetime.now(timezone.utc),
             "state": _STATES.get(outcome.kind, "dead"),
             "failureCount": job.failure_count,
