@@ -121,9 +121,10 @@ class Signature:
         kwargs = value
         args: list[Any] = []
         for parameter in self._positional:
-            # Its decorator fills this one, so the others have no known position.
+            # Its decorator fills this one, so the others go by name, unless `*args` follow.
             if parameter.name in self._supplied and parameter.name not in kwargs:
-                args += kwargs.pop(self._star, ())
+                if self._star in kwargs:
+                    continue
                 break
             if parameter.kind is Parameter.VAR_POSITIONAL:
                 args += kwargs.pop(parameter.name, ())

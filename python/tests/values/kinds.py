@@ -82,7 +82,14 @@ def patch(part, extra):
         "id": (UUID, Field(default_factory=uuid4)),
     }
     model = _model(fields, extra=extra)
-    given = st.fixed_dictionaries({}, optional={"A": part.values | st.none(), "count": st.just(3)})
+    optional = {"A": part.values | st.none(), "count": st.just(3), "id": st.uuids()}
+    # In a closed model, unset fields can arrive as set.
+    is_closed = extra != "ignore"
+    given = (
+        st.fixed_dictionaries(optional)
+        if is_closed
+        else st.fixed_dictionaries({}, optional=optional)
+    )
     return _of(model, given.map(lambda values: model(**values)), part)
 
 
@@ -102,7 +109,7 @@ def twins(part, is_model, is_subclass):
 
 
 def typed_dict(part):
-    kind = TypedDict(f"Typed{next(_numbers)}", {"a": part.annotation})
+    kind = TypedDict(f"Typed{next(_numbers)}", {"a": part.annotation})  # noqa: UP013
     return _of(kind, st.fixed_dictionaries({"a": part.values}), part)
 
 

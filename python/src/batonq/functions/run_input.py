@@ -20,6 +20,7 @@ from ..errors import BatonError
 from ..job_error import job_error
 from ..json_text import to_json
 from ..signature import Signature
+from ..typed.records import MARK
 from ..typed.restoring import allowed_classes
 from ..typed.shape import shape_of
 from ..worker.outcome import failed
@@ -85,7 +86,7 @@ def freeze(signature: Signature, value: object) -> bytes:
             return one
         if kind is list:
             return [frozen(item, f"{path}[{at}]") for at, item in enumerate(one)]
-        if kind is dict and all(type(key) is str and key != _TAG for key in one):
+        if kind is dict and all(type(key) is str and key not in (_TAG, MARK) for key in one):
             return {key: frozen(item, f"{path}.{key}") for key, item in one.items()}
         made = {_TAG: _path_of(kind)}
         try:
@@ -212,7 +213,7 @@ def _path_of(kind: Any) -> str:
 def _class_of(signature: Signature, path: str) -> Any:
     """Among the modules that are loaded, or else by its name among the annotated classes."""
     module, _, name = path.partition(":")
-    kind = reduce(
+    kind: Any = reduce(
         lambda at, part: getattr(at, part, None), name.split("."), sys.modules.get(module)
     )
     if isinstance(kind, type):

@@ -19,22 +19,34 @@ class Leeway(NamedTuple):
     """These arrive as plain JSON."""
     ambiguous: Container[int]
     """These must keep their types. Pydantic converts any other to the one that is declared."""
-    keeps_unset: bool = True
+    all_set: Container[int]
+    """The unset fields of these models may arrive as set."""
+    keeps_values: bool = True
+    """Without it, only classes, keys and lost fields count."""
+    keeps_scalar_types: bool = True
+    keeps_excluded: bool = True
 
 
 def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) -> str | None:
     """The first one. It names places and classes, but no value."""
     if sent is read or (leeway and id(sent) in leeway.untyped):
         return None
+    if isinstance(read, Iterator) and isinstance(sent, _SEQUENCES):
+        read = list(read)
     if type(sent) is not type(read):
-        if not leeway or id(sent) in leeway.ambiguous or is_record(sent) or type(sent) is bytes:
-            return f"{path} of type {type(sent).__name__} would arrive as {type(read).__name__}"
+        change = f"{path} of type {type(sent).__name__} would arrive as {type(read).__name__}"
+        if not leeway or is_record(sent):
+            return change
+        is_no_conversion = type(sent) is bytes or sent is None or read is None
+        if leeway.keeps_scalar_types and (is_no_conversion or id(sent) in leeway.ambiguous):
+            return change
         if not _are_collections(sent, read):
             return None
     elif is_record(sent):
         return next(filter(None, _of_fields(sent, read, path, leeway)), None)
     if not _are_collections(sent, read):
-        return None if _are_equal(sent, read) else f"{path} would arrive with another value"
+        is_same = (leeway and not leeway.keeps_values) or _are_equal(sent, read)
+        return None if is_same else f"{path} would arrive with another value"
     return next(filter(None, _of_members(sent, read, path, leeway)), None)
 
 
@@ -44,18 +56,23 @@ def _are_collections(sent: object, read: object) -> bool:
 
 
 def _of_members(sent: Any, read: Any, path: str, leeway: Leeway | None) -> Iterator[str | None]:
+    if leeway and not leeway.keeps_values and type(sent) is dict and {*map(type, sent)} == {str}:
+        # A TypedDict drops the keys that it does not declare.
+        sent = {key: sent[key] for key in read} if read.keys() < sent.keys() else sent
     if len(sent) != len(read):
         yield f"{path} would arrive with {len(read)} members in place of {len(sent)}"
     elif isinstance(sent, _SEQUENCES):
         for index, (one, other) in enumerate(zip(sent, read, strict=True)):
             yield difference(one, other, f"{path}[{index}]", leeway)
     else:
-        keys = {key: key for key in read}
-        for key in sent:
-            if key not in keys or (type(key) is not str and difference(key, keys[key], "", leeway)):
+        keys, kinds = {key: key for key in read}, set(map(type, read))
+        for key, converted in zip(sent, read, strict=True):
+            is_converted = leeway and id(key) not in leeway.ambiguous and type(key) not in kinds
+            other = keys.get(key, converted)
+            if (key not in keys and not is_converted) or difference(key, other, "", leeway):
                 yield f"{path} would arrive without one of its {type(key).__name__} members"
             elif isinstance(sent, Mapping):
-                yield difference(sent[key], read[key], f"{path}.{key}", leeway)
+                yield difference(sent[key], read[other], f"{path}.{key}", leeway)
 
 
 def _of_fields(sent: Any, read: Any, path: str, leeway: Leeway | None) -> Iterator[str | None]:
@@ -64,11 +81,15 @@ def _of_fields(sent: Any, read: Any, path: str, leeway: Leeway | None) -> Iterat
         found = difference(one, others[name], f"{path}.{name}", leeway)
         if not is_model(sent):
             yield found
+        elif kind.model_fields[name].exclude and leeway and not leeway.keeps_excluded:
+            continue
         elif name in sent.model_fields_set:
-            is_lost = found and name not in read.model_fields_set
+            is_lost = name not in read.model_fields_set and not _are_equal(one, others[name])
             advice = "check its aliases and `exclude`"
             yield f"{kind.__name__}.{name} would be lost; {advice}" if is_lost else found
-        elif name in read.model_fields_set and (not leeway or leeway.keeps_unset):
+        elif name in read.model_fields_set and not (
+            leeway and (id(sent) in leeway.all_set or not leeway.keeps_values)
+        ):
             yield f"{path}.{name} is unset, and would arrive as set"
         elif not kind.model_fields[name].exclude:
             yield found
@@ -81,10 +102,11 @@ def _are_equal(sent: Any, read: Any) -> bool:
         return bool(sent == read or without_tags(sent) == read)
     if isinstance(sent, Decimal):
         return bool(str(sent) == str(read) or (not sent.is_snan() and sent == read))
-    if isinstance(sent, datetime) and sent.utcoffset() is not None:
+    if isinstance(sent, datetime) and isinstance(read, datetime):
         # In the hour that a clock change repeats, a time equals none of another zone.
         clocks = [(one.utcoffset(), one.replace(tzinfo=None)) for one in (sent, read)]
         return clocks[0] == clocks[1]
     # Some classes cannot be compared, such as arrays.
-    answer = type(sent).__eq__ is object.__eq__ or sent == read  # type: ignore[comparison-overlap]
+    has_no_equality = type(sent).__eq__ is object.__eq__  # type: ignore[comparison-overlap]
+    answer = (has_no_equality and type(sent) is type(read)) or sent == read
     return answer is not False

@@ -2,9 +2,9 @@
 
 from base64 import urlsafe_b64encode
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Literal, Protocol
+from typing import Any, Literal, Protocol, get_origin
 
 from .difference import Leeway
 from .records import MARK, fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
@@ -12,8 +12,10 @@ from .restoring import SCALAR_NAMES
 
 Node = Mapping[str, Any]
 Path = tuple[str | int, ...]
-Level = Literal["omit", "unset", "types"]
-"""Each says more, and fewer older workers can read it."""
+Level = Literal["omit", "omit none", "set", "types"]
+"""The first three put no mark into a model in which an older worker would see it: they omit its
+unset fields, only those that are None, or none of them. The last also names classes.
+"""
 
 _NATIVE = (type(None), bool, int, float, str)
 _COLLECTIONS = (list, tuple, set, frozenset, deque)
@@ -33,7 +35,9 @@ class Marking:
     ) -> None:
         self.untyped: dict[int, str] = {}
         """What loses its type because none is declared, by `id`."""
-        self.has_iterator = False
+        self.now_set: list[str] = []
+        """The unset fields that arrive as set."""
+        self._all_set: set[int] = set()
         self._ambiguous: set[int] = set()
         self._layout_of = layout_of
         self._level = level
@@ -42,7 +46,7 @@ class Marking:
 
     @property
     def leeway(self) -> Leeway:
-        return Leeway(self.untyped, self._ambiguous, self._keeps_unset)
+        return Leeway(self.untyped, self._ambiguous, self._all_set)
 
     def mark(self, name: str, value: object, plain: Any, layout: Layout) -> Any:
         """It changes `plain`. Without an annotation, the level `types` keeps dates and the like."""
@@ -66,7 +70,6 @@ class Marking:
         self, value: Any, plain: Any, options: list[Node], types: list[Any], path: Path, place: str
     ) -> Any:
         """`types` and `path` are those of the record around it."""
-        self.has_iterator |= isinstance(value, Iterator)
         is_untyped = bool(options) and all(one["type"] == "any" for one in options)
         is_ambiguous = len(options) > 1 and not is_untyped and value is not None
         if is_untyped and self._keeps_scalars and name_of(type(value)) in SCALAR_NAMES:
@@ -112,12 +115,17 @@ class Marking:
     ) -> Any:
         kind, members = type(value), fields_of(value)
         unset = [name for name in members if is_model(value) and name not in value.model_fields_set]
-        unset = unset if self._keeps_unset else []
-        if options and not any(isinstance(value, one.get("cls", ())) for one in options):
+        if not self._keeps_unset:
+            unset = []
+            self._all_set.add(id(value))
+        declared = [one["cls"] for one in options if isinstance(value, one.get("cls", ()))]
+        if options and not declared:
             self._note_untyped(value, plain, place)
             return plain
         same = [one for one in options if one.get("cls") is kind]
         is_named = self._level == "types" and (len(options) > 1 or not same or bool(unset))
+        base = [one for one in kind.__mro__[1:] if one in declared and not same][:1]
+        names = [name_of(one) for one in (kind, *base)]
         if is_named:
             layout = self._layout_of(kind)
             plain, same = layout.plain(value), self._root(layout)
@@ -134,15 +142,28 @@ class Marking:
                     plain[key] = self._visit(one, plain[key], inner, own, (key,), where)
             for key, one in (getattr(value, "__pydantic_extra__", None) or {}).items():
                 self._visit(one, plain.get(key), [_ANY], own, (key,), f"{place}.{key}")
-            if self._level == "omit" and reads_unknown_members(value):
-                for name in filter(lambda name: _is_default(value, name), unset):
-                    plain.pop(key_of(value, name), None)
-            own += [[(), name_of(kind)]] * is_named
+            if self._level != "types" and reads_unknown_members(value):
+                self._omit(value, plain, unset)
+                unset = []
+            own += [[(), *names]] * is_named
             unset = [name for name in unset if key_of(value, name) in plain]
             mark = {**({"unset": unset} if unset else {}), **({"types": own} if own else {})}
             return {**plain, MARK: mark} if mark else plain
-        types += [[path, name_of(kind)]] * is_named
+        types += [[path, *names]] * is_named
         return plain
+
+    def _omit(self, model: Any, plain: dict[str, Any], unset: list[str]) -> None:
+        self._all_set.add(id(model))
+        for name in unset:
+            # The tag of a union must stay.
+            kind, key = type(model).model_fields[name].annotation, key_of(model, name)
+            if key not in plain or (get_origin(kind) is Literal and len(kind.__args__) == 1):
+                continue
+            may_omit = self._level == "omit" or (self._level == "omit none" and plain[key] is None)
+            if may_omit and _is_default(model, name):
+                del plain[key]
+            else:
+                self.now_set.append(f"{type(model).__name__}.{name}")
 
     def _fields(self, record: Node) -> Mapping[str, Node]:
         inner = choices(record.get("schema", _ANY), self._named)
@@ -160,7 +181,10 @@ class Marking:
         self.untyped[id(value)] = "" if is_equal else f"{place} ({type(value).__name__})"
 
 
-_CONTAINERS = ("any", "list", "tuple", "set", "frozenset", "deque", "dict", "typed-dict", "call")
+_CONTAINERS = (
+    *("any", "list", "tuple", "set", "frozenset", "deque", "generator"),
+    *("dict", "typed-dict", "call"),
+)
 
 
 def choices(node: Node, named: Mapping[str, Node]) -> list[Node]:
@@ -172,7 +196,10 @@ def choices(node: Node, named: Mapping[str, Node]) -> list[Node]:
     elif kind == "definition-ref":
         parts = [named[node["schema_ref"]]]
     elif inner := node.get("lax_schema") or node.get("json_schema") or node.get("schema"):
-        if kind in ("model", "dataclass", "json"):
+        # The lax union of a path has two forms of one class.
+        if kind in ("model", "dataclass", "json") or (
+            kind == "lax-or-strict" and inner["type"] == "union"
+        ):
             return [node]
         parts = [inner]
     else:

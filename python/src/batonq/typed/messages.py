@@ -3,7 +3,7 @@
 import json
 import sys
 from functools import lru_cache
-from typing import Any
+from typing import Any, Literal, get_args, get_origin
 
 from typing_extensions import TypeAliasType
 
@@ -68,5 +68,20 @@ def _may_be_mistaken(record: Any) -> bool:
     members = getattr(sys.modules.get(kind.__module__), "__dict__", {}).values()
     others = (one for one in list(members) if issubclass(type(one), type) and one is not kind)
     return "<locals>" in kind.__qualname__ or any(
-        kind.model_fields.keys() <= getattr(one, "model_fields", {}).keys() for one in others
+        _is_twin(kind.model_fields, getattr(one, "model_fields", {})) for one in others
     )
+
+
+def _is_twin(own: dict[str, Any], other: dict[str, Any]) -> bool:
+    """Whether the other fields take all of these, and need no more."""
+    return own.keys() <= other.keys() and all(
+        not _are_other_tags(own[name].annotation, field.annotation)
+        if name in own
+        else not field.is_required()
+        for name, field in other.items()
+    )
+
+
+def _are_other_tags(one: Any, other: Any) -> bool:
+    is_tag = get_origin(one) is get_origin(other) is Literal
+    return is_tag and not any(tag in get_args(other) for tag in get_args(one))

@@ -1,12 +1,12 @@
 """Pydantic models and dataclasses, and the member in which JSON says more about them."""
 
 import copy
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 MARK = "$batonq"
-"""Its members: `unset` fields, `types` as pairs of a path and a class, the class that a message is
-`like`, why a result is `lost`, and the `value` if that is no object."""
+"""Its members: `unset` fields, `types` as lists of a path, a class and its declared base, the class
+that a message is `like`, why a result is `lost`, and the `value` if that is no object."""
 
 
 def is_model(value: object) -> bool:
@@ -34,12 +34,35 @@ def key_of(record: Any, field: str) -> str:
 
 
 def reads_unknown_members(record: Any) -> bool:
-    """Whether an older worker would refuse a mark, or keep it as a field."""
-    return is_model(record) and type(record).model_config.get("extra") in ("forbid", "allow")
+    """Whether an older worker would refuse a mark, keep it, or give it to a validator."""
+    return is_model(record) and (
+        type(record).model_config.get("extra") in ("forbid", "allow")
+        or any(
+            one.info.mode != "after"
+            for one in type(record).__pydantic_decorators__.model_validators.values()
+        )
+    )
 
 
 def name_of(kind: type) -> str:
     return f"{kind.__module__}:{kind.__qualname__}".removeprefix("builtins:")
+
+
+def without_iterators(value: Any) -> Any:
+    """With lists in their place, because a value is written more than once."""
+
+    def listed(one: Any) -> Any:
+        return [without_iterators(member) for member in one] if isinstance(one, Iterator) else one
+
+    return replaced(value, listed) if _has_iterator(value) else value
+
+
+def _has_iterator(value: Any) -> bool:
+    if type(value) in (str, int, float):
+        return False
+    if type(value) in (dict, list, tuple):
+        return any(map(_has_iterator, value.values() if type(value) is dict else value))
+    return _has_iterator(fields_of(value)) if is_record(value) else isinstance(value, Iterator)
 
 
 def replaced(value: Any, replace: Callable[[Any], Any]) -> Any:

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Protocol
 
+from ..untidy import tolerate
 from .records import MARK, fields_of, is_model, is_record, key_of, name_of
 
 SCALAR_NAMES = {
@@ -41,12 +42,10 @@ class Restoring:
         if "lost" in mark:
             raise ValueError(mark["lost"])
         root = [_unmarked(marked, self.restore)]
-        types = [(path, self._class_of(name), name) for path, name in mark.get("types", ())]
+        types = [(path, self._known(*names)) for path, *names in mark.get("types", ())]
         if self._follows_hints and (like := self._class_of(mark.get("like", ""))):
-            types.append(((), like, ""))
-        for path, kind, name in types:
-            if kind is None:
-                raise LookupError(f"the class {name} is unknown here; import its module")
+            types.append(((), like))
+        for path, kind in types:
             holder, key = root, 0
             for step in path:
                 holder, key = holder[key], step
@@ -54,8 +53,20 @@ class Restoring:
         unset_fields(root[0], marked)
         return root[0]
 
+    def _known(self, name: str, base: str = "") -> type:
+        if kind := self._class_of(name):
+            return kind
+        problem = f"the class {name} is unknown here; import its module"
+        if (kind := self._class_of(base)) is None:
+            raise LookupError(problem)
+        tolerate(f"{problem}, or it is read as {kind.__name__}")
+        return kind
+
     def _class_of(self, name: str) -> type | None:
-        """A class that has moved to another module is found by its own name."""
+        """A class that has moved to another module is found by its own name.
+
+        Of a class that is defined again, the last definition counts.
+        """
         module, _, own = name.rpartition(":")
         if name in SCALAR_NAMES:
             __import__(module := module.partition(".")[0] or "builtins")
@@ -65,7 +76,7 @@ class Restoring:
         self._classes = self._classes or allowed_classes(self._reader_of, self._reader.nodes())
         found = [one for one in self._classes if name_of(one) == name]
         found = found or [one for one in self._classes if one.__qualname__ == own]
-        return found[0] if len({name_of(one) for one in found}) == 1 else None
+        return found[-1] if len({name_of(one) for one in found}) == 1 else None
 
 
 def allowed_classes(reader_of: Callable[[type], Reader], nodes: list[dict[str, Any]]) -> list[type]:

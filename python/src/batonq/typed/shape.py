@@ -4,15 +4,16 @@ import json
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any
+from itertools import product
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import BatonError
 from ..json_text import check_unmasked, not_json, tagged_json, to_json
 from ..secret_text import with_references
-from ..untidy import tolerate
-from .difference import difference
+from ..untidy import tolerate, warn_once
+from .difference import Leeway, difference
 from .marking import Level, Marking, is_binary, wrap
-from .records import MARK, replaced
+from .records import MARK, replaced, without_iterators
 from .restoring import Restoring, unset_fields, without_marks
 
 if TYPE_CHECKING:
@@ -36,6 +37,25 @@ class Changed(BatonError):
 
     def __init__(self, name: str, change: str) -> None:
         super().__init__("invalid_argument", f"{name} cannot be sent: {change}", {"field": name})
+
+
+class _Draft(NamedTuple):
+    name: str
+    text: bytes
+    marking: Marking
+    leeway: Leeway
+    wanted: object
+    read: object
+
+    def change(self, **leeway: Any) -> str | None:
+        return difference(self.wanted, self.read, self.name, self.leeway._replace(**leeway))
+
+    def send(self) -> bytes:
+        for place in filter(None, self.marking.untyped.values()):
+            tolerate(f"{place} arrives as plain JSON; annotate its type to keep it")
+        for field in self.marking.now_set:
+            warn_once(f"{field} is unset, and arrives as set")
+        return self.text
 
 
 class Shape:
@@ -66,42 +86,29 @@ class Shape:
             if value is None:
                 self.load(name, text)
             return text
-        refusal, text = None, b""
+        value, refusal = without_iterators(value), None
         try:
             text = self.dump(name, value)
             if not difference(value, self._read(name, text), name):
                 return text
-        except BatonError as error:
+        except Exception as error:  # Validators can raise anything.
             refusal = error
-        if text:
-            # An iterator is used up.
-            marking = Marking(shape_of, "unset", keeps_unset=not is_public)
-            marked = marking.mark(name, value, json.loads(text), self)
-            if marking.has_iterator and not refusal:
-                return _write(name, marked)
-        levels: list[Level] = ["omit", "unset"] if may_omit else ["unset"]
-        change = None
-        for source, wanted in self._sources(value):
-            for level in [*levels, "types"] if self._adapter else levels[-1:]:
-                with suppress(BatonError, TypeError, ValueError, RecursionError):
-                    marking = Marking(shape_of, level, keeps_unset=not is_public)
-                    marked = marking.mark(name, source, self.plain(source), self)
-                    if is_public and isinstance(marked, dict) and "value" in marked.get(MARK, ()):
-                        continue
-                    text = _write(name, marked)
-                    found = difference(wanted, self._read(name, text), name, marking.leeway)
-                    if found is None:
-                        break
-                    change = found
-            else:
-                continue
-            for place in filter(None, marking.untyped.values()):
-                tolerate(f"{place} arrives as plain JSON; annotate its type to keep it")
-            return text
+        drafts, change = [], None
+        for draft in self._drafts(name, value, may_omit=may_omit, is_public=is_public):
+            if (change := draft.change()) is None:
+                return draft.send()
+            drafts.append(draft)
+        for keeps_types, draft in product((True, False), drafts):
+            if not draft.change(keeps_values=False, keeps_scalar_types=keeps_types):
+                if self._keeps_changing(name, draft.read):
+                    break
+                tolerate(f"{draft.change()}")
+                return draft.send()
         raise refusal if refusal and not change else Changed(name, change or "it would change")
 
     def encode_result(self, value: object, *, is_exact: bool) -> bytes:
         """The work is done, so a value that would change fails its reader, and not its job."""
+        value = without_iterators(value)
         try:
             if is_exact and self._adapter is None:
                 marking = Marking(shape_of, "types")
@@ -113,17 +120,45 @@ class Shape:
                 return to_json("result", wrap(json.loads(text), lost=change.message))
             tolerate(change.message)
             return text
-        except (TypeError, ValueError) as error:
-            raise not_json("result", error) from None
-        except BatonError as error:
-            if error.code != "invalid_result":
+        except Exception as error:
+            if isinstance(error, BatonError) and error.code != "invalid_result":
                 raise
             return self.dump("result", value)
+
+    def _drafts(
+        self, name: str, value: object, *, may_omit: bool, is_public: bool
+    ) -> Iterator["_Draft"]:
+        """The forms of a value that can be read, from the plainest."""
+        # Anyone can read it, so its members stay, except those that `exclude` is meant to hide.
+        is_of_job = name == "result" and not may_omit
+        levels: list[Level] = ["set"] if is_of_job else ["omit" if may_omit else "omit none", "set"]
+        levels = [*levels, "types"] if self._adapter else levels[-1:]
+        for source, wanted in self._sources(value):
+            for level in levels:
+                try:
+                    marking = Marking(shape_of, level, keeps_unset=not is_public)
+                    marked = marking.mark(name, source, self.plain(source), self)
+                    if is_public and isinstance(marked, dict) and "value" in marked.get(MARK, ()):
+                        continue
+                    text = _write(name, marked)
+                    read = without_iterators(self._read(name, text))
+                except Exception:
+                    continue
+                leeway = marking.leeway._replace(keeps_excluded=not is_of_job)
+                yield _Draft(name, text, marking, leeway, wanted, read)
+
+    def _keeps_changing(self, name: str, read: object) -> bool:
+        """As a validator that doubles does. One that rounds, or reads the clock, does not."""
+        with suppress(Exception):
+            text = self.dump(name, read)
+            one, other = (self.dump(name, self._read(name, text)) for _ in range(2))
+            return text != one == other
+        return True
 
     def _sources(self, value: object) -> Iterator[tuple[object, object]]:
         """What to write, and what must arrive. They differ where a validator must run only once."""
         try:
-            wanted, again = self.convert(value), self.convert(value)
+            wanted, again = (without_iterators(self.convert(value)) for _ in range(2))
         except Exception:
             wanted = again = value
         # A default factory that draws an id would make each repeat of a call another input.

@@ -1,0 +1,402 @@
+"""Hand-picked values: those that JSON changes, and those that released programs send and read."""
+
+import enum
+import functools
+import json
+import sqlite3
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import date, datetime
+from decimal import Decimal
+from pathlib import Path
+from typing import Annotated, Literal
+from uuid import UUID, uuid4
+
+import pytest
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    BeforeValidator,
+    Field,
+    PlainSerializer,
+    StringConstraints,
+    TypeAdapter,
+    model_serializer,
+    model_validator,
+)
+from typing_extensions import TypedDict
+
+from batonq import BatonError, durable, secret, task, workflow
+from batonq.functions.results import result_type
+from batonq.signature import Signature
+from batonq.testing import MemoryRun
+from batonq.typed.messages import with_classes
+from batonq.untidy import warn_once
+
+from .kinds import Right, described
+
+ID = UUID(int=5)
+
+
+@dataclass
+class Approved:
+    note: str
+
+
+@dataclass
+class Declined:
+    note: str
+
+
+class Patch(BaseModel):
+    name: str | None = None
+    email: str | None = None
+
+
+class Mail(BaseModel):
+    to: str
+
+
+class InvoiceMail(Mail):
+    attachment: str
+
+
+class Upload(BaseModel):
+    data: bytes
+
+
+class Closed(BaseModel, extra="forbid"):
+    kind: Literal["closed"] = "closed"
+    id: UUID = Field(default_factory=uuid4)
+    name: str | None = None
+    count: int = 3
+
+
+class Shut(BaseModel, extra="forbid"):
+    kind: Literal["shut"] = "shut"
+
+
+class Draft(BaseModel, extra="forbid"):
+    title: str
+
+
+class Post(BaseModel, extra="forbid"):
+    id: int
+    title: str
+
+
+class Page(BaseModel):
+    id: int
+    title: str
+
+
+class Open(BaseModel, extra="allow"):
+    at: datetime = Field(default_factory=datetime.now)
+
+
+class Counts(BaseModel):
+    a: int = 0
+
+    @model_validator(mode="before")
+    @classmethod
+    def read(cls, given):
+        return {name: int(one) for name, one in given.items()}
+
+
+class Version(BaseModel):
+    major: int
+    minor: int = 0
+
+    @model_serializer
+    def write(self):
+        return f"{self.major}.{self.minor}"
+
+    @model_validator(mode="before")
+    @classmethod
+    def read(cls, given):
+        if isinstance(given, str):
+            return dict(zip(("major", "minor"), given.split("."), strict=True))
+        return given
+
+
+class Folder(BaseModel):
+    path: Path = "/srv"
+
+
+class Session(BaseModel):
+    token: str | None = Field(None, exclude=True)
+
+
+class Price(BaseModel):
+    cents: Annotated[int, AfterValidator(lambda euros: euros * 100)]
+
+
+class Stamped(BaseModel):
+    stamp: Annotated[UUID, AfterValidator(lambda _: uuid4())]
+
+
+class Row(TypedDict):
+    id: int
+
+
+Words = Annotated[list[str], BeforeValidator(lambda text: text.split(","))]
+Rounded = Annotated[float, PlainSerializer(lambda number: round(number, 1))]
+
+
+@pytest.fixture(autouse=True)
+def warnings_anew(monkeypatch):
+    monkeypatch.delenv("BATON_STRICT", raising=False)
+    warn_once.cache_clear()
+
+
+def echo_of(annotation):
+    def echo(value, label=""):
+        return value
+
+    echo.__annotations__ = {"value": annotation, "label": str, "return": annotation}
+    return echo
+
+
+def sent(annotation, value, may_omit=True):
+    return Signature(echo_of(annotation)).input_of([value], {}, may_omit=may_omit)
+
+
+def read(annotation, input):
+    return Signature(echo_of(annotation)).arguments_of(json.dumps(input).encode())[0][0]
+
+
+def test_a_server_accepts_what_pydantic_accepts_and_values_arrive_as_sent(baton):
+    cases = [
+        (Approved | Declined, Declined("stolen card")),
+        (Patch, Patch(name="x")),
+        (Mail, InvoiceMail(to="a", attachment="7.pdf")),
+        (str | bytes, b"hello"),
+        (str | Path, Path("/srv")),
+        (Upload, Upload(data=b"\x89PNG")),
+        (Right, Right.READ | Right.WRITE),
+        (enum.IntFlag("Bits", "A B"), 3),
+        (Annotated[str, Field(pattern=r"^\w+$")], "Köln"),
+        (Annotated[str, Field(pattern=r"\Aabc\z")], "abc"),
+        (Annotated[str, Field(pattern=r"(?i)^abc$")], "ABC"),
+        (Annotated[str, StringConstraints(strip_whitespace=True, max_length=3)], " abc "),
+        (Annotated[bytes, Field(max_length=32)], b"x" * 32),
+        (Annotated[float, Field(multiple_of=0.25)], 1234567.75),
+        (Annotated[int, AfterValidator(lambda number: number * 2)], 0),
+        (set[int], {2**60, 2**60 + 1}),
+    ]
+    tasks = [task(echo_of(kind), name=f"echo-{at}") for at, (kind, _) in enumerate(cases)]
+    baton.worker(tasks)
+
+    jobs = [one.enqueue(value) for one, (_, value) in zip(tasks, cases, strict=True)]
+
+    assert [described(job.result(60)) for job in jobs] == [
+        described(TypeAdapter(kind).validate_python(value)) for kind, value in cases
+    ]
+
+
+def test_a_function_computes_with_what_its_steps_and_calls_return(baton):
+    def check() -> Approved | Declined:
+        return Declined("stolen card")
+
+    @task
+    def price():
+        return Decimal("19.99")
+
+    @workflow
+    async def order(ctx) -> str:
+        verdict = await ctx.step("check", check)
+        return f"{type(verdict).__name__} {await ctx.call('price', price.prepare()) * 2}"
+
+    baton.worker([price, order])
+
+    assert order.start().result(60) == "Declined 39.98"
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "expected"),
+    [
+        (dict[str, int], {7: 1, ID: 2}, {"7": 1, str(ID): 2}),
+        (set[str], {ID}, {str(ID)}),
+        (Words, "a,b", ["a", "b"]),
+        (Folder, Folder(), Folder(path="/srv")),
+    ],
+)
+def test_converts_to_the_declared_type(annotation, value, expected, monkeypatch):
+    monkeypatch.setenv("BATON_STRICT", "true")
+
+    assert read(annotation, sent(annotation, value)) == expected
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "expected"),
+    [
+        (Rounded, 1.26, 1.3),
+        (str | int, ID, str(ID)),
+        (set, {ID}, {str(ID)}),
+        (Row, {"id": 1, "etag": "x"}, {"id": 1}),
+        (Version, Version(major=1), Version(major=1, minor=0)),
+        (tuple[Rounded, Approved | Declined], (1.26, Declined("")), (1.3, Declined(""))),
+    ],
+)
+def test_warns_of_a_change_that_the_annotation_asks_for(
+    annotation, value, expected, caplog, monkeypatch
+):
+    assert read(annotation, sent(annotation, value)) == expected
+    assert "input.value" in caplog.text
+
+    monkeypatch.setenv("BATON_STRICT", "true")
+    with pytest.raises(BatonError, match=r"input\.value"):
+        sent(annotation, value)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "place"),
+    [
+        (Session, Session(token="t"), "Session.token"),
+        (Price, Price(cents=2), "input.value.cents"),
+        (dict[str | date, int], {date(2026, 1, 1): 1}, "input.value"),
+        (dict[str, int], {1: 1, "1": 2}, "input.value"),
+    ],
+)
+def test_refuses_by_name(annotation, value, place):
+    with pytest.raises(BatonError, match=place):
+        sent(annotation, value)
+
+
+@pytest.mark.parametrize("annotation", [list[Approved | Declined], Iterable[Approved | Declined]])
+def test_the_members_of_an_iterator_keep_their_classes(annotation):
+    assert list(read(annotation, sent(annotation, iter([Declined("")])))) == [Declined("")]
+
+
+@pytest.mark.parametrize("bad", ["x", object()])
+def test_an_iterator_with_a_bad_member_is_not_sent_without_it(bad):
+    with pytest.raises(BatonError):
+        sent(list[int], iter([1, bad, 3]))
+
+
+def test_a_validator_may_draw_a_value_anew(caplog):
+    assert read(Stamped, sent(Stamped, Stamped(stamp=ID))).stamp != ID
+    assert "input.value.stamp" in caplog.text
+
+
+def test_the_result_of_a_job_omits_an_excluded_field():
+    result = Signature(echo_of(Session)).result
+
+    text = result.encode_result(Session(token="t"), is_exact=True)
+
+    assert result.load("result", text) == Session()
+
+
+def test_a_job_succeeds_with_a_result_that_its_validator_cannot_read():
+    result = Signature(echo_of(Words)).result
+
+    assert result.encode_result(iter(["a"]), is_exact=False) == b'["a"]'
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (Closed, Closed()),
+        (Annotated[Shut | Closed, Field(discriminator="kind")], Closed()),
+        (Shut | Closed, Shut()),
+        (Open, Open()),
+        (Counts, Counts()),
+    ],
+)
+def test_a_worker_that_knows_no_marks_reads_a_model_with_unset_fields(annotation, value):
+    texts = [json.dumps(sent(annotation, value, may_omit)["value"]) for may_omit in (True, False)]
+    texts.append(Signature(echo_of(annotation)).result.encode_result(value, is_exact=True))
+
+    for text in (*texts, result_type(annotation).encode(value)):
+        assert TypeAdapter(annotation).validate_json(text).model_dump() == value.model_dump()
+
+
+def test_a_message_that_forbids_marks_gets_one_only_beside_a_twin():
+    assert with_classes(Shut()) == {"kind": "shut"}
+    assert with_classes(Draft(title="a")) == {"title": "a"}
+    assert "$batonq" in with_classes(Post(id=1, title="a"))
+
+
+def test_a_secret_keeps_its_reference(monkeypatch):
+    monkeypatch.setenv("BATON_STRICT", "true")
+    key = secret("key")
+
+    assert sent(Patch, Patch(name=key))["value"]["name"] == key
+    assert sent(dict[str, str | bytes], {"a": f"Bearer {key}"})["value"]["a"] == f"Bearer {key}"
+
+
+def test_names_the_unset_fields_that_arrive_as_set(caplog):
+    assert read(Closed, sent(Closed, Closed())).model_fields_set == {"kind", "id"}
+    assert [one.message.split()[0] for one in caplog.records] == ["Closed.id"]
+
+
+def test_the_key_of_a_limit_finds_a_default():
+    input = sent(Closed, Closed(id=ID), may_omit=False)
+
+    assert input["value"] == {"kind": "closed", "id": str(ID), "count": 3}
+
+
+def test_a_subclass_that_the_reader_lacks_arrives_as_its_declared_base(caplog):
+    @dataclass
+    class Fraud(Declined):
+        score: int
+
+    text = json.dumps(sent(Approved | Declined, Fraud("no", 9))).replace("Fraud", "Absent")
+
+    assert read(Approved | Declined, json.loads(text)) == Declined("no")
+    assert "Absent is unknown here" in caplog.text
+
+
+def test_a_subclass_may_be_defined_again():
+    def mail():
+        class Local(Mail):
+            pass
+
+        return Local(to="a")
+
+    _, newest = mail(), mail()
+
+    assert read(Mail, sent(Mail, newest)) == newest
+
+
+def test_a_run_keeps_a_key_with_the_name_of_the_mark():
+    @durable
+    async def prices(ctx, given: dict[str, Decimal]) -> list[str]:
+        return list(given)
+
+    assert MemoryRun(prices.prepare({"$batonq": Decimal(1)})).result() == ["$batonq"]
+
+
+def test_a_decorator_supplies_a_parameter(baton_eager):
+    def with_connection(function):
+        @functools.wraps(function)
+        def wrapper(*args, **kwargs):
+            return function(*args, db="connection", **kwargs)
+
+        return wrapper
+
+    @task
+    @with_connection
+    def load(id: int, db: sqlite3.Connection, limit: int = 1) -> str:
+        return f"{id} {db} {limit}"
+
+    assert load.enqueue(7, limit=2).result() == "7 connection 2"
+
+
+def test_a_decorator_supplies_the_first_parameter_of_a_function_with_args(baton_eager):
+    def load(db: sqlite3.Connection, table: str, *ids: int) -> str:
+        return f"{db} {table} {ids}"
+
+    wrapper = functools.wraps(load)(lambda *args, **kwargs: load("connection", *args, **kwargs))
+
+    assert task(wrapper).enqueue("users", 1, 2).result() == "connection users (1, 2)"
+
+
+def test_a_type_for_type_checkers_counts_as_none(baton_eager):
+    @task
+    def total(amounts: "Amounts") -> "Amounts":  # noqa: F821
+        return [sum(amounts)]
+
+    assert total.enqueue([1, 2]).result() == [3]
+    with pytest.raises(BatonError, match=r"input\.amounts.*Amounts"):
+        total.enqueue([Decimal(1)])
