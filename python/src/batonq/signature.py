@@ -18,6 +18,7 @@ from typing_extensions import NotRequired, TypedDict
 
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
+from .typed.marking import Level
 from .typed.records import MARK
 from .typed.shape import CONFIG, Shape, shape_of
 
@@ -32,12 +33,9 @@ class Signature:
         self._name = getattr(function, "__name__", "the function")
 
     def input_of(
-        self, args: Sequence[Any], kwargs: Mapping[str, Any], *, may_omit: bool = False
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], level: Level = "omit none"
     ) -> Any:
-        """The JSON value of a call, checked as its worker will check it.
-
-        `may_omit`: the server reads no field of it, as for the key of a limit.
-        """
+        """The JSON value of a call, checked as its worker will check it."""
         given = self._bind(args, kwargs)
         for name in given.keys() & self._untyped:
             try:
@@ -49,7 +47,7 @@ class Signature:
             return None
         rest = given.pop(self._rest.name, None) if self._rest else None
         sent = given[self._whole.name] if self._whole else given
-        value = json.loads(self._input.encode("input", sent, may_omit=may_omit))
+        value = json.loads(self._input.encode("input", sent, level))
         if not rest:
             return value
         if taken := rest.keys() & self._named:

@@ -19,6 +19,7 @@ from .gen.options import JobOptions, TaskJobOptions
 from .options import read_options
 from .schedule import ScheduleOptions, add_schedule
 from .signature import Signature
+from .typed.marking import Level
 
 if TYPE_CHECKING:
     from .client import AsyncClient, AsyncJobHandle, Client, JobHandle
@@ -134,7 +135,9 @@ class Task(Generic[P, R, Direct]):
         return Call(self, self._input(args, kwargs), self.options)
 
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
-        return self.signature.input_of(args, kwargs, may_omit="limits" not in self._settings)
+        # The key of a limit may name a field that has its default.
+        level: Level = "omit none" if "limits" in self._settings else "omit"
+        return self.signature.input_of(args, kwargs, level)
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[JobOptions]

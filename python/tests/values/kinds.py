@@ -83,13 +83,9 @@ def patch(part, extra):
     }
     model = _model(fields, extra=extra)
     optional = {"A": part.values | st.none(), "count": st.just(3), "id": st.uuids()}
-    # In a closed model, unset fields can arrive as set.
-    is_closed = extra != "ignore"
-    given = (
-        st.fixed_dictionaries(optional)
-        if is_closed
-        else st.fixed_dictionaries({}, optional=optional)
-    )
+    # Without a mark, a default that differs each time can only arrive as set.
+    required = {} if extra == "ignore" else {"id": optional.pop("id")}
+    given = st.fixed_dictionaries(required, optional=optional)
     return _of(model, given.map(lambda values: model(**values)), part)
 
 

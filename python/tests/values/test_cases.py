@@ -157,8 +157,8 @@ def echo_of(annotation):
     return echo
 
 
-def sent(annotation, value, may_omit=True):
-    return Signature(echo_of(annotation)).input_of([value], {}, may_omit=may_omit)
+def sent(annotation, value, level="omit"):
+    return Signature(echo_of(annotation)).input_of([value], {}, level)
 
 
 def read(annotation, input):
@@ -304,7 +304,7 @@ def test_a_job_succeeds_with_a_result_that_its_validator_cannot_read():
     ],
 )
 def test_a_worker_that_knows_no_marks_reads_a_model_with_unset_fields(annotation, value):
-    texts = [json.dumps(sent(annotation, value, may_omit)["value"]) for may_omit in (True, False)]
+    texts = [json.dumps(sent(annotation, value, level)["value"]) for level in ("omit", "omit none")]
     texts.append(Signature(echo_of(annotation)).result.encode_result(value, is_exact=True))
 
     for text in (*texts, result_type(annotation).encode(value)):
@@ -331,7 +331,7 @@ def test_names_the_unset_fields_that_arrive_as_set(caplog):
 
 
 def test_the_key_of_a_limit_finds_a_default():
-    input = sent(Closed, Closed(id=ID), may_omit=False)
+    input = sent(Closed, Closed(id=ID), "omit none")
 
     assert input["value"] == {"kind": "closed", "id": str(ID), "count": 3}
 
@@ -400,3 +400,17 @@ def test_a_type_for_type_checkers_counts_as_none(baton_eager):
     assert total.enqueue([1, 2]).result() == [3]
     with pytest.raises(BatonError, match=r"input\.amounts.*Amounts"):
         total.enqueue([Decimal(1)])
+
+
+def test_a_result_for_any_reader_has_only_the_declared_fields(caplog):
+    class Account(BaseModel):
+        name: str
+
+    class Stored(Account):
+        password_hash: str
+
+    result = Signature(echo_of(Account)).result
+    text = result.encode_result(Stored(name="ada", password_hash="x"), is_exact=False)
+
+    assert json.loads(text) == {"name": "ada"}
+    assert "result (Stored)" in caplog.text

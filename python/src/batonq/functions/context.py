@@ -26,6 +26,7 @@ from ..json_text import to_json
 from ..options import read_options
 from ..signature import Signature
 from ..tasks import Call, Task
+from ..typed.marking import Level
 from ..typed.messages import nested, require_unambiguous, with_classes
 from . import specs
 from .core.history import Recorded
@@ -367,7 +368,8 @@ class WorkflowContext:
         It never returns, so the steps of `finally` blocks do not run.
         """
         self._steps.loop.require_own_code("continue_as_new")
-        text = self._encode(lambda: to_json("input", self._signature.input_of(args, kwargs)))
+        level: Level = "mark" if self._steps.is_durable else "omit none"
+        text = self._encode(lambda: to_json("input", self._signature.input_of(args, kwargs, level)))
         self._steps.continue_as_new(text)
         return self._steps.loop.create_future()
 

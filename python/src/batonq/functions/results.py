@@ -27,7 +27,7 @@ class ResultType(NamedTuple):
                 json.dumps(value)
             except TypeError as error:
                 raise not_json("result", f"{error}; annotate it, or pass returns=") from None
-        text = self.shape.encode("result", value, may_omit=True)
+        text = self.shape.encode("result", value, "omit")
         return None if value is None else text
 
     def decode(self, text: bytes | None) -> Any:

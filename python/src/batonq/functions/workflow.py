@@ -14,6 +14,7 @@ from ..gen.options import FunctionJobOptions, RunOptions
 from ..options import read_options, read_part
 from ..schedule import ScheduleOptions, add_schedule
 from ..signature import Signature, signature_of
+from ..typed.marking import Level
 
 if TYPE_CHECKING:
     from ..client import AsyncClient, AsyncRunHandle, Client, RunHandle
@@ -115,7 +116,7 @@ class Workflow(Generic[P, R]):
         client = self._client or default_client()
         if not isinstance(client, Client):
             refuse("start() needs a Client; with an AsyncClient, await astart()")
-        return client.runs.start(self, self.signature.input_of(args, kwargs), **self.options)
+        return client.runs.start(self, self._input(args, kwargs), **self.options)
 
     async def astart(self, /, *args: P.args, **kwargs: P.kwargs) -> "AsyncRunHandle[R]":
         """`start` for asyncio."""
@@ -124,11 +125,16 @@ class Workflow(Generic[P, R]):
         client = self._client or default_async_client()
         if not isinstance(client, AsyncClient):
             refuse("astart() needs an AsyncClient; with a Client, call start()")
-        return await client.runs.start(self, self.signature.input_of(args, kwargs), **self.options)
+        return await client.runs.start(self, self._input(args, kwargs), **self.options)
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> RunCall[R]:
         """Checks the arguments, for `ctx.call`."""
-        return RunCall(self, self.signature.input_of(args, kwargs), self.options)
+        return RunCall(self, self._input(args, kwargs), self.options)
+
+    def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
+        # Every worker of `@durable` reads marks.
+        level: Level = "mark" if self._rules == "durable" else "omit none"
+        return self.signature.input_of(args, kwargs, level)
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[RunOptions]

@@ -12,9 +12,11 @@ from .restoring import SCALAR_NAMES
 
 Node = Mapping[str, Any]
 Path = tuple[str | int, ...]
-Level = Literal["omit", "omit none", "set", "types"]
-"""The first three put no mark into a model in which an older worker would see it: they omit its
-unset fields, only those that are None, or none of them. The last also names classes.
+Level = Literal["public", "omit", "omit none", "set", "mark", "types"]
+"""How much JSON says. `public` nothing of unset fields, `mark` all, and `types` also the classes.
+
+The others put no mark into a model in which an older worker would see it: they omit its unset
+fields, only those that are None, or none of them.
 """
 
 _NATIVE = (type(None), bool, int, float, str)
@@ -31,7 +33,7 @@ class Marking:
     """One walk over a value, its JSON and Pydantic's schema."""
 
     def __init__(
-        self, layout_of: Callable[[type], Layout], level: Level, *, keeps_unset: bool = True
+        self, layout_of: Callable[[type], Layout], level: Level, *, is_public: bool = False
     ) -> None:
         self.untyped: dict[int, str] = {}
         """What loses its type because none is declared, by `id`."""
@@ -41,7 +43,7 @@ class Marking:
         self._ambiguous: set[int] = set()
         self._layout_of = layout_of
         self._level = level
-        self._keeps_unset = keeps_unset
+        self._is_public = is_public
         self._named: dict[str, Node] = {}
 
     @property
@@ -115,11 +117,12 @@ class Marking:
     ) -> Any:
         kind, members = type(value), fields_of(value)
         unset = [name for name in members if is_model(value) and name not in value.model_fields_set]
-        if not self._keeps_unset:
+        if self._is_public:
             unset = []
             self._all_set.add(id(value))
         declared = [one["cls"] for one in options if isinstance(value, one.get("cls", ()))]
-        if options and not declared:
+        # A public result shows only what is declared: a subclass may have the hash of a password.
+        if (options and not declared) or (self._is_public and declared and kind not in declared):
             self._note_untyped(value, plain, place)
             return plain
         same = [one for one in options if one.get("cls") is kind]
@@ -142,7 +145,7 @@ class Marking:
                     plain[key] = self._visit(one, plain[key], inner, own, (key,), where)
             for key, one in (getattr(value, "__pydantic_extra__", None) or {}).items():
                 self._visit(one, plain.get(key), [_ANY], own, (key,), f"{place}.{key}")
-            if self._level != "types" and reads_unknown_members(value):
+            if self._level not in ("mark", "types") and reads_unknown_members(value):
                 self._omit(value, plain, unset)
                 unset = []
             own += [[(), *names]] * is_named

@@ -21,7 +21,7 @@ def with_classes(payload: Any) -> Any:
     """Each model and dataclass in it as JSON that names its class."""
     if is_record(payload):
         try:
-            marked = json.loads(shape_of(type(payload)).encode("payload", payload, may_omit=True))
+            marked = json.loads(shape_of(type(payload)).encode("payload", payload, "omit"))
         except BatonError as error:
             tolerate(error.message)
             return payload

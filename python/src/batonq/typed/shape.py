@@ -1,17 +1,15 @@
 """Converts between JSON and the values of one annotation. Pydantic is imported on first use."""
 
 import json
-from collections.abc import Iterator
-from contextlib import suppress
 from functools import cached_property, lru_cache
-from itertools import product
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from ..errors import BatonError
 from ..json_text import check_unmasked, not_json, tagged_json, to_json
 from ..secret_text import with_references
-from ..untidy import tolerate, warn_once
-from .difference import Leeway, difference
+from ..untidy import tolerate
+from .difference import difference
+from .drafts import best_draft, write_json
 from .marking import Level, Marking, is_binary, wrap
 from .records import MARK, replaced, without_iterators
 from .restoring import Restoring, unset_fields, without_marks
@@ -39,25 +37,6 @@ class Changed(BatonError):
         super().__init__("invalid_argument", f"{name} cannot be sent: {change}", {"field": name})
 
 
-class _Draft(NamedTuple):
-    name: str
-    text: bytes
-    marking: Marking
-    leeway: Leeway
-    wanted: object
-    read: object
-
-    def change(self, **leeway: Any) -> str | None:
-        return difference(self.wanted, self.read, self.name, self.leeway._replace(**leeway))
-
-    def send(self) -> bytes:
-        for place in filter(None, self.marking.untyped.values()):
-            tolerate(f"{place} arrives as plain JSON; annotate its type to keep it")
-        for field in self.marking.now_set:
-            warn_once(f"{field} is unset, and arrives as set")
-        return self.text
-
-
 class Shape:
     """In its methods, `name` is `input` or `result`. It begins the messages of errors."""
 
@@ -73,37 +52,26 @@ class Shape:
                 # Models have a configuration of their own.
                 self._adapter = pydantic.TypeAdapter(annotation)
 
-    def encode(
-        self, name: str, value: object, *, may_omit: bool = False, is_public: bool = False
-    ) -> bytes:
+    def encode(self, name: str, value: object, level: Level = "omit none") -> bytes:
         """JSON from which `load` gives the value as Pydantic would give it to a function.
 
-        `may_omit`: only Python reads it. `is_public`: it gets marks only for its types, and keeps
-        its form. Raises `Changed`, and the errors of `dump` and `load`.
+        Raises `Changed`, and the errors of `dump` and `load`.
         """
         if value is None or (type(value) is self._annotation and type(value) in _SCALARS):
-            text = _write(name, value)
+            text = write_json(name, value)
             if value is None:
                 self.load(name, text)
             return text
         value, refusal = without_iterators(value), None
         try:
             text = self.dump(name, value)
-            if not difference(value, self._read(name, text), name):
+            if not difference(value, self.read_back(name, text), name):
                 return text
         except Exception as error:  # Validators can raise anything.
             refusal = error
-        drafts, change = [], None
-        for draft in self._drafts(name, value, may_omit=may_omit, is_public=is_public):
-            if (change := draft.change()) is None:
-                return draft.send()
-            drafts.append(draft)
-        for keeps_types, draft in product((True, False), drafts):
-            if not draft.change(keeps_values=False, keeps_scalar_types=keeps_types):
-                if self._keeps_changing(name, draft.read):
-                    break
-                tolerate(f"{draft.change()}")
-                return draft.send()
+        marked, change = best_draft(shape_of, self, name, value, level)
+        if marked is not None:
+            return marked
         raise refusal if refusal and not change else Changed(name, change or "it would change")
 
     def encode_result(self, value: object, *, is_exact: bool) -> bytes:
@@ -113,7 +81,7 @@ class Shape:
             if is_exact and self._adapter is None:
                 marking = Marking(shape_of, "types")
                 return to_json("result", marking.mark("result", value, self.plain(value), self))
-            return self.encode("result", value, is_public=not is_exact)
+            return self.encode("result", value, "mark" if is_exact else "public")
         except Changed as change:
             text = self.dump("result", value)
             if is_exact:
@@ -125,55 +93,12 @@ class Shape:
                 raise
             return self.dump("result", value)
 
-    def _drafts(
-        self, name: str, value: object, *, may_omit: bool, is_public: bool
-    ) -> Iterator["_Draft"]:
-        """The forms of a value that can be read, from the plainest."""
-        # Anyone can read it, so its members stay, except those that `exclude` is meant to hide.
-        is_of_job = name == "result" and not may_omit
-        levels: list[Level] = ["set"] if is_of_job else ["omit" if may_omit else "omit none", "set"]
-        levels = [*levels, "types"] if self._adapter else levels[-1:]
-        for source, wanted in self._sources(value):
-            for level in levels:
-                try:
-                    marking = Marking(shape_of, level, keeps_unset=not is_public)
-                    marked = marking.mark(name, source, self.plain(source), self)
-                    if is_public and isinstance(marked, dict) and "value" in marked.get(MARK, ()):
-                        continue
-                    text = _write(name, marked)
-                    read = without_iterators(self._read(name, text))
-                except Exception:
-                    continue
-                leeway = marking.leeway._replace(keeps_excluded=not is_of_job)
-                yield _Draft(name, text, marking, leeway, wanted, read)
-
-    def _keeps_changing(self, name: str, read: object) -> bool:
-        """As a validator that doubles does. One that rounds, or reads the clock, does not."""
-        with suppress(Exception):
-            text = self.dump(name, read)
-            one, other = (self.dump(name, self._read(name, text)) for _ in range(2))
-            return text != one == other
-        return True
-
-    def _sources(self, value: object) -> Iterator[tuple[object, object]]:
-        """What to write, and what must arrive. They differ where a validator must run only once."""
-        try:
-            wanted, again = (without_iterators(self.convert(value)) for _ in range(2))
-        except Exception:
-            wanted = again = value
-        # A default factory that draws an id would make each repeat of a call another input.
-        if difference(wanted, again, ""):
-            yield value, value
-        yield wanted, wanted
-        if difference(value, wanted, ""):
-            yield value, wanted
-
     def dump(self, name: str, value: object) -> bytes:
         """Plain JSON. Raises `invalid_argument` if the value has none."""
         if self._adapter is None or value is None:
-            return _write(name, value)
+            return write_json(name, value)
         try:
-            return _write(name, self._plain(value))
+            return write_json(name, self._plain(value))
         except (TypeError, ValueError, RecursionError) as error:
             raise not_json(name, error) from None
 
@@ -200,7 +125,7 @@ class Shape:
             return value
         return self._adapter.validate_python(value, strict=False)
 
-    def _read(self, name: str, text: bytes) -> Any:
+    def read_back(self, name: str, text: bytes) -> Any:
         return self.load(name, with_references(text, secrets_in_text=True))
 
     def load(self, name: str, text: bytes) -> Any:
@@ -307,10 +232,6 @@ def _shape_of(annotation: Any) -> Shape:
         return Shape(annotation)
     except pydantic.PydanticUserError:
         return Shape()
-
-
-def _write(name: str, value: object) -> bytes:
-    return (tagged_json if name == "input" else to_json)(name, value)
 
 
 def _top_mark(marked: Any) -> Any:

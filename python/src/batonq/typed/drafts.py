@@ -1,0 +1,105 @@
+"""Finds the plainest JSON from which a reader gets a value as it is."""
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from itertools import product
+from typing import Any, NamedTuple, Protocol
+
+from ..json_text import tagged_json, to_json
+from ..untidy import tolerate, warn_once
+from .difference import Leeway, difference
+from .marking import Layout, Level, Marking
+from .records import MARK, without_iterators
+
+
+class Codec(Layout, Protocol):
+    def dump(self, name: str, value: object) -> bytes: ...
+    def read_back(self, name: str, text: bytes) -> Any: ...
+    def convert(self, value: object) -> Any: ...
+
+
+class _Draft(NamedTuple):
+    name: str
+    text: bytes
+    marking: Marking
+    leeway: Leeway
+    wanted: object
+    read: object
+
+    def change(self, **leeway: Any) -> str | None:
+        return difference(self.wanted, self.read, self.name, self.leeway._replace(**leeway))
+
+    def send(self) -> bytes:
+        for place in filter(None, self.marking.untyped.values()):
+            tolerate(f"{place} arrives as plain JSON; annotate its type to keep it")
+        for field in self.marking.now_set:
+            warn_once(f"{field} is unset, and arrives as set")
+        return self.text
+
+
+def best_draft(
+    layout_of: Callable[[type], Layout], codec: Codec, name: str, value: object, level: Level
+) -> tuple[bytes | None, str | None]:
+    """The JSON, or else what would change. A change that the annotation asks for only warns."""
+    drafts, change = [], None
+    for draft in _drafts(layout_of, codec, name, value, level):
+        if (change := draft.change()) is None:
+            return draft.send(), None
+        drafts.append(draft)
+    for keeps_types, draft in product((True, False), drafts):
+        if not draft.change(keeps_values=False, keeps_scalar_types=keeps_types):
+            if _keeps_changing(codec, name, draft.read):
+                break
+            tolerate(f"{draft.change()}")
+            return draft.send(), None
+    return None, change
+
+
+def write_json(name: str, value: object) -> bytes:
+    return (tagged_json if name == "input" else to_json)(name, value)
+
+
+def _drafts(
+    layout_of: Callable[[type], Layout], codec: Codec, name: str, value: object, first: Level
+) -> Iterator[_Draft]:
+    """The forms of a value that can be read, from the plainest."""
+    is_public, is_omitting = first == "public", first.startswith("omit")
+    # Anyone can read the result of a job, and `exclude` is meant to hide a field from them.
+    keeps_excluded = name != "result" or is_omitting
+    levels: list[Level] = [first, "set", "types"] if is_omitting else [first, "types"]
+    for source, wanted in _sources(codec, value):
+        for level in levels if codec.nodes() else levels[:1]:
+            try:
+                marking = Marking(layout_of, level, is_public=is_public)
+                marked = marking.mark(name, source, codec.plain(source), codec)
+                if is_public and isinstance(marked, dict) and "value" in marked.get(MARK, ()):
+                    continue
+                text = write_json(name, marked)
+                read = without_iterators(codec.read_back(name, text))
+            except Exception:
+                continue
+            leeway = marking.leeway._replace(keeps_excluded=keeps_excluded)
+            yield _Draft(name, text, marking, leeway, wanted, read)
+
+
+def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
+    """What to write, and what must arrive. They differ where a validator must run only once."""
+    try:
+        wanted, again = (without_iterators(codec.convert(value)) for _ in range(2))
+    except Exception:
+        wanted = again = value
+    # A default factory that draws an id would make each repeat of a call another input.
+    if difference(wanted, again, ""):
+        yield value, value
+    yield wanted, wanted
+    if difference(value, wanted, ""):
+        yield value, wanted
+
+
+def _keeps_changing(codec: Codec, name: str, read: object) -> bool:
+    """As a validator that doubles does. One that rounds, or reads the clock, does not."""
+    with suppress(Exception):
+        text = codec.dump(name, read)
+        one, other = (codec.dump(name, codec.read_back(name, text)) for _ in range(2))
+        return text != one == other
+    return True
