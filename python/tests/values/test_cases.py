@@ -305,7 +305,7 @@ def test_a_job_succeeds_with_a_result_that_its_validator_cannot_read():
 )
 def test_a_worker_that_knows_no_marks_reads_a_model_with_unset_fields(annotation, value):
     texts = [json.dumps(sent(annotation, value, level)["value"]) for level in ("omit", "omit none")]
-    texts.append(Signature(echo_of(annotation)).result.encode_result(value, is_exact=True))
+    texts.append(Signature(echo_of(annotation)).result.encode_result(value, is_exact=False))
 
     for text in (*texts, result_type(annotation).encode(value)):
         assert TypeAdapter(annotation).validate_json(text).model_dump() == value.model_dump()

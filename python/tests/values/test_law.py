@@ -21,6 +21,12 @@ VALUES_OF_A_KIND = 10
 _numbers = itertools.count()
 
 
+@pytest.fixture(autouse=True)
+def strict(monkeypatch):
+    """Otherwise a change that a release has accepted is named in a warning."""
+    monkeypatch.setenv("BATON_STRICT", "true")
+
+
 def examples(count):
     return settings(
         derandomize=True,
