@@ -7,6 +7,8 @@ import tempfile
 BEGIN_S_MAX = 1.5
 """A job that its worker has not begun in this time goes back. Servers allow 2 s after a stop."""
 NOBODY = -1
+UNKNOWN = -2
+"""A blocker that names no attempt, such as a step or a task of the program."""
 
 
 class LoopState:
@@ -30,7 +32,7 @@ class LoopState:
 
     @property
     def blocker(self) -> int:
-        """The attempt that blocks the loop, if it is known."""
+        """The attempt that blocks the loop."""
         return self._cells[1]
 
     @blocker.setter

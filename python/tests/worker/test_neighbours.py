@@ -4,12 +4,13 @@ import asyncio
 import os
 import sys
 import threading
+import time
 from importlib import import_module
 
 import pytest
 from worker_tasks import until
 
-from batonq import BatonError, JobFailedError, current_job, task
+from batonq import BatonError, JobFailedError, current_job, durable, task
 from batonq.client.http.driver import block
 
 
@@ -77,6 +78,60 @@ def test_running_jobs_do_not_time_out_for_a_neighbour_that_blocks(baton, blocker
 
     assert [job.result(60) for job in jobs] == [True, True]
     assert "blocks the event loop" in caplog.text and "release.wait(100)" in caplog.text
+
+
+def test_a_step_that_blocks_is_logged_and_repeats_no_job(baton, blocker, caplog):
+    blocks, began, release = blocker
+    runs = []
+
+    @task(attempt_timeout=4, cancel_grace=0)
+    def neighbour():
+        runs.append(1)
+        began.wait(60)
+
+    @durable
+    async def in_step(ctx):
+        await ctx.step("block", blocks.function)
+
+    baton.worker([in_step, neighbour])
+    job = neighbour.enqueue()
+    until(lambda: runs)
+    in_step.start()
+    began.wait(60)
+
+    # Beyond the neighbour's timeout.
+    baton.worker([healthy])
+    healthy.using(delay=4).enqueue().result(60)
+    release.set()
+
+    job.result(60)
+    assert runs == [1]
+    assert "release.wait(100)" in caplog.text
+
+
+def test_a_job_that_blocks_right_after_another_keeps_its_timeout(baton, blocker):
+    _, _, release = blocker
+    together = asyncio.Event()
+
+    @task(max_attempts=1, cancel_grace=0)
+    async def hog(is_first: bool):
+        if is_first:
+            current_job().progress(1)
+            await together.wait()
+            time.sleep(1.5)
+        else:
+            together.set()
+            await asyncio.sleep(0)
+            release.wait(100)
+
+    baton.worker([hog])
+    first = hog.enqueue(True)
+    until(lambda: first.get().progress)
+    second = hog.using(attempt_timeout=3).enqueue(False)
+
+    assert first.result(30) is None
+    with pytest.raises(JobFailedError, match="timed_out"):
+        second.result(30)
 
 
 def test_a_handler_keeps_its_permit_until_its_thread_ends(baton):

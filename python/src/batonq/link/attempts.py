@@ -59,7 +59,7 @@ class Attempts:
         self.slots = Slots(hello)
         self._grace_ends: dict[Held, float] = {}
         self._starting: deque[Held] = deque()
-        self._shielded: list[Held] = []
+        self._shielded: set[int] = set()
         self._serials = itertools.count()
 
     def claim(self, hello: wire.Hello) -> None:
@@ -127,13 +127,14 @@ class Attempts:
         Only once for each, or a loop that is often blocked would let no attempt time out.
         """
         blocker = self._parent.loop.blocker
-        while blocker == NOBODY and self._shielded:
-            if (held := self._shielded.pop()).serial in self.running:
+        for serial in self._shielded & {blocker} if blocker != NOBODY else set(self._shielded):
+            self._shielded.remove(serial)
+            if held := self.running.get(serial):
                 self.transfer(held, False)
         for held in self.running.values() if blocker != NOBODY else ():
             if held.serial != blocker and not held.was_shielded:
                 held.was_shielded = True
-                self._shielded.append(held)
+                self._shielded.add(held.serial)
                 self.transfer(held, True)
 
     def report(self, held: Held, outcome: wire.Outcome) -> None:

@@ -8,7 +8,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
-from ..loop_state import NOBODY, LoopState
+from ..loop_state import NOBODY, UNKNOWN, LoopState
 from ..pipe import now
 from .attempt import Attempt
 
@@ -36,6 +36,10 @@ class BlockWatch:
     def blocked_s(self) -> float:
         return now() - self._beat_at
 
+    @property
+    def is_late(self) -> bool:
+        return self.blocked_s > 2 * _INTERVAL_S
+
     def close(self) -> None:
         self._closed.set()
         self._timer.cancel()
@@ -54,15 +58,16 @@ class BlockWatch:
             before = task
 
     def _blame(self, task: asyncio.Task[Any]) -> None:
-        if (attempt := self._attempt_of(task)) is None:
-            return
-        self._state.blocker, name = attempt.serial, attempt.job.task
+        attempt = self._attempt_of(task)
+        self._state.blocker = attempt.serial if attempt else UNKNOWN
+        name = attempt.job.task if attempt else ""
         if name not in self._told and (frame := sys._current_frames().get(self._thread_id)):
             self._told.add(name)
             _logger.warning(
-                "%s %s blocks the event loop, and the worker begins no job meanwhile; "
+                "%s blocks the event loop, and the worker begins no job meanwhile; "
                 "make it a def, or isolate it:\n%s",
-                *(name, attempt.id, "".join(traceback.format_stack(frame, 8)).rstrip()),
+                f"{name} {attempt.id}" if attempt else "a coroutine",
+                "".join(traceback.format_stack(frame, 8)).rstrip(),
             )
 
 

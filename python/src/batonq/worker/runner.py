@@ -214,6 +214,9 @@ class Runner(ConnectedHost):
         attempt.is_over, attempt.seal_chunks = True, None
         del self._attempts[attempt.serial]
         self.pipe.send("outcome", attempt.serial, outcome.SerializeToString())
+        # The next handler may block too, before the loop has a turn to send it.
+        if self.block_watch.is_late:
+            self.pipe.flush()
         return outcome
 
     async def _work(self, attempt: Attempt, values: AttemptValues) -> bytes | None:
