@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 import worker_tasks as tasks
+from clients.peers import noted
 from worker_tasks import is_alive, until
 
 from batonq import Client, JobFailedError, task
@@ -103,6 +104,18 @@ def test_an_exit_in_a_child_task_fails_only_its_job(worker):
 
     assert tasks.hold_gil.enqueue(0).result(60) == 1
     assert worker.poll() is None
+
+
+def test_a_failed_import_reaches_sentry_with_its_job(baton, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(HERE.parent)
+    baton.worker([tasks], setup="worker_tasks:fail_after_sentry")
+    job = tasks.own_pid.using(max_attempts=1).enqueue()
+
+    with pytest.raises(JobFailedError, match="ImportError"):
+        job.result(60)
+
+    assert len(noted("events", job=job.id)) == 1
 
 
 def test_a_segmentation_fault_fails_one_job_and_shows_its_line(baton):

@@ -89,6 +89,13 @@ async def exit_in_child() -> None:
     await asyncio.gather(part())
 
 
+def fail_after_sentry():
+    from clients.peers import record_telemetry
+
+    record_telemetry()
+    raise ImportError
+
+
 def until(look):
     deadline = time.monotonic() + 60
     while not (seen := look()):

@@ -78,12 +78,14 @@ class _IsolatedHost(Host):
     async def _run(self, module: str, attempt: Attempt) -> None:
         async def work() -> bytes | None:
             name = attempt.job.task
-            if name not in self._tasks:
-                # Imports can take long, and count for no timeout.
-                with attempt.transfer():
-                    self._tasks[name] = await self.threads.run(lambda: self._load(module, name))
-            # Only now has the program set its tools up.
-            stack.enter_context(observed(attempt.job, has_span=False))
+            try:
+                if name not in self._tasks:
+                    # Imports can take long, and count for no timeout.
+                    with attempt.transfer():
+                        self._tasks[name] = await self.threads.run(lambda: self._load(module, name))
+            finally:
+                # Only now has the program set its tools up.
+                stack.enter_context(observed(attempt.job, has_span=False))
             return await run_handler(self._tasks[name], attempt)
 
         with ExitStack() as stack:
