@@ -106,6 +106,14 @@ def test_an_exit_in_a_child_task_fails_only_its_job(worker):
     assert worker.poll() is None
 
 
+def test_a_signal_handler_of_the_program_can_exit(worker):
+    tasks.exit_on_signal.enqueue().result(60)
+
+    worker.send_signal(signal.SIGUSR1)
+
+    assert worker.wait(30) == 3
+
+
 def test_a_failed_import_reaches_sentry_with_its_job(baton, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(HERE.parent)

@@ -89,6 +89,11 @@ async def exit_in_child() -> None:
     await asyncio.gather(part())
 
 
+@task
+async def exit_on_signal() -> None:
+    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, sys.exit, 3)
+
+
 def fail_after_sentry():
     from clients.peers import record_telemetry
 

@@ -9,6 +9,7 @@ import traceback
 from collections.abc import Iterable
 from concurrent.futures import Future
 from contextlib import suppress
+from inspect import CO_COROUTINE
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
@@ -203,8 +204,8 @@ def _run_through_exits(loop: asyncio.AbstractEventLoop, main: asyncio.Task[None]
         try:
             loop.run_until_complete(main)
         except (SystemExit, KeyboardInterrupt) as error:
-            codes = (frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__))
-            # Outside of a callback, it is from a signal handler of the program.
-            if main.done() or asyncio.Handle._run.__code__ not in codes:
+            frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
+            # Outside of a task, it is from a signal handler of the program.
+            if main.done() or not any(one.f_code.co_flags & CO_COROUTINE for one in frames):
                 raise
     main.result()
