@@ -55,6 +55,22 @@ def test_a_blocked_worker_returns_the_jobs_that_it_cannot_begin(baton, blocker, 
     until(lambda: set(states_of_workers(baton)) == {"active"})
 
 
+def test_each_job_of_a_stream_that_blocks_runs_once(baton, caplog):
+    runs = []
+
+    @task(max_attempts=1)
+    async def hog(number: int):
+        runs.append(number)
+        time.sleep(1.52)
+
+    jobs = [hog.enqueue(number) for number in range(4)]
+    baton.worker([hog])
+
+    assert [job.result(60) for job in jobs] == [None] * 4
+    assert sorted(runs) == [0, 1, 2, 3]
+    assert "abandoned" not in caplog.text
+
+
 def test_running_jobs_do_not_time_out_for_a_neighbour_that_blocks(baton, blocker, caplog):
     blocks, began, release = blocker
 

@@ -73,6 +73,9 @@ class Link:
         self._guard_lease()
         if unbegun := self._attempts.unbegun():
             self._pause(unbegun)
+        elif self._attempts.is_paused and self._may_go_on():
+            self._attempts.is_paused = False
+            self._session.end(_RENEWED)
         self._attempts.shield_neighbours()
         self._attempts.end_grace_periods()
         self._attempts.fill()
@@ -86,6 +89,13 @@ class Link:
             self._parent.note_question()
         self._session.drain()
         self._attempts.pause(unbegun)
+
+    def _may_go_on(self) -> bool:
+        """Only once nothing is on its way: a returned job can come again with the same fence."""
+        attempts = self._attempts
+        is_quiet = all(held.phase != "reported" for held in attempts.by_job.values())
+        is_drained = is_quiet and now() >= self._session.drained_at
+        return is_drained and attempts.is_taking and self._parent.has_answered
 
     def _is_finished(self) -> bool:
         attempts, session = self._attempts, self._session
@@ -265,9 +275,6 @@ class Link:
 
     def on_alive(self) -> None:
         self._parent.note_answer()
-        if self._attempts.is_paused and self._attempts.is_taking:
-            self._attempts.is_paused = False
-            self._session.end(_RENEWED)
 
     def on_declined(self, serial: int) -> None:
         if held := self._attempts.running.get(serial):

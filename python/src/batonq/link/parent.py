@@ -29,6 +29,10 @@ class Parent:
         """The pipe does not tell if a fork of the worker still has it open."""
         return os.getppid() != self._pid
 
+    @property
+    def has_answered(self) -> bool:
+        return self._asked_at == math.inf
+
     def note_question(self) -> None:
         self._asked_at = min(self._asked_at, now())
 
