@@ -71,6 +71,26 @@ def test_each_job_of_a_stream_that_blocks_runs_once(baton, caplog):
     assert "abandoned" not in caplog.text
 
 
+def test_a_worker_that_goes_on_leaves_the_schedules_of_a_later_one(baton, blocker):
+    blocks, began, release = blocker
+    old, new = (task(lambda: None, name="report") for _ in range(2))
+    old.schedule(cron="0 1 1 1 *")
+    new.schedule(cron="0 2 1 1 *")
+    baton.worker([blocks, old])
+    baton.worker([new])
+    blocks.enqueue()
+    began.wait(60)
+    returned = blocks.enqueue()
+    until(lambda: "draining" in states_of_workers(baton))
+
+    release.set()
+    returned.result(60)
+    blocks.enqueue().result(60)
+
+    [schedule] = block(baton.client._api.get("/schedules"))["items"]
+    assert schedule["rule"]["cron"] == ["0 2 1 1 *"]
+
+
 def test_running_jobs_do_not_time_out_for_a_neighbour_that_blocks(baton, blocker, caplog):
     blocks, began, release = blocker
 

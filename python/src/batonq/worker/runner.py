@@ -41,6 +41,7 @@ _logger = logging.getLogger("batonq.worker")
 
 class Runner(ConnectedHost):
     is_connected = False
+    _introduced_count = 0
 
     def __init__(
         self, settings: Settings, on_ready: Callable[[], object], monitoring: "Monitoring | None"
@@ -126,6 +127,8 @@ class Runner(ConnectedHost):
         if refusal and not self.settings.has_connected:
             self._refusal = refusal
             return self.pipe.send("shut_down")
+        task_count = len(self.settings.hello.tasks)
+        is_resumed = self.is_connected and task_count == self._introduced_count
         self.is_connected = self.settings.has_connected = True
         self.connection_count += 1
         self.features = welcome.features.split()
@@ -134,6 +137,10 @@ class Runner(ConnectedHost):
             welcome.value_bytes_max,
             welcome.HasField("value_bytes_max"),
         )
+        # After a blockage. Its schedules would replace those of a worker that has started since.
+        if is_resumed:
+            return
+        self._introduced_count = task_count
         with suppress(KeyError):
             self._chores["register"].cancel()
         self._chores["register"] = self.loop.create_task(introduce())
