@@ -7,6 +7,7 @@ from types import ModuleType
 from typing import Any
 
 _SOURCE_CHARACTERS_MAX = 256
+_DECORATORS = ("task", "durable", "workflow")
 
 
 def members_of(module: ModuleType | None) -> Iterator[Any]:
@@ -27,7 +28,7 @@ def source_of(function: Callable[..., Any]) -> str:
 
 
 def file_that_defines(module: str, function: str, name: str | None = None) -> str | None:
-    """The file of a module whose `function` is decorated, and given no other `name`.
+    """The file of a module whose `function` is decorated: with a `name`, as that task or workflow.
 
     It imports nothing, so the names may come from anywhere.
     """
@@ -45,7 +46,9 @@ def file_that_defines(module: str, function: str, name: str | None = None) -> st
         elif one.name == function and one.decorator_list:
             options = (it for call in one.decorator_list for it in getattr(call, "keywords", ()))
             names = [getattr(it.value, "value", None) for it in options if it.arg == "name"]
-            return file if name is None or names in ([], [name]) else None
+            marks = (ast.unparse(getattr(it, "func", it)) for it in one.decorator_list)
+            is_work = any(mark.removeprefix("batonq.") in _DECORATORS for mark in marks)
+            return file if name is None or (is_work and names in ([], [name])) else None
     return None
 
 

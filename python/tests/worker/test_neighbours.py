@@ -6,11 +6,12 @@ import sys
 import threading
 import time
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 from worker_tasks import until
 
-from batonq import BatonError, JobFailedError, current_job, durable, task
+from batonq import BatonError, JobFailedError, current_job, current_step, durable, task
 from batonq.client.http.driver import block
 
 
@@ -170,6 +171,30 @@ def test_a_job_that_blocks_right_after_another_keeps_its_timeout(baton, blocker)
         second.result(30)
 
 
+def test_a_step_that_ends_while_the_loop_is_blocked_runs_once(baton, blocker):
+    blocks, began, release = blocker
+    keys = []
+
+    def charge():
+        keys.append(current_step().idempotency_key)
+        began.wait(60)
+
+    @durable
+    async def pay(ctx):
+        await ctx.step("charge", charge, timeout=3)
+
+    baton.worker([blocks, pay])
+    run = pay.start()
+    until(lambda: keys)
+
+    with pytest.raises(JobFailedError):
+        blocks.using(max_attempts=1, attempt_timeout=4, cancel_grace=0).enqueue().result(60)
+    release.set()
+
+    run.result(60)
+    assert len(keys) == 1
+
+
 def test_a_handler_keeps_its_permit_until_its_thread_ends(baton):
     inside, lock = [], threading.Lock()
 
@@ -230,20 +255,20 @@ def module_with(tmp_path, monkeypatch):
 
 
 def test_two_functions_of_one_code_base_cannot_share_a_name(baton, module_with, caplog):
-    users, invoices = module_with(), module_with()
+    users, invoices = module_with("max_attempts=7"), module_with()
     baton.worker([users])
 
     with pytest.raises(BatonError, match=f"and so does {users.__name__}:delete"):
         baton.worker([invoices])
 
-    invoices.delete.enqueue()
+    assert invoices.delete.enqueue().get().max_attempts == 7
     assert 'both define "delete"' in caplog.text
 
 
 def test_a_function_can_move_in_a_rolling_deployment(baton, module_with, caplog):
-    old, new = module_with(), module_with()
+    old, new = module_with(), module_with("max_attempts=7")
     before = baton.worker([old])
-    os.remove(old.__file__)
+    Path(old.__file__).write_text("@login_required\ndef delete(request): ...\n")
 
     baton.worker([new])
 
@@ -253,6 +278,22 @@ def test_a_function_can_move_in_a_rolling_deployment(baton, module_with, caplog)
     before.drain()
     until(lambda: states_of_workers(baton).count("active") == 1)
     assert new.delete.enqueue().result(60) == new.__name__
+    until(lambda: block(baton.client._api.get("/tasks/delete"))["maxAttempts"] == 7)
+
+
+def test_a_worker_that_resumes_keeps_the_definitions_of_a_newer_one(baton, blocker):
+    blocks, began, release = blocker
+    baton.worker([blocks, healthy])
+    blocks.enqueue()
+    began.wait(60)
+    healthy.enqueue()
+    until(lambda: states_of_workers(baton) == ["draining"])
+    baton.worker([task(healthy.function, max_attempts=7)])
+
+    release.set()
+
+    until(lambda: states_of_workers(baton) == ["active"] * 2)
+    assert block(baton.client._api.get("/tasks/healthy"))["maxAttempts"] == 7
 
 
 def test_equal_names_in_queues_of_their_own_keep_working(baton, module_with):

@@ -26,6 +26,7 @@ from .core.scheduler import Run
 from .core.step import Code
 
 current_attempt: ContextVar[Attempt] = ContextVar("batonq_step")
+_BLOCKED_S = 0.25
 _chunks_lock = threading.Lock()
 # The code of users may seed the shared generator.
 _random = random.SystemRandom()
@@ -64,7 +65,7 @@ class Attempt:
     _is_cancellable = False
     #: Middleware has passed the attempt on to the code.
     _has_run = False
-    _is_over = False
+    _is_over = _was_shielded = False
 
     def __init__(self, run: Run, activation: Activation, facts: AttemptFacts) -> None:
         self.step, self._was_in_doubt, self.has_permits = run
@@ -81,6 +82,7 @@ class Attempt:
         self._code = code
         self._facts = facts
         if code.timeout_ms:
+            self._due_at = self.started_at + code.timeout_ms / 1000
             self._timer = self._loop.call_later(code.timeout_ms / 1000, self._time_out)
         if activation.has_streams:
             self._open_chunks().announce()
@@ -192,6 +194,11 @@ class Attempt:
     def _time_out(self) -> None:
         # The code has ended in time, and only its chunks wait for the server.
         if self._chunks and self._chunks.is_closed:
+            return
+        # The loop was blocked, and the code may have ended meanwhile.
+        if not self._was_shielded and self._loop.time() > self._due_at + _BLOCKED_S:
+            self._was_shielded = True
+            self._timer = self._loop.call_later(_BLOCKED_S, self._time_out)
             return
         message = f"the attempt took longer than {self._code.timeout_ms} ms"
         self._timeout = Outcome(kind="retry", error=job_error("timed_out", message))

@@ -75,6 +75,8 @@ class Link:
             self._pause(unbegun)
         elif self._attempts.is_paused and self._may_go_on():
             self._attempts.is_paused = False
+            # A newer worker may have replaced them since.
+            self._hello.keeps_definitions = True
             self._session.end(_RENEWED)
         self._attempts.shield_neighbours()
         self._attempts.end_grace_periods()
@@ -195,6 +197,7 @@ class Link:
                 self.on_shut_down()
             case "welcome":
                 self._welcomed_at = now()
+                self._hello.sources.is_tentative = self._hello.keeps_definitions = False
                 # It never changes again: a shorter lease would end before what was granted.
                 if not self._hello.lease_ms:
                     self._hello.lease_ms = message.welcome.default_lease_ms or _LEASE_MS_DEFAULT
@@ -281,7 +284,7 @@ class Link:
             self._pause([held])
 
     def on_tasks(self, data: bytes) -> None:
-        """The worker has found more tasks."""
+        """The worker has found more tasks, or has accepted their namesakes."""
         new = wire.Hello.FromString(data)
         new.worker_id, new.pid = self._hello.worker_id, self._hello.pid
         new.connection, new.lease_ms = self._hello.connection, self._hello.lease_ms

@@ -53,8 +53,11 @@ def require_unambiguous(subject: str, shape: Shape) -> None:
                 "send the value as a field of a dataclass or model"
             )
         for one in options:
-            inner = one.get("items_schema") or one.get("values_schema") or []
+            fields = [it["schema"] for it in one["fields"].values()] if "fields" in one else []
+            inner = one.get("items_schema") or one.get("values_schema") or fields
             inner = inner if isinstance(inner, list) else [inner]
+            if len(choices(one.get("keys_schema", {"type": "any"}), named)) > 1:
+                refuse(f"{subject} cannot tell the types of its keys apart; give them one type")
             parts += [new for new in inner if all(new is not old for old in parts)]
 
 

@@ -1,7 +1,6 @@
 """Tasks of this worker that another one defines elsewhere. A job of such a name runs either."""
 
 import inspect
-import logging
 import os
 from collections.abc import Iterable
 from contextlib import suppress
@@ -9,9 +8,8 @@ from contextlib import suppress
 from ..discovery import file_that_defines
 from ..errors import BatonError
 from ..gen import wire
+from ..untidy import warn_once
 from .settings import Settings
-
-_logger = logging.getLogger("batonq.worker")
 
 
 def judge_namesakes(settings: Settings, namesakes: Iterable[wire.Namesake]) -> BatonError | None:
@@ -33,5 +31,6 @@ def judge_namesakes(settings: Settings, namesakes: Iterable[wire.Namesake]) -> B
         if file and queue in other.queues:
             message = f'{problem}. Give one another name, with name="..."'
             refusal = BatonError("invalid_argument", message)
-        _logger.warning('%s. Unless it has moved, give one another name, with name="..."', problem)
+        else:
+            warn_once(f'{problem}. Unless it has moved, give one another name, with name="..."')
     return refusal

@@ -84,8 +84,10 @@ class Runner(ConnectedHost):
         settings.hello.worker_id, settings.hello.pid = str(uuid4()), os.getpid()
         self._link = await self.pipe.spawn("batonq.link.program", fd := self._loop_state.fd)
         os.close(fd)
-        hello = settings.hello.SerializeToString()
-        self.pipe.send("configure", os.getpid(), fd, endpoint._asdict(), hello)
+        hello = wire.Hello()
+        hello.CopyFrom(settings.hello)
+        hello.sources.is_tentative = not settings.has_connected
+        self.pipe.send("configure", os.getpid(), fd, endpoint._asdict(), hello.SerializeToString())
         self._chores["waits"] = self.loop.create_task(self._watch_waits())
 
     async def wait(self) -> int:
@@ -127,6 +129,8 @@ class Runner(ConnectedHost):
         if refusal and not self.settings.has_connected:
             self._refusal = refusal
             return self.pipe.send("shut_down")
+        if welcome.namesakes.namesakes and not self.settings.has_connected:
+            self.pipe.send("tasks", self.settings.hello.SerializeToString())
         task_count = len(self.settings.hello.tasks)
         is_resumed = self.is_connected and task_count == self._introduced_count
         self.is_connected = self.settings.has_connected = True

@@ -45,6 +45,8 @@ export interface WorkerHello {
   readonly codeVersions?: Readonly<Record<string, string>> | undefined;
   /** Where the code of each task is defined. */
   readonly sources?: Readonly<Record<string, string>> | undefined;
+  /** It may give up when it learns of namesakes, so it does not define those. */
+  readonly isTentative?: boolean | undefined;
   readonly host: string;
   readonly pid: number;
   readonly sdk: string;

@@ -1,19 +1,25 @@
 /** Tasks whose connected workers define them in different places. A job of such a task runs either code. */
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import type { Namesake, SharedName } from "../domain/workers/namesakes.ts";
+import type { WorkerHello } from "../domain/worker-hello.ts";
+import { NAMESAKES_MAX, type Namesake, type SharedName } from "../domain/workers/namesakes.ts";
 import { isOpen } from "./hold.ts";
 
-/** Of a worker that is attached, so that of two that start together at least one finds the other. */
-export function namesakesOf(db: Db, workerId: number, limit: number): Promise<readonly Namesake[]> {
+/** Those of a worker's tasks that other workers define elsewhere. */
+export function namesakesOf(
+  db: Db,
+  namespaceId: number,
+  { instance, sources }: Pick<WorkerHello, "instance" | "sources">,
+): Promise<readonly Namesake[]> {
+  const own = sql`${JSON.stringify(sources)}::jsonb`;
   return db.query(sql`
     select distinct on (other.key, other.value) other.key as task, other.value as source, worker.name as worker, worker.queues
-      from baton.worker as own
-      join baton.worker on worker.namespace_id = own.namespace_id and worker.sources <> own.sources and ${isOpen}
+      from baton.worker
      cross join jsonb_each_text(worker.sources) as other
-     where own.id = ${workerId} and own.sources ->> other.key <> other.value
+     where worker.namespace_id = ${namespaceId} and worker.instance <> ${instance} and ${isOpen}
+       and worker.sources <> ${own} and ${own} ->> other.key <> other.value
      order by other.key, other.value, worker.id
-     limit ${limit}`);
+     limit ${NAMESAKES_MAX}`);
 }
 
 /** Of all namespaces. */

@@ -109,7 +109,11 @@ export interface Hello {
   codeVersions: { [key: string]: string };
   /** The worker follows the `rules` of a function's history. */
   knowsRules?: boolean | undefined;
-  sources?: TaskSources | undefined;
+  sources?:
+    | TaskSources
+    | undefined;
+  /** Tasks that the server knows keep their definitions, as when a worker only resumes. */
+  keepsDefinitions?: boolean | undefined;
 }
 
 export interface Hello_LabelsEntry {
@@ -125,6 +129,8 @@ export interface Hello_CodeVersionsEntry {
 export interface TaskSources {
   /** Where the code of each task is defined, such as `shop.tasks:charge`. At most 256 characters. */
   byTask: { [key: string]: string };
+  /** The worker may give up for its namesakes, so their tasks keep their definitions until it connects again without this. */
+  isTentative: boolean;
 }
 
 export interface TaskSources_ByTaskEntry {
@@ -973,6 +979,7 @@ function createBaseHello(): Hello {
     codeVersions: {},
     knowsRules: undefined,
     sources: undefined,
+    keepsDefinitions: undefined,
   };
 }
 
@@ -1028,6 +1035,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.sources !== undefined) {
       TaskSources.encode(message.sources, writer.uint32(138).fork()).join();
+    }
+    if (message.keepsDefinitions !== undefined) {
+      writer.uint32(144).bool(message.keepsDefinitions);
     }
     return writer;
   },
@@ -1187,6 +1197,14 @@ export const Hello: MessageFns<Hello> = {
             message.sources = TaskSources.decode(reader, reader.uint32());
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.keepsDefinitions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1241,6 +1259,7 @@ export const Hello: MessageFns<Hello> = {
     message.sources = (object.sources !== undefined && object.sources !== null)
       ? TaskSources.fromPartial(object.sources)
       : undefined;
+    message.keepsDefinitions = object.keepsDefinitions ?? undefined;
     return message;
   },
 };
@@ -1380,7 +1399,7 @@ export const Hello_CodeVersionsEntry: MessageFns<Hello_CodeVersionsEntry> = {
 };
 
 function createBaseTaskSources(): TaskSources {
-  return { byTask: {} };
+  return { byTask: {}, isTentative: false };
 }
 
 export const TaskSources: MessageFns<TaskSources> = {
@@ -1388,6 +1407,9 @@ export const TaskSources: MessageFns<TaskSources> = {
     globalThis.Object.entries(message.byTask ?? {}).forEach(([key, value]: [string, string]) => {
       TaskSources_ByTaskEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
     });
+    if (message.isTentative !== false) {
+      writer.uint32(16).bool(message.isTentative);
+    }
     return writer;
   },
 
@@ -1413,6 +1435,14 @@ export const TaskSources: MessageFns<TaskSources> = {
             if (entry1.value !== undefined) {
               message.byTask[entry1.key] = entry1.value;
             }
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isTentative = reader.bool();
             continue;
           }
         }
@@ -1441,6 +1471,7 @@ export const TaskSources: MessageFns<TaskSources> = {
       },
       {},
     );
+    message.isTentative = object.isTentative ?? false;
     return message;
   },
 };

@@ -13,7 +13,7 @@ import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heart
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
 import { surplusWorkers } from "../../domain/workers/surplus-workers.ts";
-import { NAMESAKES_MAX, type Namesake } from "../../domain/workers/namesakes.ts";
+import type { Namesake } from "../../domain/workers/namesakes.ts";
 import { withCodeVersions } from "../../domain/workers/code-versions.ts";
 import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
 import {
@@ -155,7 +155,9 @@ export class WorkerDoor {
         `This server has reached its limit of ${WORKERS_PER_SERVER_MAX} workers. Connect to another one.`,
       );
     }
-    await this.#registerTasks(namespaceId, hello);
+    const findNamesakes = () => withRetry(db, () => namesakesOf(db, namespaceId, hello));
+    const disputed = hello.isTentative === true ? await findNamesakes() : [];
+    await this.#registerTasks(namespaceId, hello, new Set(disputed.map(({ task }) => task)));
     const queues = hello.queues.length > 0 ? [...new Set(hello.queues)] : [DEFAULT_QUEUE];
     const tasks = [...new Set(hello.tasks.map((task) => task.name))];
     // Made now, so that the hot path finds them; lanes of many queues and tasks are made when they are first used.
@@ -226,8 +228,8 @@ export class WorkerDoor {
         hello.connection === 0
           ? hello.held.map((ref) => ({ ...ref, isTimedFromLease: true }))
           : hello.held;
-      const namesakes =
-        hello.sources && (await withRetry(db, () => namesakesOf(db, key.id, NAMESAKES_MAX)));
+      // After its own row, so that of two workers that start together at least one finds the other.
+      const namesakes = disputed.length > 0 ? disputed : hello.sources && (await findNamesakes());
       await workers.join(session, tasks, queues, held, (stale) =>
         onWelcome({
           leaseMs: remainingLeaseMs(leaseMs, this.#options.lease),
@@ -396,7 +398,11 @@ export class WorkerDoor {
     });
   }
 
-  async #registerTasks(namespaceId: number, hello: WorkerHello): Promise<void> {
+  async #registerTasks(
+    namespaceId: number,
+    hello: WorkerHello,
+    disputed: ReadonlySet<string>,
+  ): Promise<void> {
     const { db, lanes, announce } = this.#options;
     const isKeeping = hello.isPolling === true || hello.keepsDefinitions === true;
     if (isKeeping) {
@@ -413,7 +419,7 @@ export class WorkerDoor {
       }
     }
     const names = hello.tasks.map((task) => task.name);
-    const defined = isKeeping ? news : hello.tasks;
+    const defined = (isKeeping ? news : hello.tasks).filter(({ name }) => !disputed.has(name));
     const byName = new Map(defined.map((task) => [task.name, task]));
     announce(await withRetry(db, () => lanes.limits.define(namespaceId, [...byName.values()])));
     await withRetry(db, () => taskPut(db, namespaceId, [...byName.values()]));
