@@ -120,7 +120,7 @@ class Marking:
         if self._is_public:
             unset = []
             self._all_set.add(id(value))
-        declared = [one["cls"] for one in options if isinstance(value, one.get("cls", ()))]
+        declared = [one["cls"] for one in options if one.get("cls") in kind.__mro__]
         # A public result shows only what is declared: a subclass may have the hash of a password.
         if (options and not declared) or (self._is_public and declared and kind not in declared):
             self._note_untyped(value, plain, place)

@@ -10,7 +10,7 @@ from typing_extensions import TypeAliasType
 from ..errors import BatonError, refuse
 from ..untidy import tolerate
 from .marking import choices
-from .records import MARK, is_record, name_of, reads_unknown_members
+from .records import MARK, is_record, key_of, name_of, reads_unknown_members
 from .shape import Shape, shape_of
 
 _OWN_JSON = ("str", "int", "float", "bool", "list", "dict", "literal", "any")
@@ -25,7 +25,7 @@ def with_classes(payload: Any) -> Any:
         except BatonError as error:
             tolerate(error.message)
             return payload
-        if isinstance(marked, dict) and _may_be_mistaken(payload):
+        if isinstance(marked, dict) and _may_be_mistaken(payload, marked):
             marked[MARK] = {**marked.get(MARK, {}), "like": name_of(type(payload))}
         return marked
     if type(payload) is dict:
@@ -53,7 +53,11 @@ def require_unambiguous(subject: str, shape: Shape) -> None:
                 "send the value as a field of a dataclass or model"
             )
         for one in options:
-            fields = [it["schema"] for it in one["fields"].values()] if "fields" in one else []
+            fields = (
+                [it["schema"] for it in one["fields"].values()]
+                if one["type"] == "typed-dict"
+                else []
+            )
             inner = one.get("items_schema") or one.get("values_schema") or fields
             inner = inner if isinstance(inner, list) else [inner]
             if len(choices(one.get("keys_schema", {"type": "any"}), named)) > 1:
@@ -61,18 +65,29 @@ def require_unambiguous(subject: str, shape: Shape) -> None:
             parts += [new for new in inner if all(new is not old for old in parts)]
 
 
-def _may_be_mistaken(record: Any) -> bool:
+def _may_be_mistaken(record: Any, marked: dict[str, Any]) -> bool:
     """An older worker cannot read a mark in such a model, so it gets one only beside a twin."""
     if not reads_unknown_members(record):
         return True
     kind = type(record)
     if any(getattr(base, "model_fields", None) for base in kind.__bases__):
         return True
-    members = getattr(sys.modules.get(kind.__module__), "__dict__", {}).values()
-    others = (one for one in list(members) if issubclass(type(one), type) and one is not kind)
-    return "<locals>" in kind.__qualname__ or any(
-        _is_twin(kind.model_fields, getattr(one, "model_fields", {})) for one in others
-    )
+    from pydantic import BaseModel
+
+    sent = {name: one for name, one in kind.model_fields.items() if key_of(record, name) in marked}
+    models = BaseModel.__subclasses__()
+    for one in models:
+        models += one.__subclasses__()
+        # Libraries have thousands of models, and are no receiver's choice.
+        file = getattr(sys.modules.get(one.__module__), "__file__", None) or ""
+        is_near = "-packages" not in file or _package_of(one) == _package_of(kind)
+        if is_near and one is not kind and _is_twin(sent, one.model_fields):
+            return True
+    return False
+
+
+def _package_of(kind: type) -> str:
+    return kind.__module__.partition(".")[0]
 
 
 def _is_twin(own: dict[str, Any], other: dict[str, Any]) -> bool:

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Protocol
 
+from ..json_text import to_json
 from ..untidy import tolerate
 from .records import MARK, fields_of, is_model, is_record, key_of, name_of
 
@@ -20,6 +21,7 @@ SCALAR_NAMES = {
 class Reader(Protocol):
     def nodes(self) -> list[dict[str, Any]]: ...
     def convert(self, value: object) -> Any: ...
+    def load(self, name: str, text: bytes) -> Any: ...
 
 
 class Restoring:
@@ -41,10 +43,14 @@ class Restoring:
         mark = _mark_of(marked)
         if "lost" in mark:
             raise ValueError(mark["lost"])
+        if self._follows_hints and (like := self._class_of(mark.get("like", ""))):
+            # Exactly as its sender has checked it.
+            rest = {name: one for name, one in mark.items() if name != "like"}
+            own = {key: one for key, one in {**marked, MARK: rest}.items() if key != MARK or rest}
+            self.has_types = True
+            return self._reader_of(like).load("payload", to_json("payload", own))
         root = [_unmarked(marked, self.restore)]
         types = [(path, self._known(*names)) for path, *names in mark.get("types", ())]
-        if self._follows_hints and (like := self._class_of(mark.get("like", ""))):
-            types.append(((), like))
         for path, kind in types:
             holder, key = root, 0
             for step in path:

@@ -150,9 +150,11 @@ class Shape:
                 value = self._validate(name, tagged_json(name, value))
             unset_fields(value, marked)
             return value
-        except (LookupError, TypeError, ValueError, AttributeError) as error:
+        except (BatonError, LookupError, TypeError, ValueError, AttributeError) as error:
             if hints and b'"like"' in text:
                 return self._restore(name, text, hints=False)
+            if isinstance(error, BatonError):
+                raise
             if hasattr(error, "errors"):
                 raise _invalid(name, error) from None
             raise BatonError(f"invalid_{name}", f"{name}: {error}") from None
