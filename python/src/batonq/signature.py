@@ -58,6 +58,8 @@ class Signature:
 
     def json_of(self, input: Any) -> Any:
         """The JSON value of a whole input that may have models in it."""
+        if type(input) is dict and all(type(one) in (str, int) for one in input.values()):
+            return input
         try:
             json.dumps(input)
         except (TypeError, ValueError, RecursionError):

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from ..secret_text import without_tags
 from .records import fields_of, is_model, is_record
 
+_SCALARS = (str, int, float, bool, type(None))
 _SEQUENCES = (list, tuple, deque)
 
 
@@ -31,6 +32,8 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
     """The first one. It names places and classes, but no value."""
     if sent is read or (leeway and id(sent) in leeway.untyped):
         return None
+    if _is_same_json(sent, read):
+        return None
     if isinstance(read, Iterator) and isinstance(sent, _SEQUENCES):
         read = list(read)
     if type(sent) is not type(read):
@@ -48,6 +51,16 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
         is_same = (leeway and not leeway.keeps_values) or _are_equal(sent, read)
         return None if is_same else f"{path} would arrive with another value"
     return next(filter(None, _of_members(sent, read, path, leeway)), None)
+
+
+def _is_same_json(sent: Any, read: Any) -> bool:
+    """The usual case, for speed: a scalar, or named arguments that are scalars."""
+    if type(sent) is dict and type(read) is dict and list(sent) == list(read):
+        return all(
+            type(key) is str and type(one) in _SCALARS and _is_same_json(one, read[key])
+            for key, one in sent.items()
+        )
+    return type(sent) is type(read) and type(sent) in _SCALARS and sent == read
 
 
 def _are_collections(sent: object, read: object) -> bool:

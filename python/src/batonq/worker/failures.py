@@ -3,7 +3,7 @@
 import logging
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from functools import cache
 from typing import Any
 
@@ -16,6 +16,7 @@ from .attempt import Attempt
 from .outcome import Ended
 
 FAILURES = ("retry", "failed", "timed_out")
+_UNOBSERVED = nullcontext()
 _WINDOW_S = 10
 _RETRIES_LOGGED_MAX = 10
 _logger = logging.getLogger("batonq.worker")
@@ -44,9 +45,14 @@ def _hide_own_variables(sentry: Any) -> None:
     sentry.get_global_scope().add_event_processor(hide)
 
 
-@contextmanager
-def observed(job: wire.LeasedJob, *, has_span: bool = True) -> Iterator[None]:
+def observed(job: wire.LeasedJob, *, has_span: bool = True) -> AbstractContextManager[None]:
     """Gives an attempt its span, and a scope of Sentry that no other job shares."""
+    has_tools = "sentry_sdk" in sys.modules or "opentelemetry.trace" in sys.modules
+    return _observed(job, has_span) if has_tools else _UNOBSERVED
+
+
+@contextmanager
+def _observed(job: wire.LeasedJob, has_span: bool) -> Iterator[None]:
     with ExitStack() as stack:
         if tracing.is_tracing():
             stack.enter_context(tracing.continuing(job.trace_parent))

@@ -202,13 +202,15 @@ class Runner(ConnectedHost):
             outcome = await self._finish(attempt)
             if outcome.kind in FAILURES:
                 self._failures.add(attempt, outcome)
+        # Without these cycles, it is freed at once.
+        attempt.raised, attempt.interrupters = None, []
         self._waits.forget(attempt.serial)
         if self._monitoring:
             self._monitoring.count(attempt.job.task, outcome.kind, now() - began_at)
 
     def _begin(self, attempt: Attempt, begin_by: float) -> bool:
         """The link returns a job that has not begun in time. The second look excludes a race."""
-        has_timed_out = attempt.stop_order[0] in TIMEOUTS[:2]
+        has_timed_out = attempt.stop_reason and attempt.stop_order[0] in TIMEOUTS[:2]
         if self._refusal or has_timed_out or now() > begin_by:
             return False
         self._loop_state.begun = attempt.serial

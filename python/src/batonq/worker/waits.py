@@ -39,6 +39,8 @@ class Waits:
                 self.forget(serial)
 
     def forget(self, serial: int) -> None:
+        if not self._counts:
+            return
         with self._lock:
             self._counts.pop(serial, None)
             self._stuck_until.pop(serial, None)
