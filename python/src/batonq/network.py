@@ -3,6 +3,7 @@
 import os
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from random import SystemRandom
 from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
 from . import __version__
@@ -16,6 +17,8 @@ T = TypeVar("T")
 USER_AGENT = f"batonq/{__version__}"
 
 _PROXY_VARIABLES = ("grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy")
+# Independent of the program's seed, and of the parent's state after a fork.
+_random = SystemRandom()
 
 
 class Route(NamedTuple):
@@ -39,7 +42,7 @@ class Routes(Generic[T]):
         self._routes = sorted(routes, key=lambda route: route.proxy is not None)
         self._made = {route: make(route) for route in routes}
         first = [one for one in self._routes if bool(one.proxy) == bool(self._routes[0].proxy)]
-        self._current = first[int.from_bytes(os.urandom(2), "big") % len(first)]
+        self._current = _random.choice(first)
 
     @property
     def current(self) -> T:

@@ -249,6 +249,35 @@ def test_warns_of_a_change_that_the_annotation_asks_for(
         sent(annotation, value)
 
 
+class Tagged(TypedDict):
+    kind: Literal["tagged"]
+    id: int
+
+
+def waiting_for(annotation):
+    async def function(ctx):
+        return repr(await ctx.wait_for("answer", returns=annotation))
+
+    return MemoryRun(durable(function, name=f"waits-{uuid4()}").prepare())
+
+
+@pytest.mark.parametrize(
+    "annotation",
+    [Approved | dict, list[date] | list[str], Row | dict[str, date], dict[int, int] | Row],
+)
+def test_a_wait_refuses_a_union_that_its_payload_cannot_decide(annotation):
+    with pytest.raises(BatonError, match="the wait for answer cannot tell"):
+        waiting_for(annotation).result()
+
+
+def test_a_wait_takes_a_union_of_typed_dicts():
+    run = waiting_for(Row | Tagged)
+
+    run.signal("answer", {"kind": "tagged", "id": 1})
+
+    assert run.result() == "{'kind': 'tagged', 'id': 1}"
+
+
 @pytest.mark.parametrize(
     ("annotation", "value", "place"),
     [

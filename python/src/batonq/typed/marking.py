@@ -75,7 +75,7 @@ class Marking:
         is_untyped = bool(options) and all(one["type"] == "any" for one in options)
         is_ambiguous = len(options) > 1 and not is_untyped and value is not None
         if is_untyped and self._keeps_scalars and name_of(type(value)) in SCALAR_NAMES:
-            is_untyped, is_ambiguous = False, type(value) not in (*_NATIVE, *_COLLECTIONS)
+            is_untyped, is_ambiguous = False, type(value) not in (*_NATIVE, *_COLLECTIONS, dict)
         if is_untyped and type(value) not in (*_NATIVE, list, dict):
             self._note_untyped(value, plain, place)
             return plain
@@ -89,7 +89,7 @@ class Marking:
                 plain[at] = self._visit(one, plain[at], inner, types, (*path, at), f"{place}[]")
         if is_ambiguous:
             self._ambiguous.add(id(value))
-        is_marked = (is_ambiguous and type(value) not in (list, dict)) or is_binary(value)
+        is_marked = (is_ambiguous and type(value) is not list) or is_binary(value)
         if is_marked and self._level == "types":
             types.append([path, name_of(type(value))])
             # A model would write UTF-8.

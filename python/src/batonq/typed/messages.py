@@ -13,8 +13,10 @@ from .marking import choices
 from .records import MARK, is_record, key_of, name_of, reads_unknown_members
 from .shape import Shape, shape_of
 
-_OWN_JSON = ("str", "int", "float", "bool", "list", "dict", "literal", "any")
-_NAMED = ("model", "dataclass", "typed-dict")
+_MAPPINGS = {"dict", "typed-dict"}
+_OWN_JSON = {"str", "int", "float", "bool", "list", "literal", "any", *_MAPPINGS}
+_RECORDS = {"model", "dataclass"}
+_TEXT = {"type": "str"}
 
 
 def with_classes(payload: Any) -> Any:
@@ -43,26 +45,36 @@ def nested(typed_dict: Any) -> Any:
 def require_unambiguous(subject: str, shape: Shape) -> None:
     """Refuses an annotation such as `str | bytes`: outside of a record, JSON cannot tell."""
     nodes = shape.nodes()
-    named, parts = {node["ref"]: node for node in nodes if "ref" in node}, nodes[:1]
-    for part in parts:
-        options = choices(part, named)
-        kinds = [one["type"] for one in options]
-        if len(kinds) > 1 and (unclear := set(kinds) - {*_OWN_JSON, *_NAMED}):
+    named, places = {node["ref"]: node for node in nodes if "ref" in node}, [nodes[:1]]
+    for place in places:
+        found = [one for node in place for one in choices(node, named)]
+        options = [one for at, one in enumerate(found) if one not in found[:at]]
+        kinds = {one["type"] for one in options}
+        unclear = kinds - {*_OWN_JSON, *_RECORDS} or (
+            kinds & _MAPPINGS if kinds & _RECORDS else set()
+        )
+        if len(options) > 1 and unclear:
             refuse(
                 f"{subject} cannot tell {min(unclear)} from the other types of its union; "
                 "send the value as a field of a dataclass or model"
             )
-        for one in options:
-            fields = (
-                [it["schema"] for it in one["fields"].values()]
-                if one["type"] == "typed-dict"
-                else []
-            )
-            inner = one.get("items_schema") or one.get("values_schema") or fields
-            inner = inner if isinstance(inner, list) else [inner]
-            if len(choices(one.get("keys_schema", {"type": "any"}), named)) > 1:
-                refuse(f"{subject} cannot tell the types of its keys apart; give them one type")
-            parts += [new for new in inner if all(new is not old for old in parts)]
+        keys = [one.get("keys_schema", _TEXT) for one in options if one["type"] in _MAPPINGS]
+        if len({one["type"] for key in keys for one in choices(key, named)} - {"any"}) > 1:
+            refuse(f"{subject} cannot tell the types of its keys apart; give them one type")
+        places += [inner for inner in _inner_places(options) if inner not in places]
+
+
+def _inner_places(options: list[Any]) -> list[list[Any]]:
+    """For each item or member of the JSON, the types that any of the options gives it."""
+    values = [one["values_schema"] for one in options if "values_schema" in one]
+    places: dict[str | int, list[Any]] = {}
+    for one in options:
+        items = one.get("items_schema", [])
+        for at, item in enumerate(items if isinstance(items, list) else [items]):
+            places.setdefault(at, []).append(item)
+        for name, field in one["fields"].items() if one["type"] == "typed-dict" else ():
+            places.setdefault(name, [*values]).append(field["schema"])
+    return [values, *places.values()]
 
 
 def _may_be_mistaken(record: Any, marked: dict[str, Any]) -> bool:

@@ -10,7 +10,7 @@ from ..untidy import tolerate
 from .records import MARK, fields_of, is_model, is_record, key_of, name_of
 
 SCALAR_NAMES = {
-    *("bool", "int", "float", "str", "bytes", "complex", "tuple", "set", "frozenset"),
+    *("bool", "int", "float", "str", "bytes", "complex", "tuple", "set", "frozenset", "dict"),
     *("decimal:Decimal", "fractions:Fraction", "uuid:UUID", "collections:deque"),
     *(f"datetime:{name}" for name in ("date", "datetime", "time", "timedelta")),
     *(f"{module}:PosixPath" for module in ("pathlib", "pathlib._local")),

@@ -147,6 +147,7 @@ describe("WorkerService.Connect", () => {
       heartbeatIntervalMs: 1_000,
       idleHeartbeatIntervalMs: 8_000,
       defaultLeaseMs: undefined,
+      namesakes: undefined,
       features: "streams messages step-limits code-versions durable",
       valueBytesMax: 0,
       stale: [presented],
