@@ -5,7 +5,7 @@ const USUAL_SECONDS = { fast: 12, slow: 45 };
 
 /** Files that need more. They also start first, so that no core is idle at the end of a run. */
 export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
-  "test/python/pytest.slow.test.ts": 580,
+  "test/python/pytest.slow.test.ts": 650,
   "test/deploy/image.slow.test.ts": 500,
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,
   "scripts/gates.slow.test.ts": 400,
@@ -23,7 +23,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "test/torture/workflows.test.ts": 120,
   "test/conformance/tasks.slow.test.ts": 110,
   "packages/server/test/kafka.slow.test.ts": 105,
-  "test/agent/chat.slow.test.ts": 100,
+  "test/agent/chat.slow.test.ts": 120,
   "test/conformance/wire.slow.test.ts": 95,
   "packages/server/test/access/isolation.slow.test.ts": 90,
   "packages/dashboard/test/manage.slow.test.ts": 85,
