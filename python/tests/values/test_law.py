@@ -7,8 +7,9 @@ from collections import Counter
 
 import pytest
 from clients.conftest import database, postgres  # noqa: F401
-from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import HealthCheck, Phase, given, seed, settings
 from hypothesis import strategies as st
+from pydantic import TypeAdapter
 
 from batonq import BatonError, Worker, durable, task
 from batonq.outbox import OUTBOX_SQL, Outbox, Relay
@@ -28,13 +29,22 @@ def strict(monkeypatch):
 
 
 def examples(count):
-    return settings(
-        derandomize=True,
+    chosen = settings(
+        database=None,
         deadline=None,
         phases=[Phase.generate],
         max_examples=count,
         suppress_health_check=list(HealthCheck),
     )
+    return lambda law: seed(int(os.environ.get("BATON_TEST_SEED", 1)))(chosen(law))
+
+
+def drawn(kind, data):
+    """Of equal values, the one that Pydantic gives: for `Literal[1] | bool`, `True` is 1."""
+    value = data.draw(kind.values)
+    validated = TypeAdapter(kind.annotation).validate_python(value)
+    assert validated == value
+    return validated
 
 
 def programs_of(kind, seen):
@@ -86,7 +96,7 @@ def test_in_memory():
         seen = []
         named, whole, function = programs_of(kind, seen)
         for _ in range(VALUES_OF_A_KIND):
-            value = data.draw(kind.values)
+            value = drawn(kind, data)
             if is_refused(kind, named, value):
                 counts["refused"] += 1
                 continue
@@ -114,7 +124,7 @@ def test_through_a_server_and_the_outbox(baton, database):  # noqa: F811
     @examples(min(max(CASES // 100, 25), 160))
     @given(KINDS, st.data())
     def collect(kind, data):
-        cases.append((kind, [data.draw(kind.values) for _ in range(2)], []))
+        cases.append((kind, [drawn(kind, data) for _ in range(2)], []))
 
     collect()
     programs = [programs_of(kind, seen) for kind, _, seen in cases]
