@@ -30,6 +30,7 @@ def source_of(function: Callable[..., Any]) -> str:
 def file_that_defines(module: str, function: str, name: str | None = None) -> str | None:
     """The file of a module whose `function` is decorated: with a `name`, as that task or workflow.
 
+    Without a name, `made = task(function)` counts too.
     It imports nothing, so the names may come from anywhere.
     """
     import ast
@@ -40,7 +41,11 @@ def file_that_defines(module: str, function: str, name: str | None = None) -> st
     except (OSError, SyntaxError, ValueError):
         return None
     for one in nodes:
-        if not isinstance(one, ast.FunctionDef | ast.AsyncFunctionDef):
+        if isinstance(one, ast.Assign) and isinstance(call := one.value, ast.Call):
+            is_task = ast.unparse(getattr(call.func, "func", call.func)).endswith("task")
+            if name is None and is_task and [*map(ast.unparse, call.args)] == [function]:
+                return file
+        elif not isinstance(one, ast.FunctionDef | ast.AsyncFunctionDef):
             # Such as `if` and `try`.
             nodes += () if isinstance(one, ast.ClassDef | ast.expr) else ast.iter_child_nodes(one)
         elif one.name == function and one.decorator_list:

@@ -5,7 +5,6 @@ from typing import Any
 from django.apps import apps
 from django.core import checks
 from django.utils import timezone
-from django.utils.module_loading import import_string
 
 from ..client import default_client
 from ..client.http.transport import SUBSTITUTES
@@ -15,9 +14,8 @@ from ..signature import signature_of
 from ..tasks import Task
 from . import outbox
 from .handlers import handler_of
-from .results import new_result, read_result
+from .results import django_task, new_result, read_result
 from .tasks_api import BaseTaskBackend, normalize_json, task_backends, task_enqueued
-from .tasks_api import Task as DjangoTask
 
 # Django has no registry of tasks, and makes a backend for each thread.
 TASKS: dict[str, Task[..., Any]] = {}
@@ -93,8 +91,7 @@ def backends() -> list[BatonBackend]:
 
 def task_at(path: str) -> Task[..., Any]:
     """Imports a task of Django. Raises `ImportError` if there is none."""
-    found = TASKS.get(path) or import_string(path)
-    if isinstance(found, DjangoTask) and found.module_path == path:
+    if path not in TASKS and (found := django_task(path)):
         backends()[0].adopt(found)
     if path not in TASKS:
         raise ImportError(f"{path} is not a task of django.tasks")

@@ -7,6 +7,7 @@ the id of the entry, and the job gets it as a tag.
 import builtins
 import json
 import re
+from importlib import import_module
 from typing import Any
 
 from django.utils.module_loading import import_string
@@ -116,12 +117,22 @@ def _of_job(alias: str, result_id: str, job: Job) -> Any:
     )
 
 
+def django_task(path: str) -> Any:
+    """None if there is none. After `made = task(function)`, its path is the function's."""
+    found = import_string(path)
+    members = [found, *vars(import_module(path.rpartition(".")[0])).values()]
+    # `isinstance` would evaluate lazy objects.
+    return next(
+        (it for it in members if issubclass(type(it), Task) and it.module_path == path), None
+    )
+
+
 def _task(name: str, alias: str, priority: int | None, queue: str | None) -> Any:
     try:
-        task = import_string(name)
+        task = django_task(name)
     except ImportError:
         task = None
-    if not isinstance(task, Task):
+    if task is None:
         raise TaskResultDoesNotExist(f"{name} is not a task of django.tasks")
     return task.using(backend=alias, priority=priority, queue_name=queue)
 

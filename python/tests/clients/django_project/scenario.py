@@ -15,7 +15,7 @@ from django.db import connection, transaction
 from django.test import Client, override_settings
 from django.utils import timezone
 from opentelemetry import trace
-from shop import elsewhere, tasks
+from shop import elsewhere, made, tasks
 from shop.compat import exceptions
 from shop.models import Order
 from shop.tasks import Declined, break_connection, count, refund, repeat, ship, tally
@@ -170,6 +170,7 @@ def tasks_are_found_by_their_path():
     results = [written, elsewhere.direct.enqueue(), elsewhere.apart.enqueue()]
 
     assert [finished(one).return_value for one in results] == ["written", "direct", True]
+    assert finished(made.made.enqueue()).return_value == "made"
 
 
 def a_time_limit_kills_the_process():
