@@ -3,6 +3,7 @@
 import dataclasses
 import enum
 import itertools
+import re
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from typing import Annotated, Any, Literal, NamedTuple, Union
@@ -71,7 +72,9 @@ def _dataclass(fields, bases=()):
 
 
 def union(one, other):
-    return _of(Union[one.annotation, other.annotation], one.values | other.values, one, other)  # noqa: UP007
+    kind = _of(Union[one.annotation, other.annotation], one.values | other.values, one, other)  # noqa: UP007
+    has_typed_keys = re.search(r"dict\[(?!str,)", repr(kind.annotation)) is not None
+    return kind._replace(may_be_refused=kind.may_be_refused or has_typed_keys)
 
 
 def patch(part, extra):
