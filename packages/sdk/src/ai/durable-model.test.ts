@@ -10,6 +10,7 @@ import { convertArrayToReadableStream, MockLanguageModelV4 } from "ai/test";
 import { aModel, anAgent, ASK, calling } from "../../test/agent-fixture.ts";
 import { deferred } from "../base/deferred.ts";
 import { testFunction } from "../functions/testing/test-function.ts";
+import type { StepContext } from "../functions/workflow-context.ts";
 import { durableModel } from "./durable-model.ts";
 import type { ModelPart } from "./model-interface.ts";
 
@@ -66,6 +67,49 @@ describe("a durable model", () => {
       assert.deepEqual([run.state, count], ["succeeded", 3]);
     });
   }
+
+  it("outlasts hours of 429, and warns each hour", async (t) => {
+    let isLimited = true;
+    const { model } = await aModel(t, function* (_request, response) {
+      if (isLimited) response.writeHead(429).end();
+      else yield "Hi";
+    });
+    const warnings = new Set<string>();
+    const agent = anAgent((ctx) => {
+      const step = ctx.step.bind(ctx);
+      t.mock.method(
+        ctx,
+        "step",
+        (name: string, code: (own: StepContext) => unknown, options: object) =>
+          step(
+            name,
+            (own) => {
+              const warn = t.mock.method(
+                own.log,
+                "warn",
+                (text: string) => void warnings.add(text),
+              );
+              return Promise.resolve(code(own)).finally(() => warn.mock.restore());
+            },
+            options,
+          ),
+      );
+      return ASK.generateText(durableModel(ctx, model, { maxAttempts: 1 }));
+    });
+    const run = await testFunction(agent, null);
+
+    await run.skipTime("150m");
+    assert.equal(run.state, "running");
+    assert.deepEqual(
+      [...warnings],
+      [60, 120].map(
+        (count) => `The model still answers 429 after ${count} attempts; check its quota.`,
+      ),
+    );
+    isLimited = false;
+    await run.skipTime("2m");
+    assert.equal(run.state, "succeeded");
+  });
 
   for (const [code, status] of Object.entries({ bad: 400, key: 401, insufficient_quota: 429 })) {
     it(`fails at once on ${status} with the code ${code}`, async (t) => {

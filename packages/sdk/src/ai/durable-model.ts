@@ -19,7 +19,7 @@ import { writeChunk, type AgentChunk, type AgentStream } from "./agent-chunk.ts"
 import { downloadFiles, downloadLinks, restoreBytes } from "./download-files.ts";
 import { guardProviderApprovals } from "./durable-approval.ts";
 import { describeModelCall } from "./gen-ai.ts";
-import { modelError } from "./model-error.ts";
+import { modelError, statusOf } from "./model-error.ts";
 import type { Model, ModelPart, ModelRequest, ModelResponse } from "./model-interface.ts";
 import { collectResponse, partsOf } from "./response-parts.ts";
 import { freeName, pastOf } from "./past-rounds.ts";
@@ -42,6 +42,9 @@ export interface DurableModelOptions extends Omit<FunctionStepOptions<unknown>, 
   /** In place of the library's `experimental_download`. It runs inside the step. @default createDownload() */
   readonly download?: Experimental_DownloadFunction | undefined;
 }
+
+/** About an hour, at the longest backoff. */
+const WAITS_PER_WARNING = 60;
 
 /** For a look-ahead, whose made-up result the library cannot read, and for a loop that has ended before. */
 const EMPTY: ModelResponse = {
@@ -114,6 +117,10 @@ export function durableModel(
         return recordOf(response);
       } catch (error) {
         if (request.abortSignal?.aborted) throw new Fatal(messageOf(error), { code: "aborted" });
+        if (statusOf(error) === 429 && step.attempt % WAITS_PER_WARNING === 0)
+          step.log.warn(
+            `The model still answers 429 after ${step.attempt} attempts; check its quota.`,
+          );
         throw modelError(error, step.attempt);
       } finally {
         cancelTimer?.();

@@ -22,8 +22,6 @@ const STATUSES = new Map<unknown, number>([
 export const BROKEN_OFF = "The model's stream ended without a finish reason.";
 /** OpenAI's words for one request that exceeds the quota of a whole minute, which no wait cures. */
 const TOO_LARGE = /^Request too large/i;
-/** About an hour of waits. After that, a 429 uses an attempt. */
-const FREE_WAITS_MAX = 75;
 
 /** @param thrown an error, or the provider's JSON in an error part @returns what the step throws */
 export function modelError(thrown: unknown, attempt: number): Error {
@@ -42,9 +40,8 @@ export function modelError(thrown: unknown, attempt: number): Error {
     Math.min(BACKOFF_MS_MAX, baseMs * 2 ** (attempt - 1));
   // Each wait is recorded, so endless short ones would fill the history.
   const waitMs = Math.min(RETRY_AFTER_MS_MAX, Math.max(askedMs ?? backoffMs(1_000), backoffMs(1)));
-  if (status === 429 && attempt <= FREE_WAITS_MAX) return new RateLimited(waitMs, message);
-  if (status !== 429 && askedMs === undefined)
-    return thrown instanceof Error ? thrown : new Error(message);
+  if (status === 429) return new RateLimited(waitMs, message);
+  if (askedMs === undefined) return thrown instanceof Error ? thrown : new Error(message);
   // The name is the code of the step's failure.
   const { name = "Error" } = thrown instanceof Error ? thrown : {};
   return Object.assign(new RetryAfter(waitMs, message, { cause: thrown }), { name });
