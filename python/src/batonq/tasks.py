@@ -20,6 +20,7 @@ from .options import read_options
 from .schedule import ScheduleOptions, add_schedule
 from .signature import Signature
 from .typed.marking import Level
+from .untidy import is_strict
 
 if TYPE_CHECKING:
     from .client import AsyncClient, AsyncJobHandle, Client, JobHandle
@@ -135,8 +136,8 @@ class Task(Generic[P, R, Direct]):
         return Call(self, self._input(args, kwargs), self.options)
 
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
-        # The key of a limit may name a field that has its default.
-        level: Level = "omit none" if "limits" in self._settings else "omit"
+        # Defaults are sent: a limit, also one on the server, may take its key from one.
+        level: Level = "mark" if is_strict() else "omit none"
         return self.signature.input_of(args, kwargs, level)
 
     def using(

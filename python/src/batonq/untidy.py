@@ -6,9 +6,13 @@ from functools import lru_cache
 from .errors import refuse
 
 
+def is_strict() -> bool:
+    return os.environ.get("BATON_STRICT", "").lower() == "true"
+
+
 def tolerate(problem: str) -> None:
     """Raises `invalid_argument` under `BATON_STRICT`."""
-    if os.environ.get("BATON_STRICT", "").lower() == "true":
+    if is_strict():
         refuse(problem)
     warn_once(problem)
 

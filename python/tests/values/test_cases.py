@@ -359,6 +359,15 @@ def test_names_the_unset_fields_that_arrive_as_set(caplog):
     assert [one.message.split()[0] for one in caplog.records] == ["Closed.id"]
 
 
+@pytest.mark.parametrize("strict", ["false", "true"])
+def test_the_key_of_a_limit_on_the_server_finds_a_default(strict, monkeypatch):
+    monkeypatch.setenv("BATON_STRICT", strict)
+
+    call = task(echo_of(Closed), name=f"closed-{strict}").prepare(Closed(id=ID))
+
+    assert call.input["value"]["count"] == 3
+
+
 def test_the_key_of_a_limit_finds_a_default():
     input = sent(Closed, Closed(id=ID), "omit none")
 
