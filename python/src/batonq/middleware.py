@@ -29,3 +29,9 @@ def read_code(option: str, given: object) -> Callable[..., Any] | None:
     if given is not None and not callable(given):
         refuse(f"{option} must be a function or its dotted path, got {shown(given)}")
     return given
+
+
+def read_around(given: object) -> list[Callable[..., Any]]:
+    """One middleware or several, with the outermost first."""
+    listed = given if isinstance(given, list | tuple) else [given or None]
+    return [code for one in listed if (code := read_code("around", one))]

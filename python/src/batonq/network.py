@@ -18,7 +18,7 @@ USER_AGENT = f"batonq/{__version__}"
 
 _PROXY_VARIABLES = ("grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy")
 # Independent of the program's seed, and of the parent's state after a fork.
-_random = SystemRandom()
+RANDOM = SystemRandom()
 
 
 class Route(NamedTuple):
@@ -42,7 +42,7 @@ class Routes(Generic[T]):
         self._routes = sorted(routes, key=lambda route: route.proxy is not None)
         self._made = {route: make(route) for route in routes}
         first = [one for one in self._routes if bool(one.proxy) == bool(self._routes[0].proxy)]
-        self._current = _random.choice(first)
+        self._current = RANDOM.choice(first)
 
     @property
     def current(self) -> T:

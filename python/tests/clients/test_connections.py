@@ -65,7 +65,7 @@ def test_only_a_request_that_was_sent_may_have_happened(proxy, closed_url):
 
 
 def test_a_call_moves_to_a_server_that_answers(baton, connect, proxy, closed_url, monkeypatch):
-    monkeypatch.setattr("batonq.network._random.choice", lambda routes: routes[0])
+    monkeypatch.setattr("batonq.network.RANDOM.choice", lambda routes: routes[0])
     echo.enqueue()
     proxy.fault = lambda piece: "cut"
 

@@ -57,11 +57,8 @@ class BatonBackend(BaseTaskBackend):
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Raises `BatonError` outside of a transaction, if Baton does not take the job."""
         self.validate_task(task)
-        context = [None] if task.takes_context else []
-        # Raises the `TypeError` here that every attempt would raise.
-        signature_of(task.func, follow_wrapped=False).bind(*context, *args, **kwargs)
+        call = input_of(task, args, kwargs)
         client, own = default_client(), TASKS[task.module_path]
-        call = normalize_json({"args": args, "kwargs": kwargs})
         options: JobOptions = {"queue": task.queue_name, "priority": int(task.priority)}
         if at := task.run_after:
             options["run_at"] = at if timezone.is_aware(at) else timezone.make_aware(at)
@@ -83,6 +80,13 @@ class BatonBackend(BaseTaskBackend):
         if apps.is_installed("batonq.django"):
             return []
         return [checks.Error('Add "batonq.django" to INSTALLED_APPS.', id="baton.E001")]
+
+
+def input_of(task: Any, args: Any, kwargs: Any) -> Any:
+    """Raises the `TypeError` that every attempt would raise."""
+    context = [None] if task.takes_context else []
+    signature_of(task.func, follow_wrapped=False).bind(*context, *args, **kwargs)
+    return normalize_json({"args": args, "kwargs": kwargs})
 
 
 def backends() -> list[BatonBackend]:

@@ -1,10 +1,12 @@
 """Each job has its own database connections, as each request has."""
 
+from contextlib import ContextDecorator
+
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
 from django.db import close_old_connections, connections, reset_queries
 
 
-class like_a_request:
+class like_a_request(ContextDecorator):
     """Closes broken and expired connections around a `def`.
 
     The ORM calls of an `async def` get a thread, whose connections end with the job.

@@ -8,7 +8,6 @@ from typing_extensions import Unpack
 
 from ..errors import refuse, shown
 from ..schedule import ScheduleOptions
-from ..signature import signature_of
 from .settings import has_backend
 
 T = TypeVar("T")
@@ -32,12 +31,9 @@ def periodic(
         elif not hasattr(target, "module_path"):
             refuse(f"periodic needs a task or workflow, got {shown(target)}; write it above @task")
         elif has_backend():
-            from .backend import backends
-            from .tasks_api import normalize_json
+            from .backend import backends, input_of
 
-            context = [None] if target.takes_context else []
-            signature_of(target.func, follow_wrapped=False).bind(*context, *args, **(kwargs or {}))
-            call = normalize_json({"args": args, "kwargs": kwargs or {}})
+            call = input_of(target, args, kwargs or {})
             own = {"input": call, "queue": target.queue_name, "priority": int(target.priority)}
             backends()[0].adopt(target).schedule(name=name, **{**own, **given})
         return target

@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 import itertools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import (
     AbstractAsyncContextManager,
     AbstractContextManager,
@@ -26,8 +26,8 @@ class Host:
         self.pipe = Pipe(self)
         self.threads = threads
         self.namespace = ""
-        self.around: Any = None
-        """One `Around`, or several with the outermost first."""
+        self.around: list[Around] = []
+        """The outermost first."""
         self.fatal: list[Any] = []
         self.numbers = itertools.count(1)
         """For tickets and writers."""
@@ -61,7 +61,8 @@ class Host:
         if not self.around:
             return function()
         with ExitStack() as stack:
-            for manager in self._managers():
+            for around in self.around:
+                manager = around()
                 if not isinstance(manager, AbstractContextManager):
                     raise TypeError("around a def, `around` must make a plain context manager")
                 stack.enter_context(manager)
@@ -73,7 +74,8 @@ class Host:
             value = function()
             return await value if inspect.isawaitable(value) else value
         async with AsyncExitStack() as stack:
-            for manager in self._managers():
+            for around in self.around:
+                manager = around()
                 if isinstance(manager, AbstractAsyncContextManager):
                     await stack.enter_async_context(manager)
                 else:
@@ -81,9 +83,6 @@ class Host:
             value = function()
             return await value if inspect.isawaitable(value) else value
         raise _swallowed()
-
-    def _managers(self) -> Iterator[Any]:
-        return (one() for one in ([self.around] if callable(self.around) else self.around))
 
     def waiter_of(self, serial: int) -> Waiter | None:
         return None

@@ -18,7 +18,7 @@ from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse, shown
 from ..fatal_errors import FatalErrors, read_fatal
 from ..gen import wire
-from ..middleware import read_code
+from ..middleware import read_around, read_code
 from ..network import USER_AGENT
 from ..options import read_options
 from ..secret_text import read_secrets_in_text
@@ -103,9 +103,7 @@ class Settings:
         self.endpoint = read_endpoint(connection)
         self.codec = read_codec(connection.get("codec"))
         read_secrets_in_text(connection.get("secrets_in_text"))
-        around = options.get("around") or []
-        arounds = around if isinstance(around, list | tuple) else [around]
-        self.around = [code for one in arounds if (code := read_code("around", one))]
+        self.around = read_around(options.get("around"))
         self.around_step = read_code("around_step", options.get("around_step"))
         self.fatal = read_fatal(options.get("fatal"))
         self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
@@ -186,9 +184,8 @@ def _metrics_address(plain: dict[str, Any]) -> tuple[str, int] | None:
         return None
     if not str(port).isdecimal() or int(port) > 65_535:
         refuse(f"BATON_WORKER_METRICS_PORT must be a port or off, got {shown(port)}")
-    return plain.get("metricsHost") or os.environ.get("BATON_METRICS_HOST") or "127.0.0.1", int(
-        port
-    )
+    host = plain.get("metricsHost") or os.environ.get("BATON_METRICS_HOST") or "127.0.0.1"
+    return host, int(port)
 
 
 def _by_name(

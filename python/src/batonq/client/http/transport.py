@@ -5,11 +5,10 @@ import math
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
-from random import SystemRandom
 from typing import Literal, NamedTuple
 
 from ...errors import BatonError
-from ...network import Routes
+from ...network import RANDOM, Routes
 from ...tracing import trace_parent
 from ..guards import refuse_in_function
 from ..settings import Settings
@@ -32,8 +31,6 @@ _RESPONSE_SECONDS = 10
 _UPLOAD_BYTES_PER_SECOND_MIN = 1_000_000
 # Later, the receipt of the first try may have expired. Servers keep it for 15 minutes.
 _REPEAT_SECONDS_MAX = 300
-# Independent of the program's seed, and of the parent's state after a fork.
-_random = SystemRandom()
 
 
 class Request(NamedTuple):
@@ -184,4 +181,4 @@ def in_doubt(error: BatonError) -> BatonError:
 
 def backoff_seconds(failures: int) -> float:
     """Exponential with jitter, so that clients do not all return at once after a restart."""
-    return min(0.05 * 2.0 ** min(failures, 10), 2) * _random.uniform(0.5, 1)
+    return min(0.05 * 2.0 ** min(failures, 10), 2) * RANDOM.uniform(0.5, 1)

@@ -16,6 +16,7 @@ from batonq.django.connections import like_a_request
 from batonq.django.relay_process import relay_process
 from batonq.django.settings import handler_options, has_backend, is_set, worker_options
 from batonq.django.worker import discover, queues_of
+from batonq.middleware import read_around
 from batonq.worker.job_log import log_by_default
 from batonq.worker.settings import WorkerOptions
 
@@ -45,10 +46,10 @@ class Command(BaseCommand):
         looks_up = has_backend() and not flags["no_path_lookup"]
         if not tasks and not looks_up:
             raise CommandError(_NO_TASKS)
-        options = _options_of(flags)
-        connections.close_all()  # Those of the checks would stay idle.
-        log_by_default()
         try:
+            options = _options_of(flags)
+            connections.close_all()  # Those of the checks would stay idle.
+            log_by_default()
             with ExitStack() as stack:
                 if outbox.has_outbox() and not flags["no_relay"]:
                     stack.enter_context(relay_process())
@@ -91,6 +92,4 @@ def _options_of(flags: dict[str, Any]) -> dict[str, Any]:
             "Set address and namespace in the setting BATON: the relay and views need them too."
         )
     options = {**worker_options(), **handler_options(), **given}
-    around = options.get("around") or []
-    arounds = around if isinstance(around, list | tuple) else [around]
-    return {**options, "around": [like_a_request, *arounds]}
+    return {**options, "around": [like_a_request, *read_around(options.get("around"))]}
