@@ -6,7 +6,7 @@ import tempfile
 
 BEGIN_S_MAX = 1.5
 """A job that its worker has not begun in this time goes back. Servers allow 2 s after a stop."""
-NOBODY = -1
+NO_ATTEMPT = -1
 UNKNOWN = -2
 """A blocker that names no attempt, such as a step or a task of the program."""
 
@@ -19,7 +19,7 @@ class LoopState:
         self.fd = _new_file() if fd is None else fd
         self._cells = memoryview(mmap.mmap(self.fd, 16)).cast("q")
         if fd is None:
-            self.begun = self.blocker = NOBODY
+            self.begun = self.blocker = NO_ATTEMPT
 
     @property
     def begun(self) -> int:

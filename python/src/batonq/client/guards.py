@@ -15,7 +15,7 @@ from .views import Job
 class Waiter(Protocol):
     """A job that can wait for another, and meanwhile keeps its slot."""
 
-    look_interval_s: float
+    poll_interval_s: float
 
     def note(self, subject: str, change: int) -> None:
         """A wait begins or ends."""

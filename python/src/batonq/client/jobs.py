@@ -43,7 +43,7 @@ class RemoteJob(Remote):
     async def _result(self, timeout: Duration | None) -> Any:
         wait = wait_of(timeout, f"job {self.id} has not ended", {"jobId": self.id})
         if waiter := WAITER.get() if timeout is None else None:
-            wait.poll_seconds_max = waiter.look_interval_s
+            wait.poll_seconds_max = waiter.poll_interval_s
         while True:
             job = await self.api.poll(
                 lambda ms: Request("GET", f"{self.path}/result?waitMs={ms}"), wait

@@ -30,7 +30,7 @@ class PathLookup:
 
     def wait_for_tasks(self) -> list[Task[..., Any]]:
         """Empty after `stopping` is set."""
-        while not (found := self._look()) and not self.stopping.wait(_INTERVAL_S):
+        while not (found := self._poll()) and not self.stopping.wait(_INTERVAL_S):
             pass
         return found
 
@@ -42,7 +42,7 @@ class PathLookup:
                 _logger.error("cannot serve %s: %s", ", ".join(one.name for one in found), error)
         connections.close_all()
 
-    def _look(self) -> list[Task[..., Any]]:
+    def _poll(self) -> list[Task[..., Any]]:
         found = []
         for path in sorted(_names() - self._seen):
             self._seen.add(path)

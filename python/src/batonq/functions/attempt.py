@@ -168,8 +168,8 @@ class Attempt:
             if result:
                 self.keep_result()
             if tracing.trace_parent():
-                told = self._timeout.error if self._timeout else error_of(error)
-                tracing.record_failure(told.code, told.message, told.stack)
+                reported = self._timeout.error if self._timeout else error_of(error)
+                tracing.record_failure(reported.code, reported.message, reported.stack)
             # An error after an abort counts for nothing.
             self._end(None if self.stop_reason else self._record_error(error, bool(result)))
         else:

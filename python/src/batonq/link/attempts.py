@@ -10,7 +10,7 @@ from functools import partial
 from typing import Literal
 
 from ..gen import wire
-from ..loop_state import BEGIN_S_MAX, NOBODY
+from ..loop_state import BEGIN_S_MAX, NO_ATTEMPT
 from ..pipe import Pipe, now
 from ..worker.outcome import OVERDUE_S_MAX, TIMEOUTS, outcome_of_stop
 from .outcomes import Fence
@@ -127,11 +127,11 @@ class Attempts:
         Only once for each, or a loop that is often blocked would let no attempt time out.
         """
         blocker = self._parent.loop.blocker
-        for serial in self._shielded & {blocker} if blocker != NOBODY else set(self._shielded):
+        for serial in self._shielded & {blocker} if blocker != NO_ATTEMPT else set(self._shielded):
             self._shielded.remove(serial)
             if held := self.running.get(serial):
                 self.transfer(held, False)
-        for held in self.running.values() if blocker != NOBODY else ():
+        for held in self.running.values() if blocker != NO_ATTEMPT else ():
             if held.serial != blocker and not held.was_shielded:
                 held.was_shielded = True
                 self._shielded.add(held.serial)

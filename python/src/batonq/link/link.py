@@ -73,7 +73,7 @@ class Link:
         self._guard_lease()
         if unbegun := self._attempts.unbegun():
             self._pause(unbegun)
-        elif self._attempts.is_paused and self._may_go_on():
+        elif self._attempts.is_paused and self._may_resume():
             self._attempts.is_paused = False
             # A newer worker may have replaced them since.
             self._hello.keeps_definitions = True
@@ -92,7 +92,7 @@ class Link:
         self._session.drain()
         self._attempts.pause(unbegun)
 
-    def _may_go_on(self) -> bool:
+    def _may_resume(self) -> bool:
         """Only once nothing is on its way: a returned job can come again with the same fence."""
         attempts = self._attempts
         is_quiet = all(held.phase != "reported" for held in attempts.by_job.values())

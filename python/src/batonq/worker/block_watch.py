@@ -8,7 +8,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
-from ..loop_state import NOBODY, UNKNOWN, LoopState
+from ..loop_state import NO_ATTEMPT, UNKNOWN, LoopState
 from ..pipe import now
 from .attempt import Attempt
 
@@ -28,7 +28,7 @@ class BlockWatch:
         self._loop = asyncio.get_running_loop()
         self._thread_id = threading.get_ident()
         self._closed = threading.Event()
-        self._told: set[str] = set()
+        self._warned_tasks: set[str] = set()
         self._beat()
         threading.Thread(target=self._watch, name="baton-block-watch", daemon=True).start()
 
@@ -45,7 +45,7 @@ class BlockWatch:
         self._timer.cancel()
 
     def _beat(self) -> None:
-        self._beat_at, self._state.blocker = now(), NOBODY
+        self._beat_at, self._state.blocker = now(), NO_ATTEMPT
         self._timer = self._loop.call_later(_INTERVAL_S, self._beat)
 
     def _watch(self) -> None:
@@ -61,8 +61,8 @@ class BlockWatch:
         attempt = self._attempt_of(task)
         self._state.blocker = attempt.serial if attempt else UNKNOWN
         name = attempt.job.task if attempt else ""
-        if name not in self._told and (frame := sys._current_frames().get(self._thread_id)):
-            self._told.add(name)
+        if name not in self._warned_tasks and (frame := sys._current_frames().get(self._thread_id)):
+            self._warned_tasks.add(name)
             _logger.warning(
                 "%s blocks the event loop, and the worker begins no job meanwhile; "
                 "make it a def, or isolate it:\n%s",

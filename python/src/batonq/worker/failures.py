@@ -92,16 +92,18 @@ class FailureLog:
 
     def add(self, attempt: Attempt, outcome: wire.Outcome) -> None:
         """Call it within `observed`."""
-        job, told = attempt.job, outcome.error
+        job, reported = attempt.job, outcome.error
         if attempt.redactor:
             # Only the server finds all that a message can hold of a secret.
-            told = wire.JobError(code=attempt.redactor.text(told.code), message="see the job")
-        tracing.record_failure(told.code, told.message, told.stack)
-        is_last = outcome.kind == "failed" or told.code == "deadline_exceeded"
+            reported = wire.JobError(
+                code=attempt.redactor.text(reported.code), message="see the job"
+            )
+        tracing.record_failure(reported.code, reported.message, reported.stack)
+        is_last = outcome.kind == "failed" or reported.code == "deadline_exceeded"
         is_last |= job.failure_count + 1 >= job.max_attempts
         if attempt.is_reported or not (is_last or self._has_room()):
             return
-        error = _exception_of(None if attempt.redactor else attempt, told)
+        error = _exception_of(None if attempt.redactor else attempt, reported)
         # Since version 3, Sentry's default set-up takes no errors from the log.
         if is_last and (sentry := active_sentry()):
             with suppress(Exception):
@@ -114,7 +116,7 @@ class FailureLog:
         _logger.log(
             logging.ERROR if is_last else logging.WARNING,
             "%s %s #%d failed: %s",
-            *(job.task, job.job_id, job.attempt, told.message),
+            *(job.task, job.job_id, job.attempt, reported.message),
             exc_info=error,
             extra={"task": job.task, "job_id": job.job_id, "attempt": job.attempt},
         )
@@ -128,15 +130,15 @@ class FailureLog:
         return self._count <= _RETRIES_LOGGED_MAX
 
 
-def _exception_of(attempt: Attempt | None, told: wire.JobError) -> BaseException:
+def _exception_of(attempt: Attempt | None, reported: wire.JobError) -> BaseException:
     raised = attempt.raised if attempt else None
     if attempt and attempt.stop_reason and not isinstance(raised, Exception):
         return attempt.stop_reason.with_traceback(raised.__traceback__ if raised else None)
     if raised is not None and not isinstance(raised, Ended):
         return raised
     # Error trackers group by class.
-    error: Exception = type(told.code.replace("\0", ""), (Exception,), {"__module__": "batonq"})(
-        told.message
-    )
-    error.__cause__ = RemoteTraceback(f"\n{told.stack}") if told.stack else None
+    error: Exception = type(
+        reported.code.replace("\0", ""), (Exception,), {"__module__": "batonq"}
+    )(reported.message)
+    error.__cause__ = RemoteTraceback(f"\n{reported.stack}") if reported.stack else None
     return error

@@ -29,7 +29,7 @@ from .namesakes import judge_namesakes
 from .outcome import TIMEOUTS, failed, outcome_of_stop
 from .registration import register
 from .settings import Settings
-from .waits import LOOK_INTERVAL_S, JobWaits, Waits
+from .waits import POLL_INTERVAL_S, JobWaits, Waits
 
 if TYPE_CHECKING:
     from .monitoring import Monitoring
@@ -209,7 +209,7 @@ class Runner(ConnectedHost):
             self._monitoring.count(attempt.job.task, outcome.kind, now() - began_at)
 
     def _begin(self, attempt: Attempt, begin_by: float) -> bool:
-        """The link returns a job that has not begun in time. The second look excludes a race."""
+        """The link returns a job that has not begun in time. The second check excludes a race."""
         has_timed_out = attempt.stop_reason and attempt.stop_order[0] in TIMEOUTS[:2]
         if self._refusal or has_timed_out or now() > begin_by:
             return False
@@ -252,8 +252,8 @@ class Runner(ConnectedHost):
 
     async def _watch_waits(self) -> None:
         while True:
-            await asyncio.sleep(LOOK_INTERVAL_S)
-            self._waits.look()
+            await asyncio.sleep(POLL_INTERVAL_S)
+            self._waits.log_if_stuck()
 
     async def _renew(self, token: Callable[[], str]) -> None:
         while True:

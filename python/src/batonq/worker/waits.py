@@ -10,7 +10,7 @@ from ..errors import BatonError
 from ..pipe import now
 from ..untidy import warn_once
 
-LOOK_INTERVAL_S = 2
+POLL_INTERVAL_S = 2
 _WARNING_S = 10
 _ADVICE = "call it from a @durable function, or give it a queue and a worker of its own"
 _logger = logging.getLogger("batonq.worker")
@@ -29,12 +29,12 @@ class Waits:
         self._counts: Counter[int] = Counter()
         self._stuck_until: dict[int, float] = {}
         self._subject = ""
-        self._changed_at, self._is_told = now(), False
+        self._changed_at, self._is_logged = now(), False
 
     def note(self, serial: int, subject: str, change: int) -> None:
         with self._lock:
             self._counts[serial] += change
-            self._subject, self._changed_at, self._is_told = subject, now(), False
+            self._subject, self._changed_at, self._is_logged = subject, now(), False
             if self._counts[serial] <= 0:
                 self.forget(serial)
 
@@ -45,12 +45,12 @@ class Waits:
             self._counts.pop(serial, None)
             self._stuck_until.pop(serial, None)
 
-    def look(self) -> None:
-        """Other workers may still help, so this only tells."""
+    def log_if_stuck(self) -> None:
+        """Other workers may still help, so it raises no error."""
         with self._lock:
-            is_due = not self._is_told and now() > self._changed_at + _WARNING_S
+            is_due = not self._is_logged and now() > self._changed_at + _WARNING_S
             if is_due and self._is_full(list(self._counts)):
-                self._is_told = True
+                self._is_logged = True
                 _logger.error(
                     "All slots of this worker wait for other work, such as %s. "
                     "If that needs one of them, this is a deadlock; %s.",
@@ -62,15 +62,15 @@ class Waits:
         holds = {hold.kind: hold.message for hold in awaited.holds}
         if "limit_reached" in holds:
             warn_once(
-                f"A job waits for one of {awaited.task}, which waits for a limit. "
-                f"If the first holds the permit, this is a deadlock; {_ADVICE}."
+                f"A handler waits for a job of {awaited.task}, which waits for a limit. "
+                f"If the handler holds the permit, this is a deadlock; {_ADVICE}."
             )
         # In the singular, the server says that no other worker has the task.
         is_alone = " of the worker " in holds.get("slots_busy", "")
         if not is_alone or not self._serves(awaited.task, awaited.queue):
             return
         with self._lock:
-            self._stuck_until[serial] = now() + 2 * LOOK_INTERVAL_S
+            self._stuck_until[serial] = now() + 2 * POLL_INTERVAL_S
             if self._is_full([one for one, until in self._stuck_until.items() if now() < until]):
                 self._stuck_until.clear()
                 raise BatonError(
@@ -84,7 +84,7 @@ class Waits:
 class JobWaits:
     """The `Waiter` of one attempt."""
 
-    look_interval_s: float = LOOK_INTERVAL_S
+    poll_interval_s: float = POLL_INTERVAL_S
 
     def __init__(
         self, serial: int, note: Callable[[int, str, int], object], waits: Waits | None

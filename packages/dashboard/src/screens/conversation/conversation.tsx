@@ -42,12 +42,12 @@ export function Conversation({ run, streams }: ConversationProps) {
   );
   const [revealedFrom, setRevealedFrom] = useState(Infinity);
   // On a phone the newest turn is below the screen. The reason of a failure or pause matters more.
-  const [isCalm] = useState(run.error === null && run.pause === null);
+  const [isHealthy] = useState(run.error === null && run.pause === null);
   const reveal = useCallback(
     (frame: HTMLElement | null): void => {
-      if (isCalm) frame?.scrollIntoView({ block: "nearest" });
+      if (isHealthy) frame?.scrollIntoView({ block: "nearest" });
     },
-    [isCalm],
+    [isHealthy],
   );
 
   if (streams === undefined || changes.isLoading) return <p className={styles.soft}>Loading …</p>;

@@ -85,8 +85,8 @@ function Work({ details, offset }: WorkProps) {
   const isHidden = useLacks("payloads:read");
   const isChat = streams?.some(({ name }) => name === TURNS) ?? (!isHidden && looksLikeChat(run));
   const view = viewOf(search, isChat);
-  const isTalk = view === "conversation";
-  const isLeftOut = isTalk ? isChatStream : isTurnStream;
+  const isConversation = view === "conversation";
+  const isLeftOut = isConversation ? isChatStream : isTurnStream;
   const others = streams?.filter(({ name }) => !isChat || !isLeftOut(name)) ?? [];
   const tabs = <ViewTabs view={view} isChat={isChat} />;
   return (
@@ -96,12 +96,12 @@ function Work({ details, offset }: WorkProps) {
           <p>You need the permission payloads:read.</p>
         </Note>
       )}
-      {!isTalk && <Decisions run={run} />}
-      <RunHolds run={run} usual={isTalk ? "signal_awaited" : undefined} />
-      {!isTalk && <StepPages run={run} offset={offset} />}
+      {!isConversation && <Decisions run={run} />}
+      <RunHolds run={run} usual={isConversation ? "signal_awaited" : undefined} />
+      {!isConversation && <StepPages run={run} offset={offset} />}
       <Unresolved run={run} />
       {!isChat && <StreamChoice owner={owner} items={others} />}
-      {isTalk ? (
+      {isConversation ? (
         <div className={styles.talk}>
           <div className={styles.bar}>{tabs}</div>
           <Suspense>
