@@ -378,7 +378,11 @@ async function aBucketSite(
   const keys = async (): Promise<readonly string[]> => {
     const { Contents: objects = [] } = await s3.listObjectsV2({ Bucket, Prefix: prefix });
     // SeaweedFS can list empty folders.
-    return objects.flatMap(({ Key, Size }) => (Key === undefined || Size === 0 ? [] : [Key]));
+    const stored = objects.flatMap(({ Key, Size }) =>
+      Key === undefined || Size === 0 ? [] : [Key],
+    );
+    // A server that starts writes a probe in the background, and deletes it again.
+    return stored.filter((key) => !key.startsWith(`${prefix}probe-`));
   };
   const parts = async (): Promise<unknown> => {
     const [counts] = await db.query(sql`
