@@ -24,6 +24,8 @@ const { describe } = await loadTestRunner();
 const pool = connect(Number(port), "127.0.0.1").setNoDelay();
 pool.write(`${id}\n`);
 fastCheck.configureGlobal({ seed: SEED });
+// node:test omits the stack.
+process.on("uncaughtExceptionMonitor", (error) => console.error(error));
 
 const environment = { ...process.env };
 for await (const line of createInterface({ input: pool })) {
@@ -40,10 +42,13 @@ for await (const line of createInterface({ input: pool })) {
   module.flushCompileCache();
   await describe("");
   clearTimeout(deadline);
+  // node:test reports an uncaught error when the process ends. The report would name a later file.
+  if (process.exitCode) break;
   for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   Object.assign(process.env, environment);
   pool.write(`${JSON.stringify(meter.take())}\n`);
 }
+pool.destroy();
 setTimeout(giveUp, EXIT_MS_MAX, EXIT_MS_MAX).unref();
 
 /**

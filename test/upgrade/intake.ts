@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 
-import pg from "pg";
-
+import { aPool } from "../../packages/server/test/a-pool.ts";
 import { anEmptyDatabaseConnection } from "../../packages/server/test/database.ts";
 import { readJob } from "./jobs.ts";
 import { call } from "./native-runs.ts";
@@ -18,8 +17,7 @@ export async function leaveIntake(site: Site): Promise<readonly Work[]> {
 }
 
 async function leaveOutbox({ stage, release, server, client, calls }: Site): Promise<Work> {
-  const pool = new pg.Pool(await anEmptyDatabaseConnection(stage));
-  stage.after(() => pool.end());
+  const pool = aPool(stage, await anEmptyDatabaseConnection(stage));
   const outbox = release.sdk.createOutbox(pool);
   await outbox.install();
   const tx = await pool.connect();

@@ -2,8 +2,9 @@
 import { before } from "node:test";
 
 import { createClient, createWorker, type Client, type Worker } from "@baton/sdk";
-import pg from "pg";
+import type pg from "pg";
 
+import { aPool } from "../a-pool.ts";
 import { aServer, type TestServer } from "../cli.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
@@ -21,9 +22,8 @@ export class TestedBaton {
     before(async () => {
       this.server = await aServer(this.cleanup, settings);
       this.client = createClient({ address: this.server.address, logger });
-      this.pool = new pg.Pool({ connectionString: this.server.databaseUrl, max: 2 });
+      this.pool = aPool(this.cleanup, { connectionString: this.server.databaseUrl, max: 2 });
       this.cleanup.after(() => this.client.close());
-      this.cleanup.after(() => this.pool.end());
     });
   }
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { createClient, createOutbox, task } from "@baton/sdk";
-import pg from "pg";
 
+import { aPool } from "../a-pool.ts";
 import { freePorts } from "../../src/cli/cluster/free-ports.ts";
 import { startEmbeddedPostgres } from "../../src/db/embedded/embedded.ts";
 import { temporaryDataDirectory } from "../../src/db/embedded/temporary-directory.ts";
@@ -41,11 +41,9 @@ it("relays each entry once while the application's database restarts and the ser
   cleanup.after(() => client.close());
   await client.tasks.put(task({ name: "plain", run: () => undefined }));
   // As in the manual, without a listener for errors.
-  const pool = new pg.Pool(database.connection);
-  cleanup.after(() => pool.end());
+  const pool = aPool(cleanup, database.connection);
   await createOutbox(pool).install();
-  const observer = new pg.Pool(database.connection).on("error", () => undefined);
-  cleanup.after(() => observer.end());
+  const observer = aPool(cleanup, database.connection);
   const ask = (text: string) => observer.query(text);
   const untilLeft = (most: number) =>
     // The update ends the claims whose answers were lost.

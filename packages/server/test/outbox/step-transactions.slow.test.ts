@@ -7,6 +7,7 @@ import { before, describe, it, type TestContext } from "node:test";
 import { createClient, createWorker, workflow, type WorkflowContext } from "@baton/sdk";
 import pg from "pg";
 
+import { aPool } from "../a-pool.ts";
 import { runCli } from "../cli.ts";
 import { databaseUrl } from "../database.ts";
 import { suiteCleanup, testCleanup } from "../suite.ts";
@@ -157,8 +158,7 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
   });
 
   it("commits durably where the database's default is not to", async (t) => {
-    const pool = new pg.Pool({ ...site.connection, options: "-c synchronous_commit=off" });
-    t.after(() => pool.end());
+    const pool = aPool(t, { ...site.connection, options: "-c synchronous_commit=off" });
 
     const rows = await resultOf(t, (ctx) =>
       ctx.transaction("book", pool, async (tx) => (await tx.query("show synchronous_commit")).rows),

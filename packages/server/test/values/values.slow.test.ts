@@ -6,9 +6,9 @@ import { before, describe, it } from "node:test";
 import { createOutbox, Fatal, OUTBOX_SQL, task, workflow, type Client } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 import fc from "fast-check";
-import pg from "pg";
 import { z } from "zod";
 
+import { aPool } from "../a-pool.ts";
 import { sql } from "../../src/db/sql.ts";
 import { encodingsOf } from "../access/markers.ts";
 import { SEED } from "../seed.ts";
@@ -324,8 +324,7 @@ describe("opaque values", () => {
   });
 
   it("pass through an outbox whose relay has no key", async (t) => {
-    const pool = new pg.Pool(site.connection);
-    t.after(() => pool.end());
+    const pool = aPool(t, site.connection);
     await pool.query(OUTBOX_SQL);
     const tx = await pool.connect();
     await tx.query("begin");
