@@ -392,6 +392,13 @@ create table baton.function_record (
   constraint function_record_pkey PRIMARY KEY (run_id, revision, number)
 );
 
+create table baton.function_rollout (
+  namespace_id integer not null,
+  workflow text not null,
+  removed_steps text[] not null,
+  constraint function_rollout_pkey PRIMARY KEY (namespace_id, workflow)
+);
+
 create table baton.idempotency (
   namespace_id integer not null,
   key text not null,

@@ -5,7 +5,7 @@ import { atStart } from "../engine/core.ts";
 import { historyDays, untilDone, type Prune } from "../engine/dispatch/loops/pruner.ts";
 import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
 import type { Engine } from "../engine/module.ts";
-import { provide, type Module } from "../engine/server-module.ts";
+import { every, provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
@@ -48,6 +48,7 @@ import { ValueCache } from "./transactions/read-values.ts";
 import { runOwner } from "./transactions/run-owner.ts";
 import type { ReadEnvironment, RunParts } from "./transactions/run-parts.ts";
 import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
+import { wakeAfterRollouts } from "./transactions/wake-for-code.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./dispatch/checkpoints.ts";
 import { FUNCTIONS } from "./operations/functions.ts";
@@ -149,6 +150,12 @@ export async function workflowModule(
     parts,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
+    loops: {
+      end_rollouts: every(
+        ROLLOUT_POLL_MS,
+        async () => lease.isLeader && wakeAfterRollouts(db, announce),
+      ),
+    },
     due: {
       timers: async () => Math.min(await timers.passOnce(), stepLines.startIfDue()),
       messages: messages.passOnce,
@@ -164,6 +171,9 @@ export async function workflowModule(
 }
 
 const DAY_MS = 86_400_000;
+
+/** The longest that a run stays in a removed step after the last old worker has left. */
+const ROLLOUT_POLL_MS = 5_000;
 
 /** Each takes a transaction. */
 const RELAYED_BATCH_MAX = 50;

@@ -19,7 +19,8 @@ import {
   workflowVersionList,
   type WorkflowRow,
 } from "../store/workflow.ts";
-import { wakeForNewCode, putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
+import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
+import { wakeForNewCode } from "../transactions/wake-for-code.ts";
 import type { WorkflowContext } from "./context.ts";
 import { readDefinition, refuseWorkflow } from "./run-starts.ts";
 
@@ -72,7 +73,11 @@ export const WORKFLOWS = {
       if (definition.function !== undefined)
         context.announce(
           await withRetry(db, () =>
-            wakeForNewCode(db, namespaceId, definition.name, options.removedSteps),
+            wakeForNewCode(db, {
+              namespaceId,
+              workflow: definition.name,
+              removedSteps: options.removedSteps ?? [],
+            }),
           ),
         );
       return { ...workflowView(workflow), isNew };

@@ -2,11 +2,8 @@
 import { checkWorkName } from "../../base/names.ts";
 import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { readDefinition } from "../domain/read-definition.ts";
-import { runsMismatched, runsWaitingIn } from "../store/function-record.ts";
-import { resumeTimer, timerInsert } from "../store/timer.ts";
 import {
   workflowFind,
   workflowHad,
@@ -89,23 +86,4 @@ export async function storedBefore(
   if (!isReadable || checkWorkName("name", name) !== undefined) return undefined;
   const isKnown = await workflowHad(db, namespaceId, name, JSON.stringify(definition));
   return isKnown ? workflowFind(db, namespaceId, name) : undefined;
-}
-
-/** A worker has brought a function along: the runs that other code has paused check whether this one fits, and those that wait in a removed step go on. */
-export async function wakeForNewCode(
-  db: Db,
-  namespaceId: number,
-  name: string,
-  removedSteps: readonly string[] = [],
-): Promise<Effects> {
-  const runs = [
-    ...(await runsMismatched(db, namespaceId, name)),
-    ...(await runsWaitingIn(db, namespaceId, name, removedSteps)),
-  ];
-  if (runs.length === 0) return NO_EFFECTS;
-  await timerInsert(
-    db,
-    runs.map(({ id }) => resumeTimer(id, "resumed")),
-  );
-  return { timerInMs: 0 };
 }

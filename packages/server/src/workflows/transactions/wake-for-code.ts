@@ -1,0 +1,43 @@
+/**
+ * Wakes the runs that new code may let go on: those that other code has paused, and those that wait in a removed step. During a
+ * rolling deployment, old code can take the job of such a run, or begin that wait. So they are woken again when it has ended.
+ */
+import type { Database, Db } from "../../db/db.ts";
+import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { runsMismatched, runsWaitingIn } from "../store/function-record.ts";
+import { rolloutInsert, rolloutTakeEnded, type Rollout } from "../store/function-rollout.ts";
+import { resumeTimer, timerInsert } from "../store/timer.ts";
+
+/** Called when a worker registers a function. */
+export async function wakeForNewCode(db: Db, rollout: Rollout): Promise<Effects> {
+  // First: the last old worker can leave between the two.
+  if (rollout.removedSteps.length > 0) await rolloutInsert(db, rollout);
+  return wake(db, rollout);
+}
+
+export async function wakeAfterRollouts(
+  db: Database,
+  announce: (effects: Effects) => void,
+): Promise<void> {
+  for (;;) {
+    const effects = await db.transaction(async (tx) => {
+      const ended = await rolloutTakeEnded(tx);
+      return ended && wake(tx, ended);
+    });
+    if (effects === undefined) return;
+    announce(effects);
+  }
+}
+
+async function wake(db: Db, { namespaceId, workflow, removedSteps }: Rollout): Promise<Effects> {
+  const runs = [
+    ...(await runsMismatched(db, namespaceId, workflow)),
+    ...(await runsWaitingIn(db, namespaceId, workflow, removedSteps)),
+  ];
+  if (runs.length === 0) return NO_EFFECTS;
+  await timerInsert(
+    db,
+    runs.map(({ id }) => resumeTimer(id, "resumed")),
+  );
+  return { timerInMs: 0 };
+}

@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { describe, it } from "node:test";
+
+import { durable } from "@baton/sdk";
+
+import { until } from "../until.ts";
+import { TestedBaton } from "./a-baton.ts";
+
+describe("a run that waits in a removed step", () => {
+  const baton = new TestedBaton();
+
+  /** The old worker has the label that the function prefers, so it takes every job while it is connected. */
+  async function aDeployment() {
+    const settings = { name: randomUUID(), prefers: { age: "old" } };
+    const shipped: string[] = [];
+    const before = durable({ ...settings, run: (_input, ctx) => ctx.waitFor("review") });
+    const after = durable({
+      ...settings,
+      removed: ["signal:review"],
+      run: (_input, ctx) => ctx.step("ship", () => shipped.push(ctx.run.id)),
+    });
+    return {
+      shipped,
+      old: await baton.worker({ workflows: [before], codeVersion: "1", labels: { age: "old" } }),
+      deploy: () => baton.worker({ workflows: [after], codeVersion: "2" }),
+      start: async () => {
+        const { id } = await baton.client.runs.start(settings.name, null);
+        await baton.suspendedAt(id, "signal:review");
+        return id;
+      },
+    };
+  }
+  const succeeded = (id: string) =>
+    until(async () => (await baton.client.runs.get(id)).state === "succeeded");
+  const endedJobs = async (id: string) =>
+    (await baton.pool.query("select from baton.job_finished where run_id = $1", [id])).rowCount;
+
+  it("goes on when the new code connects", async () => {
+    const { old, deploy, start, shipped } = await aDeployment();
+    const id = await start();
+    await old.stop();
+
+    await deploy();
+
+    await succeeded(id);
+    assert.deepEqual(shipped, [id]);
+  });
+
+  it("goes on after a rolling deployment in which old code took its job, or began the wait", async () => {
+    const { old, deploy, start, shipped } = await aDeployment();
+    const early = await start();
+    await deploy();
+    await until(async () => (await endedJobs(early)) === 2);
+    const late = await start();
+    assert.deepEqual(shipped, []);
+
+    await old.stop();
+
+    await Promise.all([early, late].map(succeeded));
+    assert.deepEqual(shipped.toSorted(), [early, late].toSorted());
+  });
+});
