@@ -1,14 +1,25 @@
 /** Tells the server of the schedules that a worker's tasks and workflows have. */
+import { BatonError } from "../base/errors.ts";
 import { schedulesOf } from "../schedules/schedule-message.ts";
 import { applySchedules } from "../schedules/schedules.ts";
 import { openServices } from "../transport/services.ts";
 import { callUnary, REPEATED } from "../transport/unary.ts";
 import type { WorkerSettings } from "./options.ts";
 
-/** Never rejects: a schedule that the server refuses is told to the author, and the worker goes on with its jobs. */
-export async function sendSchedules(settings: WorkerSettings): Promise<void> {
-  const { connection, tasks, workflows, source, version, logger, onError } = settings;
-  const schedules = [...tasks.values(), ...workflows].flatMap(schedulesOf);
+/** The errors that a single schedule can cause. The server then applies none of the others. */
+const REFUSALS: readonly string[] = [
+  "invalid_argument",
+  "invalid_input",
+  "payload_too_large",
+  "permission_denied",
+];
+
+/** Never rejects: a refused schedule is reported, and the worker goes on with the others and with its jobs. */
+export async function sendSchedules(
+  settings: WorkerSettings,
+  schedules = [...settings.tasks.values(), ...settings.workflows].flatMap(schedulesOf),
+): Promise<void> {
+  const { connection, source, version, logger, onError } = settings;
   if (schedules.length === 0) return;
   const services = openServices(connection);
   try {
@@ -26,6 +37,10 @@ export async function sendSchedules(settings: WorkerSettings): Promise<void> {
       } else if (result !== "unchanged") logger.info(`schedule ${result}`, { schedule: name });
     }
   } catch (error) {
+    if (schedules.length > 1 && error instanceof BatonError && REFUSALS.includes(error.code)) {
+      for (const one of schedules) await sendSchedules(settings, [one]);
+      return;
+    }
     const reason = error instanceof Error ? error.message : String(error);
     logger.error(`the schedules were refused: ${reason}`, { source });
     onError(error, undefined);

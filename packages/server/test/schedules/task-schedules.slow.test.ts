@@ -30,6 +30,18 @@ describe("a task with schedules", () => {
     assert.equal(job, first?.nominalAt.toISOString());
   });
 
+  it("registers the others when the server refuses one", async () => {
+    const bad = task({ name: "bad", run: () => 1 }).schedule({ cron: "61 * * * *" });
+    const errors: unknown[] = [];
+    const onError = (error: unknown) => void errors.push(error);
+    await using baton = await startBaton({ tasks: [bad, clock], onError });
+
+    const { name } = await firstRun(() => baton.client.schedules.list());
+
+    assert.deepEqual([name, errors.length], ["each-second", 1]);
+    assert.match(String(errors[0]), /schedule "bad"/);
+  });
+
   it("refuses an unknown option, and two schedules with one name", () => {
     const cron = { cron: "* * * * *" };
     const make = () => task({ name: "t", run: () => 1 }).schedule(cron);

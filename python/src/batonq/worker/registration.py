@@ -46,22 +46,38 @@ async def register(
         definition = to_json("definition", workflow).decode()
         steps = wire.RemovedSteps(names=removed.get(name))
         request = wire.PutWorkflowRequest(definition=definition, is_new_only=True, removed=steps)
-        await _call(host, "WorkflowService/Put", request, f'the workflow "{name}"')
+        try:
+            await _call(host, "WorkflowService/Put", request)
+        except BatonError as error:
+            _logger.error('the server refused the workflow "%s": %s', name, error)
     if schedules.schedules or schedules.is_pruning:
-        reply = await _call(host, "ScheduleService/Apply", schedules, "the schedules")
-        for one in wire.ApplySchedulesResponse.FromString(reply).schedules:
-            if one.result == "foreign":
-                _logger.warning('the schedule "%s" belongs to another source, and stays', one.name)
-            elif one.result != "unchanged":
-                _logger.info('schedule "%s": %s', one.name, one.result)
+        await _apply(host, schedules)
 
 
-async def _call(host: Host, method: str, request: Message, subject: str) -> bytes:
+async def _apply(host: Host, request: wire.ApplySchedulesRequest) -> None:
+    try:
+        reply = await _call(host, "ScheduleService/Apply", request)
+    except BatonError as error:
+        # Pruning needs the whole list. Without it, a renamed schedule would fire twice.
+        if len(request.schedules) == 1 or request.is_pruning:
+            return _logger.error("the server refused the schedules: %s", error)
+        for spec in request.schedules:
+            alone = wire.ApplySchedulesRequest(source=request.source, version=request.version)
+            alone.schedules.append(spec)
+            await _apply(host, alone)
+        return
+    for one in wire.ApplySchedulesResponse.FromString(reply).schedules:
+        if one.result == "foreign":
+            _logger.warning('the schedule "%s" belongs to another source, and stays', one.name)
+        elif one.result != "unchanged":
+            _logger.info('schedule "%s": %s', one.name, one.result)
+
+
+async def _call(host: Host, method: str, request: Message) -> bytes:
     while True:
         try:
             return await host.ask("call", method, request.SerializeToString())
         except BatonError as error:
             if error.code not in _TRANSIENT:
-                _logger.error("the server refused %s: %s", subject, error)
-                return b""
+                raise
         await asyncio.sleep(1)
