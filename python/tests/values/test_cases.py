@@ -11,6 +11,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Literal
 from uuid import UUID, uuid4
+from zoneinfo import ZoneInfo
 
 import pytest
 from pydantic import (
@@ -452,3 +453,38 @@ def test_a_result_for_any_reader_has_only_the_declared_fields(caplog):
 
     assert json.loads(text) == {"name": "ada"}
     assert "result (Stored)" in caplog.text
+
+
+class Meeting(Patch):
+    at: datetime
+
+
+NOON = datetime(2030, 3, 30, 12, tzinfo=ZoneInfo("Europe/Berlin"))
+
+
+@pytest.mark.parametrize(
+    ("kind", "value", "place"),
+    [
+        (datetime, NOON, "result"),
+        (list[datetime | str], [NOON], "result[0]"),
+        (dict[datetime, int], {NOON: 1}, "result"),
+        (Meeting, Meeting(at=NOON), "result.at"),
+    ],
+)
+def test_a_lost_time_zone_is_named(kind, value, place, caplog, monkeypatch):
+    warn_once.cache_clear()
+    result = result_type(kind)
+
+    assert result.decode(result.encode(value)) == value
+    assert f"{place} arrives with a fixed offset" in caplog.text
+    monkeypatch.setenv("BATON_STRICT", "true")
+    with pytest.raises(BatonError, match="time zone"):
+        result.encode(value)
+
+
+def test_utc_and_a_zone_that_a_validator_restores_lose_nothing(monkeypatch):
+    monkeypatch.setenv("BATON_STRICT", "true")
+    local = result_type(Annotated[datetime, AfterValidator(lambda at: at.astimezone(NOON.tzinfo))])
+
+    assert local.decode(local.encode(NOON)).tzinfo == NOON.tzinfo
+    assert result_type(datetime).encode(NOON.astimezone(ZoneInfo("UTC"))).endswith(b'11:00:00Z"')

@@ -22,6 +22,8 @@ class Leeway(NamedTuple):
     """These must keep their types. Pydantic converts any other to the one that is declared."""
     all_set: Container[int]
     """The unset fields of these models may arrive as set."""
+    lost_zones: list[str]
+    """Collects the places of times that keep only their offset."""
     keeps_values: bool = True
     """Without it, only classes, keys and lost fields count."""
     keeps_scalar_types: bool = True
@@ -47,6 +49,10 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
             return None
     elif is_record(sent):
         return next(filter(None, _of_fields(sent, read, path, leeway)), None)
+    if _has_zone(sent) and not _has_zone(read):
+        if not leeway:
+            return f"{path} would lose its time zone"
+        leeway.lost_zones.append(path)
     if not _are_collections(sent, read):
         is_same = (leeway and not leeway.keeps_values) or _are_equal(sent, read)
         return None if is_same else f"{path} would arrive with another value"
@@ -61,6 +67,12 @@ def _is_same_json(sent: Any, read: Any) -> bool:
             for key, one in sent.items()
         )
     return type(sent) is type(read) and type(sent) in _SCALARS and sent == read
+
+
+def _has_zone(value: object) -> bool:
+    """Whether its offset depends on the date, so that adding a day can change it."""
+    zone = value.tzinfo if isinstance(value, datetime) else None
+    return zone is not None and zone.utcoffset(None) is None
 
 
 def _are_collections(sent: object, read: object) -> bool:
@@ -82,7 +94,7 @@ def _of_members(sent: Any, read: Any, path: str, leeway: Leeway | None) -> Itera
         for key, converted in zip(sent, read, strict=True):
             is_converted = leeway and id(key) not in leeway.ambiguous and type(key) not in kinds
             other = keys.get(key, converted)
-            if (key not in keys and not is_converted) or difference(key, other, "", leeway):
+            if (key not in keys and not is_converted) or difference(key, other, path, leeway):
                 yield f"{path} would arrive without one of its {type(key).__name__} members"
             elif isinstance(sent, Mapping):
                 yield difference(sent[key], read[other], f"{path}.{key}", leeway)

@@ -32,6 +32,8 @@ class _Draft(NamedTuple):
     def send(self) -> bytes:
         for place in filter(None, self.marking.untyped.values()):
             tolerate(f"{place} arrives as plain JSON; annotate its type to keep it")
+        for place in self.leeway.lost_zones[:1]:
+            tolerate(f"{place} arrives with a fixed offset; send UTC and the name of its time zone")
         for field in self.marking.now_set:
             warn_once(f"{field} is unset, and arrives as set")
         return self.text

@@ -48,7 +48,7 @@ class Marking:
 
     @property
     def leeway(self) -> Leeway:
-        return Leeway(self.untyped, self._ambiguous, self._all_set)
+        return Leeway(self.untyped, self._ambiguous, self._all_set, [])
 
     def mark(self, name: str, value: object, plain: Any, layout: Layout) -> Any:
         """It changes `plain`. Without an annotation, the level `types` keeps dates and the like."""
