@@ -1,7 +1,7 @@
 """The option `fatal`: errors that count like `Fatal`, because nothing has happened."""
 
 import inspect
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NoReturn
 
 from .errors import refuse, shown
@@ -22,7 +22,7 @@ def read_fatal(given: Any) -> list[Any]:
     return list(classes)
 
 
-def is_fatal(error: BaseException, declared: Iterable[Any]) -> bool:
+def is_fatal(error: BaseException, declared: Sequence[Any]) -> bool:
     """A predicate that raises or returns anything but True names no error, so the doubt stays."""
     for one in declared:
         try:
@@ -30,7 +30,14 @@ def is_fatal(error: BaseException, declared: Iterable[Any]) -> bool:
                 return True
         except Exception:
             continue
-    return False
+    # A `TaskGroup` wraps what its tasks raise. One undeclared member may have had an effect.
+    members = members_of(error)
+    return bool(members) and all(is_fatal(member, declared) for member in members)
+
+
+def members_of(error: BaseException) -> Sequence[BaseException]:
+    """Empty unless it is an `ExceptionGroup`, which Python 3.10 has only as a backport."""
+    return getattr(error, "exceptions", ()) if type(error).__name__ == "ExceptionGroup" else ()
 
 
 def _refuse(given: object) -> NoReturn:

@@ -84,6 +84,24 @@ def test_fatal_in_a_task_group_is_not_retried(baton):
     assert (failure_of(job).code, job.get().attempt) == ("declined", 1)
 
 
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
+@pytest.mark.parametrize(("other", "attempts"), [(KeyError, 1), (OSError, 2)])
+def test_a_task_group_is_fatal_if_all_its_errors_are_declared(baton, other, attempts):
+    async def fail(kind):
+        raise kind
+
+    @task(fatal=KeyError, max_attempts=2)
+    async def charge() -> None:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(fail(KeyError))
+            group.create_task(fail(other))
+
+    baton.worker([charge])
+    job = charge.enqueue()
+
+    assert (failure_of(job).code, job.get().attempt) == ("ExceptionGroup", attempts)
+
+
 def test_an_error_that_around_suppresses_is_no_success(baton):
     fail = task(lambda: sys.exit(1), name="fail", max_attempts=1)
     baton.worker([fail], around=lambda: suppress(SystemExit))
@@ -201,6 +219,17 @@ def test_a_worker_registers_schedules(baton):
 
     assert until(lambda: days)[0].startswith("20")
     assert baton.client.schedules.get("daily").rule["clockChange"]["skipped"] == "skip"
+
+
+def test_a_refused_schedule_does_not_block_the_others(baton, caplog):
+    report = task(lambda: None, name="report")
+    report.schedule(name="bad", cron="61 * * * *")
+    report.schedule(name="good", cron="0 9 * * *")
+
+    baton.worker([report])
+
+    assert baton.client.schedules.get("good").rule["cron"] == ["0 9 * * *"]
+    assert 'schedule "bad"' in caplog.text
 
 
 def test_a_worker_shares_the_loop_of_an_application(baton):

@@ -38,6 +38,11 @@ describe("resolveWorkerOptions", () => {
       { tasks: [echo, task({ name: "x", run: () => 1 }), echo] },
       /tasks\[0\] and tasks\[2\] both have the name "echo"; a worker runs one task of each name/,
     ],
+    [
+      "fatal errors that an isolated task would not get",
+      { fatal: [RangeError], tasks: [task({ name: "x", isolate: import.meta.url, run: () => 1 })] },
+      /fatal of a worker cannot reach the process of the isolated task "x"/,
+    ],
     ["a queue that is no text", { queues: [1] }, /queues must be an array of strings, got \[ 1 \]/],
     ["one queue alone", { queues: "a" }, /queues must be an array of strings, got "a"/],
     ["a label that is no text", { labels: { gpu: 1 } }, /labels\.gpu must be a string, got 1/],

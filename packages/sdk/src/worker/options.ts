@@ -221,6 +221,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   checkText("version", version);
   checkLabels(labels);
   checkFatal(fatal);
+  if (fatal !== undefined) tasks.forEach(requireOwnFatal);
   checkSecretsInText(options.secretsInText);
   return {
     connection: resolveConnection(options),
@@ -333,4 +334,13 @@ function tasksByName(tasks: readonly Task[] | undefined): ReadonlyMap<string, Ta
     byName.set(task.name, task);
   }
   return byName;
+}
+
+/** Classes and predicates cannot be copied to another process, where the errors that they name would be retried. */
+function requireOwnFatal({ name, isolate, fatal }: Task): void {
+  if (isolate === undefined || fatal !== undefined) return;
+  throw new BatonError(
+    "invalid_argument",
+    `fatal of a worker cannot reach the process of the isolated task "${name}"; give that task its own fatal, or fatal: []`,
+  );
 }

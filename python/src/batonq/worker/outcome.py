@@ -1,10 +1,10 @@
 """Decides what an exception or a stop means for a job."""
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from typing import Any
 
 from ..errors import Cancelled, Fatal, RateLimited, RetryAfter, Snooze
-from ..fatal_errors import is_fatal
+from ..fatal_errors import is_fatal, members_of
 from ..gen.wire import JobError, Outcome
 from ..job_error import error_of, job_error, message_of
 
@@ -25,7 +25,7 @@ def failed(error: JobError) -> Ended:
     return Ended(Outcome(kind="failed", error=error))
 
 
-def outcome_of_error(raised: BaseException, fatal: Iterable[Any] = ()) -> Outcome:
+def outcome_of_error(raised: BaseException, fatal: Sequence[Any] = ()) -> Outcome:
     """`fatal` is from `read_fatal`."""
     try:
         return _outcome_of(_unwrapped(raised), fatal)
@@ -36,15 +36,15 @@ def outcome_of_error(raised: BaseException, fatal: Iterable[Any] = ()) -> Outcom
 
 def _unwrapped(raised: BaseException) -> BaseException:
     """A `TaskGroup` wraps what its tasks raise, but `Fatal` must still prevent a retry."""
-    if type(raised).__name__ != "ExceptionGroup":
+    members = [_unwrapped(one) for one in members_of(raised)]
+    if not members:
         return raised
-    members = [_unwrapped(one) for one in getattr(raised, "exceptions", ())]
     fatal = [one for one in members if isinstance(one, Fatal)]
     steer = all(isinstance(one, RetryAfter | Snooze | RateLimited | Cancelled) for one in members)
     return fatal[0] if fatal else members[0] if steer else raised
 
 
-def _outcome_of(raised: BaseException, fatal: Iterable[Any]) -> Outcome:
+def _outcome_of(raised: BaseException, fatal: Sequence[Any]) -> Outcome:
     match raised:
         case Ended():
             return raised.outcome
