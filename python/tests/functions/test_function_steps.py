@@ -8,7 +8,16 @@ from functools import partial
 
 from pydantic import BaseModel
 
-from batonq import StepFailed, StreamChunk, StreamReset, UndoByCall, current_step, task, workflow
+from batonq import (
+    StepFailed,
+    StreamChunk,
+    StreamReset,
+    UndoByCall,
+    UndoByKey,
+    current_step,
+    task,
+    workflow,
+)
 
 
 class Receipt(BaseModel):
@@ -150,3 +159,21 @@ def test_more_waits_than_the_server_takes_at_once_and_large_results(runs):
         return len(text)
 
     assert runs.start(order).result(120) == 3_000_000
+
+
+def test_an_undo_by_key_waits_for_the_attempt_that_has_timed_out(runs):
+    effects, release = [], threading.Event()
+
+    def slow():
+        release.wait(120)
+        effects.append("charge")
+
+    async def order(ctx):
+        refund = UndoByKey(lambda key: effects.append("refund"))
+        await ctx.step("charge", slow, timeout="50ms", max_attempts=1, compensate=refund)
+
+    run = runs.start(order)
+    runs.until(run, lambda view: "charge.compensate" in [step.name for step in view.steps])
+    release.set()
+
+    assert (runs.end(run).error.code, effects) == ("timed_out", ["charge", "refund"])
