@@ -235,6 +235,19 @@ describe("a durable function on a server", () => {
       assert.deepEqual(await endOf(id), ["succeeded", undefined]);
     });
 
+  it("warns of a late request when byKey has undone a step without a result", async () => {
+    const options = { maxAttempts: 1, compensate: { byKey: () => 0 } };
+    const { id } = await start(async (ctx) => {
+      await ctx.step("reserve", () => 1, options);
+      await ctx.step("charge", lose, options);
+    });
+
+    const { warnings, unresolved } = await baton.client.runs.wait(id);
+
+    assert.deepEqual([warnings.length, unresolved], [1, []]);
+    assert.match(warnings[0] ?? "", /^Step charge .* late request/);
+  });
+
   it("refuses a retry that would repeat nothing, and names rerun", async () => {
     const { id } = await start(async (ctx) => {
       await ctx.step("charge", lose, { maxAttempts: 1 }).catch(() => ctx.step("notify", () => 1));

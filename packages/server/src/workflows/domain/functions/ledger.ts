@@ -35,6 +35,7 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const records = [...stored, ...added];
   const steps = stepsOf(records);
   const unresolved = unresolvedIn(run, records, steps, closing.isKept);
+  if (!records.some(({ rules }) => rules === "durable")) warnOfLateRequests(run, steps);
   const unread = (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []);
   if (end === undefined) returnSignals(run, unread);
   if (state.mailbox !== undefined) accountForMessages(run, steps, closing);
@@ -66,6 +67,21 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const isKnown = end.error?.code === COMPENSATION_FAILED;
   const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
   run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message } };
+}
+
+/** In the older form, `byKey` counts as undone without saying whether it has blocked the key. */
+function warnOfLateRequests(
+  { state }: FunctionDraft,
+  steps: ReadonlyMap<string, RecordedStep>,
+): void {
+  for (const [name, step] of steps) {
+    const isUndone = steps.get(compensationOf(name))?.state === "succeeded";
+    if (isUndone && isInDoubt(step) && !steps.has(`${name}.recover`))
+      warn(
+        state,
+        `Step ${name} was undone by its key, without a result. Unless that has blocked the key, a late request can still take effect.`,
+      );
+  }
 }
 
 /** How the run would have ended without failed compensations. */
