@@ -28,6 +28,7 @@ def run(*arguments, folder, database=""):
                 os.killpg(child.pid, signal.SIGKILL)
 
 
+@pytest.mark.timeout(600)  # It starts Django many times.
 @pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
 def test_a_view_enqueues_in_its_transaction_and_a_killed_worker_loses_nothing(
     baton, request, tmp_path, vendor
@@ -36,6 +37,12 @@ def test_a_view_enqueues_in_its_transaction_and_a_killed_worker_loses_nothing(
     program = "import django; django.setup(); import scenario; scenario.main()"
 
     run("-c", program, folder=tmp_path, database=database)
+
+
+def test_a_task_that_is_found_by_its_path_brings_its_queue_unless_a_flag_names_them(
+    baton, tmp_path
+):
+    run("-c", "import django; django.setup(); import scenario; scenario.queues()", folder=tmp_path)
 
 
 def test_eager_tasks_run_in_a_test_case(tmp_path):

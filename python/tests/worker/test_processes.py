@@ -106,6 +106,24 @@ def test_an_exit_in_a_child_task_fails_only_its_job(worker):
     assert worker.poll() is None
 
 
+SHARED_LOOP = """
+import asyncio, batonq, worker_tasks
+async def application():
+    async with batonq.Worker([worker_tasks.exit_in_child]):
+        await asyncio.Event().wait()
+asyncio.run(application())
+"""
+
+
+def test_an_exit_that_ends_the_loop_of_an_application_is_logged_with_its_line(baton):
+    tasks.exit_in_child.enqueue()
+    command = [sys.executable, "-c", SHARED_LOOP]
+
+    ended = subprocess.run(command, cwd=HERE, capture_output=True, text=True, timeout=120)
+
+    assert "sys.exit(0)" in ended.stderr.partition("has ended the event loop")[2]
+
+
 def test_a_signal_handler_of_the_program_can_exit(worker):
     tasks.exit_on_signal.enqueue().result(60)
 

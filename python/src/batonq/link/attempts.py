@@ -237,7 +237,7 @@ class Attempts:
     def _ask_to_stop(self, held: Held, reason: str, message: str, grace_s: float) -> None:
         held.stop = held.stop or (reason, message)
         self._grace_ends[held] = min(self._grace_ends.get(held, math.inf), now() + grace_s)
-        self._pipe.send("stop", held.serial, reason, message)
+        self._pipe.send("stop", held.serial, reason, message, held.holds_permits)
 
     def _give_back(self, held: Held) -> None:
         self.report(held, wire.Outcome(kind="snoozed", delay_ms=0, is_unstarted=True))

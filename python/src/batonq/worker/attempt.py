@@ -40,6 +40,8 @@ class Attempt:
     """The process of an isolated task has reported its failure."""
     fatal: Sequence[Any] = ()
     """Of its task and its worker, from `read_fatal`."""
+    holds_permits = False
+    """Of a concurrency limit. The server says so only with a cancel or timeout."""
     has_writers = False
     seal_chunks: Callable[[wire.StreamAppend], Awaitable[None]] | None = None
     _stop_code = ""
@@ -169,9 +171,9 @@ class Attempt:
             if is_reported:
                 report(-1)
 
-    def stop(self, code: str, message: str) -> None:
+    def stop(self, code: str, message: str, holds_permits: bool = False) -> None:
         if self.stop_reason is None:
-            self._stop_code = code
+            self._stop_code, self.holds_permits = code, holds_permits
             self.stop_reason = _STOPS[code](message) if code in _STOPS else TimedOut(code, message)
             for listener in list(self.listeners):
                 listener(self.stop_reason)

@@ -12,6 +12,7 @@ from ..job_error import job_error
 from ..tasks import Task
 from ..typed.shape import EXACT_TAG
 from .attempt import Attempt
+from .executor import outlast_threads
 from .outcome import failed
 
 JSON_TYPES = ("", "application/json")
@@ -48,11 +49,16 @@ async def _until_stopped(attempt: Attempt, begin: Callable[[], Any]) -> bytes | 
     attempt.listeners.append(listener := lambda reason: own.cancel(str(reason)))
     attempt.interrupters.append(own.cancel)
     try:
-        result: bytes | None = await attempt.host.awrapped(begin)
-        return result
-    finally:
-        attempt.listeners.remove(listener)
-        attempt.interrupters.remove(own.cancel)
+        try:
+            result: bytes | None = await attempt.host.awrapped(begin)
+            return result
+        finally:
+            attempt.listeners.remove(listener)
+            attempt.interrupters.remove(own.cancel)
+    except (Exception, asyncio.CancelledError) as error:
+        if attempt.holds_permits and not attempt.is_over:
+            await outlast_threads(attempt, error)
+        raise
 
 
 def arguments_of(task: Task[..., Any], job: LeasedJob) -> tuple[list[Any], dict[str, Any]]:

@@ -22,6 +22,7 @@ from ..discovery import members_of
 from ..gen import wire
 from ..tasks import Task
 from .attempt import Attempt
+from .executor import JobExecutor
 from .failures import FAILURES, FailureLog, active_sentry, observed
 from .handler import run_handler
 from .host import Host
@@ -37,6 +38,7 @@ def main() -> None:
     async def listen() -> None:
         try:
             host = _IsolatedHost(Threads(given_count=1))
+            host.loop.set_default_executor(JobExecutor())
             made.put(host.threads)
             await host.pipe.attach()
             await host.pipe.closed.wait()
@@ -64,9 +66,9 @@ class _IsolatedHost(Host):
         self._attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
         self._running = self.loop.create_task(self._run(module, self._attempt))
 
-    def on_stop(self, serial: int, code: str, message: str) -> None:
+    def on_stop(self, serial: int, code: str, message: str, holds_permits: bool) -> None:
         if self._attempt.serial == serial:
-            self._attempt.stop(code, message)
+            self._attempt.stop(code, message, holds_permits)
 
     def on_exit(self) -> None:
         """The main thread returns, and the interpreter ends as usual."""

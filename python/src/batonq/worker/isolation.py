@@ -148,7 +148,9 @@ class _Process:
         self._outcome: asyncio.Future[bytes] = attempt.host.loop.create_future()
         self._pipe.send("start", attempt.serial, module, attempt.job.SerializeToString())
         attempt.listeners.append(
-            lambda _: self._pipe.send("stop", attempt.serial, *attempt.stop_order)
+            lambda _: self._pipe.send(
+                "stop", attempt.serial, *attempt.stop_order, attempt.holds_permits
+            )
         )
         attempt.interrupters.append(self._signal)
         # The pipe does not tell of a crash while a fork of the process has it open.

@@ -3,13 +3,14 @@
 import asyncio
 import logging
 import os
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
 from .. import tracing
-from ..client.guards import WORKER_LOOPS, Waiter
+from ..client.guards import WAITER, WORKER_LOOPS, Waiter
 from ..context import CURRENT_JOB
 from ..errors import BatonError
 from ..gen import wire
@@ -42,6 +43,7 @@ _logger = logging.getLogger("batonq.worker")
 class Runner(ConnectedHost):
     is_connected = False
     _introduced_count = 0
+    _has_logged_exit = False
 
     def __init__(
         self, settings: Settings, on_ready: Callable[[], object], monitoring: "Monitoring | None"
@@ -177,9 +179,9 @@ class Runner(ConnectedHost):
         attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
         self._attempts[serial] = attempt, self.loop.create_task(self._run(attempt, begin_by))
 
-    def on_stop(self, serial: int, code: str, message: str) -> None:
+    def on_stop(self, serial: int, code: str, message: str, holds_permits: bool) -> None:
         if serial in self._attempts:
-            self._attempts[serial][0].stop(code, message)
+            self._attempts[serial][0].stop(code, message, holds_permits)
 
     def on_interrupt(self, serial: int) -> None:
         for interrupt in self._attempts[serial][0].interrupters if serial in self._attempts else ():
@@ -202,11 +204,23 @@ class Runner(ConnectedHost):
             outcome = await self._finish(attempt)
             if outcome.kind in FAILURES:
                 self._failures.add(attempt, outcome)
+        if attempt.raised or attempt.given_up:
+            self._log_exit()
         # Without these cycles, it is freed at once.
         attempt.raised, attempt.interrupters = None, []
         self._waits.forget(attempt.serial)
         if self._monitoring:
             self._monitoring.count(attempt.job.task, outcome.kind, now() - began_at)
+
+    def _log_exit(self) -> None:
+        """`asyncio.run` cancels its tasks while it handles an exit, which Python does not print."""
+        if isinstance(error := sys.exc_info()[1], SystemExit) and not self._has_logged_exit:
+            self._has_logged_exit = True
+            _logger.error(
+                "sys.exit has ended the event loop of this worker, and interrupts its jobs. "
+                "If a job has called it, use `with Worker(...)`, which has its own loop.",
+                exc_info=error,
+            )
 
     def _begin(self, attempt: Attempt, begin_by: float) -> bool:
         """The link returns a job that has not begun in time. The second check excludes a race."""
@@ -239,6 +253,8 @@ class Runner(ConnectedHost):
         while not self.has_lease:
             await asyncio.sleep(0.01)
         if name in settings.functions:
+            # Waits of steps are only logged: an error could undo the run.
+            WAITER.set(JobWaits(attempt.serial, self._waits.note, None))
             return await run_function(settings.functions[name], self, attempt, values)
         if name not in settings.tasks:
             message = f'this worker has no task "{name}"; it has {", ".join(settings.tasks)}'

@@ -124,6 +124,11 @@ class Settings:
     def serves(self, task: str, queue: str) -> bool:
         return task in self.tasks and queue in self.hello.queues
 
+    def add_queues(self, queues: Iterable[str]) -> None:
+        """They count from the next `add`."""
+        if new := sorted({*queues} - {*self.hello.queues}):
+            self._plain.update(read_options(_PlainOptions, {"queues": [*self.hello.queues, *new]}))
+
     def add(self, given: Iterable[object]) -> None:
         plain = self._plain
         found = self._found = _by_name(given, self._found)

@@ -60,11 +60,6 @@ class Waits:
     def check(self, serial: int, awaited: Job) -> None:
         """Refuses the wait that completes a deadlock, which frees a slot."""
         holds = {hold.kind: hold.message for hold in awaited.holds}
-        if "limit_reached" in holds:
-            warn_once(
-                f"A handler waits for a job of {awaited.task}, which waits for a limit. "
-                f"If the handler holds the permit, this is a deadlock; {_ADVICE}."
-            )
         # In the singular, the server says that no other worker has the task.
         is_alone = " of the worker " in holds.get("slots_busy", "")
         if not is_alone or not self._serves(awaited.task, awaited.queue):
@@ -97,5 +92,17 @@ class JobWaits:
         self._note(self._serial, subject, change)
 
     def check(self, awaited: Job) -> None:
+        holds = {hold.kind: hold.message for hold in awaited.holds}
+        if "limit_reached" in holds:
+            warn_once(
+                f"A handler waits for a job of {awaited.task}, which waits for a limit. "
+                f"If the handler holds the permit, this is a deadlock; {_ADVICE}."
+            )
+        # Some slots may be free, so the worker does not count as full.
+        if holds.get("slots_busy", "").startswith("The job takes "):
+            warn_once(
+                f"A handler waits for a job of {awaited.task}, which needs several slots. "
+                f"If the handler holds one of them, this is a deadlock; {_ADVICE}."
+            )
         if self._waits:
             self._waits.check(self._serial, awaited)

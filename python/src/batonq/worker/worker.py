@@ -19,6 +19,7 @@ from ..client.defaults import follow_worker
 from ..errors import BatonError, refuse
 from ..tasks import Task
 from .activation import Function
+from .executor import JobExecutor
 from .job_log import capture_logs
 from .runner import Runner
 from .settings import Settings, WorkerOptions
@@ -109,6 +110,7 @@ class Worker:
     def _run_loop(self, started: Future[None]) -> None:
         # Not `asyncio.run`, which would wait for handlers that ignore their cancellation.
         loop = asyncio.new_event_loop()
+        loop.set_default_executor(JobExecutor())
         try:
             _run_through_exits(loop, loop.create_task(self._serve(started)))
         finally:
@@ -116,8 +118,9 @@ class Worker:
                 loop.run_until_complete(asyncio.wait(left, timeout=1))
             loop.close()
 
-    def _add(self, tasks: Iterable[Task[..., Any]]) -> None:
+    def _add(self, tasks: Iterable[Task[..., Any]], queues: Iterable[str]) -> None:
         """Serves these too. Any thread may call it."""
+        self._settings.add_queues(queues)
         self._settings.add(tasks)
         if self._runner is not None:
             self._runner.pipe.send("tasks", self._settings.hello.SerializeToString())

@@ -15,7 +15,7 @@ from django.db import connection, transaction
 from django.test import Client, override_settings
 from django.utils import timezone
 from opentelemetry import trace
-from shop import elsewhere, made, tasks
+from shop import elsewhere, made, reports, tasks
 from shop.compat import exceptions
 from shop.models import Order
 from shop.tasks import Declined, break_connection, count, refund, repeat, ship, tally
@@ -80,6 +80,19 @@ def main():
             a_step_commits_with_its_result()
         process.terminate()
         assert process.wait() == 0
+
+
+def queues():
+    def is_unserved():
+        holds = default_client().job(result.id).get().holds
+        return any(hold.kind == "queue_not_served" for hold in holds)
+
+    call_command("migrate", run_syncdb=True, verbosity=0)
+    result = reports.report.enqueue()
+    with worker("--no-relay", "--queues=default"):
+        until(is_unserved)
+    with worker("--no-relay"):
+        assert finished(result).return_value == "report"
 
 
 def a_failure_shows_its_line_in_sentry_and_in_the_trace_of_its_request():
@@ -174,7 +187,12 @@ def tasks_are_found_by_their_path():
 
 
 def a_time_limit_kills_the_process():
-    result = finished(tasks.spin.enqueue())
+    def spun():
+        """On a busy machine, the time can be over before the task has begun."""
+        result = finished(tasks.spin.enqueue())
+        return Path("spinning").exists() and Path("spinning").read_text() and result
+
+    result = until(spun)
 
     assert result.status == "FAILED" and "timeout" in result.errors[0].traceback
     until(lambda: noted("events", job=result.id))

@@ -28,7 +28,8 @@ TASKS = {
             },
             "shop.elsewhere.apart": {"isolate": True},
         },
-    }
+    },
+    "any_queue": {"BACKEND": "batonq.django.BatonBackend", "QUEUES": []},
 }
 DATABASES = {
     "default": {

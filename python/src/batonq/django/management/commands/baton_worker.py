@@ -58,6 +58,10 @@ class Command(BaseCommand):
             raise CommandError(error.message) from error
 
     def _work(self, tasks: list[Any], options: dict[str, Any], lookups: ExitStack | None) -> None:
+        def add(found: list[Any]) -> None:
+            worker._add(found, [] if has_fixed_queues else queues_of(found))
+
+        has_fixed_queues = "queues" in options
         if lookups:
             from batonq.django.path_lookup import PathLookup
 
@@ -78,7 +82,7 @@ class Command(BaseCommand):
             ):
                 self.stderr.write(f'The schedule "{name}" is in UTC. For TIME_ZONE, use @periodic.')
         if lookups:
-            Thread(target=lookup.run, args=[worker._add], name="baton-lookup", daemon=True).start()
+            Thread(target=lookup.run, args=[add], name="baton-lookup", daemon=True).start()
         worker.run()
 
 

@@ -1,0 +1,48 @@
+"""Cancelling `asyncio.to_thread` leaves its thread running. Its job's permits must outlast it."""
+
+import asyncio
+import traceback
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any, ParamSpec, TypeVar
+
+from ..context import CURRENT_JOB, JobContext
+from ..untidy import warn_once
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+_JOB_OF_CALL: dict[Future[Any], JobContext] = {}
+"""Only calls that are under way."""
+
+
+class JobExecutor(ThreadPoolExecutor):
+    """The default executor of the loops that Baton makes. An application keeps its own."""
+
+    def __init__(self) -> None:
+        super().__init__(thread_name_prefix="asyncio")
+
+    def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+        call = super().submit(function, *args, **kwargs)
+        if job := CURRENT_JOB.get(None):
+            _JOB_OF_CALL[call] = job
+            call.add_done_callback(_JOB_OF_CALL.pop)
+        return call
+
+
+async def outlast_threads(job: JobContext, error: BaseException) -> None:
+    """Waits for the calls that a handler has left behind with this error."""
+    calls = [call for call, its in _JOB_OF_CALL.copy().items() if its is job]
+    executor = getattr(asyncio.get_running_loop(), "_default_executor", None)
+    if calls:
+        await asyncio.gather(*map(asyncio.wrap_future, calls), return_exceptions=True)
+    elif not isinstance(executor, JobExecutor) and _has_left_thread(error):
+        warn_once(
+            f"A job of {job.info.task} was stopped in asyncio.to_thread, whose thread may go on "
+            "without its permit; make the task a def, or give the worker its own event loop."
+        )
+
+
+def _has_left_thread(error: BaseException) -> bool:
+    codes = (frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__))
+    return isinstance(error, asyncio.CancelledError) and asyncio.to_thread.__code__ in codes

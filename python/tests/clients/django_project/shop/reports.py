@@ -1,0 +1,8 @@
+"""No worker imports this at its start, or knows its queue."""
+
+from .compat import task
+
+
+@task(backend="any_queue", queue_name="reports")
+def report():
+    return "report"
