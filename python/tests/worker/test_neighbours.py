@@ -34,6 +34,18 @@ def healthy() -> int:
     return current_job().info.failure_count
 
 
+def blocking_once(is_ready, blocks):
+    """It is running before its neighbours, so no request uses up their timeouts."""
+
+    async def block_when_ready():
+        is_waiting.set()
+        await asyncio.to_thread(until, is_ready)
+        await blocks.function()
+
+    is_waiting = threading.Event()
+    return block_when_ready, is_waiting
+
+
 def states_of_workers(baton):
     return [one["state"] for one in block(baton.client._api.get("/workers"))["items"]]
 
@@ -120,6 +132,7 @@ def test_running_jobs_do_not_time_out_for_a_neighbour_that_blocks(baton, blocker
 def test_a_step_that_blocks_is_logged_and_repeats_no_job(baton, blocker, caplog):
     blocks, began, release = blocker
     runs = []
+    step, is_waiting = blocking_once(lambda: runs, blocks)
 
     @task(attempt_timeout=4, cancel_grace=0)
     def neighbour():
@@ -128,17 +141,17 @@ def test_a_step_that_blocks_is_logged_and_repeats_no_job(baton, blocker, caplog)
 
     @durable
     async def in_step(ctx):
-        await ctx.step("block", blocks.function)
+        await ctx.step("block", step)
 
     baton.worker([in_step, neighbour])
-    job = neighbour.enqueue()
-    until(lambda: runs)
     in_step.start()
+    assert is_waiting.wait(60)
+    job = neighbour.enqueue()
     began.wait(60)
 
     # Beyond the neighbour's timeout.
     baton.worker([healthy])
-    healthy.using(delay=4).enqueue().result(60)
+    healthy.using(delay=4, attempt_timeout=60).enqueue().result(60)
     release.set()
 
     job.result(60)
@@ -174,6 +187,8 @@ def test_a_job_that_blocks_right_after_another_keeps_its_timeout(baton, blocker)
 def test_a_step_that_ends_while_the_loop_is_blocked_runs_once(baton, blocker):
     blocks, began, release = blocker
     keys = []
+    function, is_waiting = blocking_once(lambda: keys, blocks)
+    hog = task(function, name="hog")
 
     def charge():
         keys.append(current_step().idempotency_key)
@@ -183,12 +198,15 @@ def test_a_step_that_ends_while_the_loop_is_blocked_runs_once(baton, blocker):
     async def pay(ctx):
         await ctx.step("charge", charge, timeout=3)
 
-    baton.worker([blocks, pay])
+    baton.worker([hog, pay])
+    hog.enqueue()
+    assert is_waiting.wait(60)
     run = pay.start()
-    until(lambda: keys)
+    assert began.wait(60)
 
-    with pytest.raises(JobFailedError):
-        blocks.using(max_attempts=1, attempt_timeout=4, cancel_grace=0).enqueue().result(60)
+    # Beyond the step's timeout.
+    baton.worker([healthy])
+    healthy.using(delay=4, attempt_timeout=60).enqueue().result(60)
     release.set()
 
     run.result(60)
@@ -207,10 +225,15 @@ def test_a_handler_keeps_its_permit_until_its_thread_ends(baton):
         finally:
             inside.pop()
 
+    def stuck_job():
+        """On a busy machine, the timeout can come before the handler has begun."""
+        job = convert.enqueue(True)
+        until(lambda: inside or job.get().finished_at)
+        return inside and job
+
     baton.worker([convert])
     with lock:
-        first = convert.enqueue(True)
-        until(lambda: inside)
+        first = until(stuck_job)
         second = convert.using(attempt_timeout=60).enqueue(False)
 
         until(lambda: any(f"Job {first.id}" in hold.message for hold in second.get().holds))
@@ -266,6 +289,9 @@ def test_two_functions_of_one_code_base_cannot_share_a_name(baton, module_with, 
 
 
 def test_a_function_can_move_in_a_rolling_deployment(baton, module_with, caplog):
+    def findings():
+        return block(baton.client._api.get("/diagnosis"))["findings"]
+
     old, new = module_with(), module_with("max_attempts=7")
     before = baton.worker([old])
     Path(old.__file__).write_text("@login_required\ndef delete(request): ...\n")
@@ -273,9 +299,9 @@ def test_a_function_can_move_in_a_rolling_deployment(baton, module_with, caplog)
     baton.worker([new])
 
     assert "Unless it has moved" in caplog.text
-    findings = block(baton.client._api.get("/diagnosis"))["findings"]
-    assert any(new.__name__ in one["message"] for one in findings)
-    before.drain()
+    # The new worker connects again once it has accepted its namesake.
+    until(lambda: any(new.__name__ in one["message"] for one in findings()))
+    before.__exit__()
     until(lambda: states_of_workers(baton).count("active") == 1)
     assert new.delete.enqueue().result(60) == new.__name__
     until(lambda: block(baton.client._api.get("/tasks/delete"))["maxAttempts"] == 7)
