@@ -18,6 +18,7 @@ from batonq import (
     task,
     workflow,
 )
+from batonq.functions.legacy.late_results import LateResults
 
 
 class Receipt(BaseModel):
@@ -161,8 +162,13 @@ def test_more_waits_than_the_server_takes_at_once_and_large_results(runs):
     assert runs.start(order).result(120) == 3_000_000
 
 
-def test_an_undo_by_key_waits_for_the_attempt_that_has_timed_out(runs):
-    effects, release = [], threading.Event()
+def test_an_undo_by_key_waits_once_for_the_attempt_that_has_timed_out(runs, monkeypatch):
+    effects, release, result_of = [], threading.Event(), LateResults.result_of
+
+    def wait(late, key):
+        effects.append("wait")
+        release.set()
+        return result_of(late, key)
 
     def slow():
         release.wait(120)
@@ -172,8 +178,7 @@ def test_an_undo_by_key_waits_for_the_attempt_that_has_timed_out(runs):
         refund = UndoByKey(lambda key: effects.append("refund"))
         await ctx.step("charge", slow, timeout="50ms", max_attempts=1, compensate=refund)
 
-    run = runs.start(order)
-    runs.until(run, lambda view: "charge.compensate" in [step.name for step in view.steps])
-    release.set()
+    monkeypatch.setattr(LateResults, "result_of", wait)
+    end = runs.end(runs.start(order))
 
-    assert (runs.end(run).error.code, effects) == ("timed_out", ["charge", "refund"])
+    assert (end.error.code, effects) == ("timed_out", ["wait", "charge", "refund"])

@@ -56,25 +56,12 @@ async def _compensation_of(undoing: Undoing, step: LegacyStep) -> Spec | None:
     if undo is None or not (recorded.state == "succeeded" or history.is_in_doubt(step.name)):
         return None
     if isinstance(undo, UndoCode) and undo.is_by_key:
-        return _by_key(undoing.late, undo.code, undoing.key_of(step.name))
+        return Spec("step", undo.code._replace(args=(undoing.key_of(step.name),)))
     if recorded.state == "succeeded":
         return compensation_of(history, step, recorded)
     is_due = _may_recover(undoing, step) or f"{step.name}.recover" in history.steps
     spec = await _recover(undoing, step, undo) if is_due else None
     return spec or _unfinished_compensation(undoing, step)
-
-
-def _by_key(late: LateResults, code: Code, key: str) -> Spec:
-    """A thread goes on after its timeout, and its effect must not follow the compensation."""
-    if not late.may_have(key):
-        return Spec("step", code._replace(args=(key,)))
-
-    async def run() -> Any:
-        await late.result_of(key)
-        return await current_attempt.get().invoke(code.run, key)
-
-    timeout_ms = code.timeout_ms and code.timeout_ms + RECOVERY_MS
-    return Spec("step", code._replace(run=run, timeout_ms=timeout_ms))
 
 
 def _unfinished_compensation(undoing: Undoing, step: LegacyStep) -> Spec | None:
