@@ -40,6 +40,31 @@
     - expect: [commit charge failed, reject charge]
     - expect: [run hold, wait]
 
+- name: it also fails if only a later deployment has made it idempotent
+  history: [charge running undo]
+  script:
+    - expect: [start]
+    - create: charge undo idempotent
+    - expect: [commit charge failed, reject charge]
+
+- name: a step in doubt is not retried by code in which it is no longer idempotent
+  history: [charge running undo idempotent, charge waiting undo idempotent, charge due]
+  script:
+    - expect: [start]
+    - create: charge undo
+    - expect: [commit charge failed, reject charge]
+
+- name: nor does such code run it again to get its result
+  history: [charge failed doubt undo idempotent]
+  script:
+    - expect: [start]
+    - create: charge undo
+    - expect: [reject charge]
+    - end: bug
+    - expect: [commit (failure) succeeded, plan]
+    - planned: [recover charge, charge]
+    - expect: [end failed]
+
 - name: a step without a record is recorded before a later one passes it
   script:
     - expect: [start]

@@ -166,6 +166,7 @@ class Machine {
       ...{ ...head, state, number: (this.#count += 1), attempts: Number(state === "running") },
       output: state === "succeeded" ? Buffer.from("1") : undefined,
       isInDoubt: words.includes("doubt") || undefined,
+      isIdempotent: words.includes("undo") ? words.includes("idempotent") : undefined,
     });
   }
 }

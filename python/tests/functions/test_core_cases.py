@@ -60,6 +60,7 @@ class Machine:
             attempts=int(state == "running"),
             output=b"1" if state == "succeeded" else None,
             is_in_doubt="doubt" in words or None,
+            is_idempotent="idempotent" in words if "undo" in words else None,
         )
 
     def step(self, given, name, spec):

@@ -16,6 +16,10 @@ const WORKER_LOST = wireError(
   "worker_lost",
   "its worker was lost while it ran, and it is not declared idempotent",
 );
+const NO_LONGER_IDEMPOTENT = wireError(
+  "history_mismatch",
+  "an earlier attempt is in doubt, and it is no longer declared idempotent",
+);
 
 /** What the function wants of a step. `hold`: nothing yet. `finish`: it ends if it has begun, and is cancelled otherwise. */
 export type Intent = "start" | "hold" | "finish" | "cancel";
@@ -196,13 +200,12 @@ export class Scheduler {
   #start(step: Step): StepCommand | undefined {
     if (step.state !== "ready") return undefined;
     const { history } = this.#replay;
-    const { work, isIdempotent, isRecovery } = step.spec;
+    const { work, isRecovery } = step.spec;
     if (!("run" in work)) return this.#request(step, work);
     const { state, attempts = 0, waitsFor } = history.steps.get(step.name) ?? {};
-    if (state === "running" && isIdempotent === false) {
-      const lost = { state: "failed", attempts, error: WORKER_LOST, isInDoubt: true };
-      return this.#record(step, step.record(lost));
-    }
+    const error = this.#whyNotAgain(step);
+    if (error !== undefined)
+      return this.#record(step, step.record({ state: "failed", attempts, error, isInDoubt: true }));
     // If a deployment has removed its limits, it still gives up its place in their lines.
     const limits = work.limits ?? (waitsFor === undefined ? undefined : "[]");
     const wasInDoubt = history.isInDoubt(step.name);
@@ -215,6 +218,15 @@ export class Scheduler {
     // A step that is due has just left room among the waits, and must not lose that to a later one.
     const isDue = state === "due" && (attempts > 0 || waitsFor !== undefined);
     return isDue ? this.#record(step, record) : this.#queue(step, record);
+  }
+
+  /** A key protects only if the code of both attempts passes it on. */
+  #whyNotAgain({ name, spec: { isIdempotent } }: Step): StepRecord["error"] {
+    const { history } = this.#replay;
+    const { state, isIdempotent: was } = history.steps.get(name) ?? {};
+    if (state === "running" && (was === false || isIdempotent === false)) return WORKER_LOST;
+    const isTakenBack = was === true && isIdempotent === false;
+    return isTakenBack && history.isInDoubt(name) ? NO_LONGER_IDEMPOTENT : undefined;
   }
 
   #request(step: Step, work: Partial<NewStepRecord>): undefined {
@@ -250,6 +262,10 @@ export class Scheduler {
   }
 
   #record(step: Step, record: NewStepRecord, start = this.#permitted(step, record)): undefined {
+    const { state, isIdempotent } = this.#replay.history.steps.get(step.name) ?? {};
+    // The server must plan by the declaration under which the attempt ran.
+    if (record.record && state === "running" && isIdempotent === false)
+      record.record.isIdempotent = false;
     step.move("record");
     this.#queued.delete(step);
     this.#outbox.push(start === undefined ? { record, step } : { record, step, start });

@@ -75,6 +75,9 @@ export class Undoing<Own extends Step> {
     for (let next = this.#plan.pop(); next !== undefined; next = this.#plan.pop()) {
       const step = this.#undoable.get(next.step);
       if (step === undefined) continue;
+      // The plan follows the records, and a deployment may have taken `idempotent` back.
+      if (next.isRecovery && step.spec.kind === "step" && step.spec.isIdempotent === false)
+        continue;
       if (next.isRecovery) return { kind: "recover", step };
       if (step.spec.undo?.by === "key") return { kind: "compensate", step, result: undefined };
       const result = [step.name, `${step.name}.recover`]

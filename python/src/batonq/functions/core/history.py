@@ -39,6 +39,7 @@ class Recorded:
         self.attempts: int = record.attempts
         self.failures: int = int(has("error"))
         self.is_in_doubt: bool | None = record.is_in_doubt if has("is_in_doubt") else None
+        self.is_idempotent: bool | None = record.is_idempotent if has("is_idempotent") else None
         self.has_queued: bool = has("waits_for")
         self.due_ms: int = (before.due_ms if before else 0) or record.due_ms
         #: Attempts of a limited step that got their permits and have no outcome.
@@ -52,6 +53,8 @@ class Recorded:
             self.failures += before.failures
             self.has_queued |= before.has_queued
             self.has_timed_out |= before.has_timed_out
+            if self.is_idempotent is None:
+                self.is_idempotent = before.is_idempotent
             # A statement that it had no effect holds until it runs again.
             if self.is_in_doubt is None and (before.is_in_doubt or self.state != "running"):
                 self.is_in_doubt = before.is_in_doubt

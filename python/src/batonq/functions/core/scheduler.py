@@ -4,7 +4,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
 
-from ...gen.wire import CheckpointAck, NewStepRecord, StepRecord
+from ...gen.wire import CheckpointAck, JobError, NewStepRecord, StepRecord
 from ...job_error import job_error
 from .history import is_marker
 from .replay import Replay
@@ -18,6 +18,7 @@ _CHECKPOINT_BYTES_MAX = 1024 * 1024
 _MESSAGES = POSTS | OUTGOING
 _RECORDED_AT_ONCE = POSTS | {"race", "step", "failure"}
 _WORKER_LOST = "its worker was lost while it ran, and it is not declared idempotent"
+_NO_LONGER_IDEMPOTENT = "an earlier attempt is in doubt, and it is no longer declared idempotent"
 
 #: What the function wants of a step. `hold`: nothing yet. `finish`: it ends if it has begun, and
 #: is cancelled otherwise.
@@ -229,8 +230,7 @@ class Scheduler:
         work, recorded = step.spec.work, self._history.of(step.name)
         if isinstance(work, Request):
             self._request(step, work)
-        elif recorded.state == "running" and step.spec.is_idempotent is False:
-            error = job_error("worker_lost", _WORKER_LOST)
+        elif error := self._why_not_again(step):
             lost = step.record("failed", attempts=recorded.attempts, error=error, is_in_doubt=True)
             self._record(step, lost)
         elif isinstance(work, Code) and (work.limits or recorded.has_queued):
@@ -243,6 +243,16 @@ class Scheduler:
             (self._record if is_due else self._queue)(step, record)
         else:
             return Run(step, self._history.is_in_doubt(step.name))
+        return None
+
+    def _why_not_again(self, step: Step) -> JobError | None:
+        """A key protects only if the code of both attempts passes it on."""
+        recorded = self._history.of(step.name)
+        was, now = recorded.is_idempotent, step.spec.is_idempotent
+        if recorded.state == "running" and False in (was, now):
+            return job_error("worker_lost", _WORKER_LOST)
+        if was and now is False and self._history.is_in_doubt(step.name):
+            return job_error("history_mismatch", _NO_LONGER_IDEMPOTENT)
         return None
 
     def _request(self, step: Step, work: Request) -> None:
@@ -280,6 +290,10 @@ class Scheduler:
         self._queued[step] = record
 
     def _record(self, step: Step, record: NewStepRecord, start: Run | None = None) -> None:
+        recorded = self._history.of(step.name)
+        # The server must plan by the declaration under which the attempt ran.
+        if recorded.state == "running" and recorded.is_idempotent is False:
+            record.record.is_idempotent = False
         if record.limits:
             start = Run(step, self._history.is_in_doubt(step.name), has_permits=True)
         step.move("record")

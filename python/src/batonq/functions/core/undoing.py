@@ -93,7 +93,9 @@ class Undoing(Generic[Own]):
         if step is None:
             return None
         if planned.is_recovery:
-            return Recover(step)
+            # The plan follows the records, and a deployment may have taken `idempotent` back.
+            is_unsafe = step.spec.kind == "step" and step.spec.is_idempotent is False
+            return None if is_unsafe else Recover(step)
         if step.spec.is_undone_by_key:
             return Compensate(step, None)
         results = map(self._replay.history.of, (step.name, f"{step.name}.recover"))

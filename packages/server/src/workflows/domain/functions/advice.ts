@@ -11,7 +11,12 @@ interface Aftermath {
 }
 
 /** Baton's own codes, which no error of the step's code has caused. */
-const WITHOUT_ERROR: ReadonlySet<string> = new Set(["timed_out", "worker_lost", "lost_too_often"]);
+const WITHOUT_ERROR: ReadonlySet<string> = new Set([
+  "timed_out",
+  "worker_lost",
+  "lost_too_often",
+  "history_mismatch",
+]);
 const UNSTORABLE: ReadonlySet<string> = new Set(["invalid_result", "payload_too_large"]);
 
 export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermath): string {
