@@ -451,7 +451,7 @@ def test_a_refusal_after_a_lost_response_blocks_the_key():
 
 @pytest.mark.parametrize(
     ("form", "times_out", "unresolved"),
-    [(durable, True, ["charge"]), (durable, False, []), (workflow, True, [])],
+    [(durable, True, ["charge"]), (durable, False, []), (workflow, True, ["charge"])],
 )
 def test_a_refusal_settles_no_attempt_that_has_timed_out(form, times_out, unresolved):
     async def charge():

@@ -135,12 +135,8 @@ export class Execution {
     return this.host.hasLease?.() ?? true;
   }
 
-  #keyOf({ name, spec: { isRecovery, compensates = name } }: Step): string {
-    return keyOf(
-      this.#options.keyPrefix,
-      this.program.replay,
-      isRecovery === true ? compensates : name,
-    );
+  #keyOf(step: Step): string {
+    return keyOf(this.#options.keyPrefix, this.program.replay, keyOwner(step));
   }
 
   /** @returns whether the code of a step has started */
@@ -155,14 +151,14 @@ export class Execution {
   #run({ step, code, wasInDoubt, hasPermits }: Extract<StepCommand, { kind: "run" }>): void {
     const { program, scheduler, host } = this;
     const { workflow, waiter } = this.#options;
-    const recorded = program.replay.history.steps.get(step.name);
-    const { attempts = 0, failures = 0, state, hasTimedOut = false } = recorded ?? {};
+    const { steps } = program.replay.history;
+    const { attempts = 0, failures = 0, state } = steps.get(step.name) ?? {};
     const attempt: StepAttempt = new StepAttempt(step, code, {
       workflow,
       host,
       failures,
-      wasInDoubt,
-      hasTimedOut,
+      wasInDoubt: wasInDoubt || step.spec.isRecovery === true,
+      hasTimedOut: steps.get(keyOwner(step))?.hasTimedOut === true,
       attempt: state === "running" ? attempts : attempts + 1,
       idempotencyKey: this.#keyOf(step),
       keepResult: (result) => program.keepResult?.(step, result),
@@ -234,6 +230,11 @@ export class Execution {
       if (planRequest !== undefined) program.planned?.(ack.plan);
     }
   }
+}
+
+/** A recovery is another attempt of the step that it recovers. */
+function keyOwner({ name, spec: { isRecovery, compensates = name } }: Step): string {
+  return isRecovery === true ? compensates : name;
 }
 
 function isLimited({ spec: { work } }: Step): boolean {

@@ -53,6 +53,8 @@ export class StepAttempt {
   #isOver = false;
   /** Middleware has passed the attempt on to the code. */
   #hasRun = false;
+  /** The code has thrown a fatal error, which middleware may have wrapped. */
+  #isRefused = false;
   #timeout: Ending | undefined;
 
   constructor(step: Step, code: StepCode, facts: AttemptFacts) {
@@ -83,7 +85,9 @@ export class StepAttempt {
     const code = (): unknown => ((this.#hasRun = true), run(context));
     const call = async (): Promise<unknown> =>
       isOfUser && stepLayers.length > 0
-        ? aroundStep(stepLayers, { ...context, name: step.name, workflow, runId }, code)
+        ? aroundStep(stepLayers, { ...context, name: step.name, workflow, runId }, () =>
+            this.#watch(code),
+          )
         : code();
     const work = (): Promise<unknown> => currentScope.run({ step }, call);
     this.#result = step.context.runInAsyncScope(() => {
@@ -94,8 +98,25 @@ export class StepAttempt {
       if (this.#chunks === undefined) return this.#settle(settlement);
       void afterChunks(this.#chunks, settlement).then((last) => {
         if (last !== settlement) this.keepResult();
-        this.#settle(last);
+        this.#settle(last, settlement.kind === "returned");
       });
+    });
+  }
+
+  async #watch(code: () => unknown): Promise<unknown> {
+    try {
+      return await code();
+    } catch (error) {
+      this.#isRefused = this.#classify(threw(error)).kind === "failed";
+      throw error;
+    }
+  }
+
+  #classify(settlement: Settlement): Ending {
+    const { resultBytesMax, fatal } = this.#facts.host;
+    return classifyOutcome(settlement, {
+      ...{ task: "", knownTasks: [], stopReason: undefined, resultBytesMax, isExact: true },
+      fatal: [this.#code.fatal, fatal, () => this.#isRefused],
     });
   }
 
@@ -121,15 +142,12 @@ export class StepAttempt {
     return this.#step.record({ attempts: this.#facts.attempt, durationMs, ...fields }, { request });
   }
 
-  #settle(settlement: Settlement): void {
+  /** @param hasReturned the code has had its effect, even if its chunks have failed */
+  #settle(settlement: Settlement, hasReturned = false): void {
     if (this.#timeout !== undefined) return this.#end(this.#timeout, true);
     if (settlement.kind === "threw" && this.#controller?.signal.aborted === true)
       return this.#end(undefined, true);
-    const { resultBytesMax, fatal } = this.#facts.host;
-    const ending = classifyOutcome(settlement, {
-      ...{ task: "", knownTasks: [], stopReason: undefined, resultBytesMax, isExact: true },
-      fatal: [this.#code.fatal, fatal],
-    });
+    const ending = this.#classify(settlement);
     const { isIdempotent, mustSettle, undo } = this.#step.spec;
     const { wasInDoubt, hasTimedOut } = this.#facts;
     if (settlement.kind === "returned") {
@@ -153,7 +171,7 @@ export class StepAttempt {
         ? { ...ending, error: wireError(code, ending.error.message, ending.error.stack) }
         : ending;
     if (!this.#hasRun) return this.#end(own, wasInDoubt, true);
-    if (ending.kind !== "failed")
+    if (ending.kind !== "failed" || hasReturned)
       return this.#end(own, true, controlOf(thrown)?.kind === "retry_after");
     // A refusal under a key answers for the earlier attempts that have ended. `byKey` also covers a request that arrives late.
     const mayComeLate = wasInDoubt && (hasTimedOut || undo?.by === "key");

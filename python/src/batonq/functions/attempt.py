@@ -14,7 +14,8 @@ from typing import Any, NamedTuple
 
 from .. import tracing
 from ..context import LOG_TARGET, StepContext
-from ..errors import RetryAfter, TimedOut
+from ..errors import Fatal, RetryAfter, TimedOut
+from ..fatal_errors import is_fatal
 from ..gen.wire import NewStepRecord, Outcome
 from ..job_error import error_of, job_error, message_of
 from ..worker.activation import Activation
@@ -46,8 +47,8 @@ class AttemptFacts(NamedTuple):
     workflow: str
     idempotency_key: str
     recorded: Recorded
-    #: Its run has the rules of `@durable`.
-    is_durable: bool
+    #: The code of an earlier attempt under its key may still run.
+    has_timed_out: bool
     #: Gets the attempt if no record may get its result.
     keep_result: Callable[[asyncio.Task[tuple[Any, ...]]], None]
     on_end: Callable[[Attempt, NewStepRecord | None], None]
@@ -65,6 +66,8 @@ class Attempt:
     _is_cancellable = False
     #: Middleware has passed the attempt on to the code.
     _has_run = False
+    #: What the code has raised, before middleware could replace it.
+    _raised: Exception | None = None
     _is_over = _was_shielded = False
 
     def __init__(self, run: Run, activation: Activation, facts: AttemptFacts) -> None:
@@ -178,7 +181,11 @@ class Attempt:
 
     async def _call(self) -> Any:
         self._has_run = True
-        return await self.invoke(self._code.run, *self._code.args)
+        try:
+            return await self.invoke(self._code.run, *self._code.args)
+        except Exception as error:
+            self._raised = error
+            raise
 
     def _write_log(self, record: logging.LogRecord) -> None:
         self.log.handle(record)
@@ -244,20 +251,27 @@ class Attempt:
         return self.record("failed", error=error, is_in_doubt=True)
 
     def _record_error(self, error: BaseException, has_result: bool) -> NewStepRecord:
-        outcome = outcome_of_error(error, (*self._code.fatal, *self._activation.fatal))
-        is_idempotent, was_in_doubt = self.step.spec.is_idempotent, self._was_in_doubt
+        fatal, raised = (*self._code.fatal, *self._activation.fatal), self._raised or error
+        outcome = outcome_of_error(error, fatal)
+        is_plain = outcome.kind == "retry" and not outcome.HasField("delay_ms")
+        # Middleware that wraps a fatal error has not asked for a retry.
+        if is_plain and raised is not error and outcome_of_error(raised, fatal).kind == "failed":
+            outcome.kind, error = "failed", raised
+        is_idempotent = self.step.spec.is_idempotent
+        was_in_doubt = self._was_in_doubt or self.step.spec.is_recovery
         if outcome.kind == "snoozed":
             # A rate limit has refused the request.
             is_refused = outcome.closes_limits and is_idempotent is not None
             return self._record_failure(outcome, was_in_doubt if is_refused else None)
         if not self._has_run:
             return self._record_failure(outcome, was_in_doubt, is_retry_asked=True)
-        if outcome.kind != "failed" or has_result:
+        # One `Fatal` in a group prevents a retry, but another member may have had an effect.
+        if outcome.kind != "failed" or has_result or not is_fatal(error, (Fatal, *fatal)):
             return self._record_failure(outcome, is_retry_asked=isinstance(error, RetryAfter))
         # A refusal under a key answers for the earlier attempts that have ended. `UndoByKey` also
         # covers a request that arrives late.
-        may_come_late = self._facts.recorded.has_timed_out or self.step.spec.is_undone_by_key
-        if is_idempotent and not (was_in_doubt and may_come_late and self._facts.is_durable):
+        may_come_late = self._facts.has_timed_out or self.step.spec.is_undone_by_key
+        if is_idempotent and not (was_in_doubt and may_come_late):
             return self._record_failure(outcome, False)
         return self._record_failure(outcome, was_in_doubt or None)
 

@@ -115,8 +115,7 @@ class Execution:
         return all(self.program.advance() for _ in range(_RECORDS_PER_TURN))
 
     def _key_of(self, step: Step) -> str:
-        name = step.spec.compensates if step.spec.is_recovery else step.name
-        return self.program.options.key_of(self.replay.history, name)
+        return self.program.options.key_of(self.replay.history, _key_owner(step))
 
     def _perform(self, commands: list[Run | Abort]) -> None:
         for command in commands:
@@ -132,7 +131,7 @@ class Execution:
                     self._workflow,
                     self._key_of(step),
                     recorded,
-                    self.program.rules == "durable",
+                    self.replay.history.of(_key_owner(step)).has_timed_out,
                     partial(keep, step),
                     self._ended,
                 )
@@ -209,3 +208,8 @@ class Execution:
             return False
         calls = [step for step in steps if step and step.spec.kind == "task"]
         return 0 < len(calls) == len(records) or any(step and step.is_receive for step in steps)
+
+
+def _key_owner(step: Step) -> str:
+    """A recovery is another attempt of the step that it recovers."""
+    return step.spec.compensates if step.spec.is_recovery else step.name

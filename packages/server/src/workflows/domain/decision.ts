@@ -26,7 +26,7 @@ export type Happening =
       readonly attempt?: number | undefined;
       /** The job has started and not succeeded, and may have had its effect: unless all its attempts ended with `Fatal`. */
       readonly isInDoubt?: boolean | undefined;
-      /** The last attempt of a job has stated that it had no effect. */
+      /** The handler of a job has stated in its last attempt that it had no effect, and no earlier attempt has timed out. */
       readonly isRefused?: boolean | undefined;
       /** The child run has unresolved steps, but no unfinished compensations: it can be retried. */
       readonly hasOnlyDoubts?: boolean | undefined;

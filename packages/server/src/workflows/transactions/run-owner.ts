@@ -7,6 +7,7 @@ import { attemptsFailed } from "../../engine/store/jobs/job-change.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";
 import { runHold, runLock, type RunRow } from "../store/run.ts";
+import { attemptsTimedOut } from "../store/step-attempt.ts";
 import { advanceRuns, failRuns } from "./advance-runs.ts";
 import { repairRun } from "./change-runs.ts";
 import type { RunParts } from "./run-parts.ts";
@@ -17,11 +18,11 @@ export function runOwner(parts: RunParts): JobOwner {
     rows: readonly RunRow[],
     ended: readonly EndedJob[],
   ): Promise<Effects> => {
-    const doubted = await jobsInDoubt(tx, ended);
+    const doubts = await doubtsOf(tx, ended);
     const byRun = Map.groupBy(ended, ({ owner }) => owner.id);
     const concerned = rows.filter(({ id }) => byRun.has(id));
     return advanceRuns(tx, parts, concerned, ({ id }) =>
-      (byRun.get(id) ?? []).flatMap((job) => toHappening(job, doubted)),
+      (byRun.get(id) ?? []).flatMap((job) => toHappening(job, doubts)),
     );
   };
   return {
@@ -37,9 +38,9 @@ export function runOwner(parts: RunParts): JobOwner {
     },
     fail: async (tx, ended, failure) => {
       const rows = await runLock(tx, [...new Set(ended.map(({ owner }) => owner.id))]);
-      const doubted = await jobsInDoubt(tx, ended);
+      const doubts = await doubtsOf(tx, ended);
       return failRuns(tx, parts, rows, failure, () =>
-        ended.flatMap((job) => toHappening(job, doubted)),
+        ended.flatMap((job) => toHappening(job, doubts)),
       );
     },
     // Its step starts a new job.
@@ -52,11 +53,32 @@ export function runOwner(parts: RunParts): JobOwner {
   };
 }
 
-function toHappening(job: EndedJob, doubted: ReadonlySet<string>) {
+/** Ids of jobs. */
+interface Doubts {
+  readonly doubted: ReadonlySet<string>;
+  /** Their handlers' refusals can answer for their earlier attempts. */
+  readonly refused: ReadonlySet<string>;
+}
+
+/** Fatal errors of attempts that have not reached the handler, as after a deployment. */
+const UNHANDLED = new Set(["invalid_input", "task_not_found"]);
+
+async function doubtsOf(tx: Transaction, ended: readonly EndedJob[]): Promise<Doubts> {
+  const doubted = await jobsInDoubt(tx, ended);
+  const ids = ended
+    .filter((job) => isRefused(job) && !UNHANDLED.has(job.error?.code ?? ""))
+    .map(({ jobId }) => jobId);
+  const refused = new Set(ids);
+  if (ids.some((id) => doubted.has(id)))
+    for (const row of await attemptsTimedOut(tx, ids)) refused.delete(row.job_id);
+  return { doubted, refused };
+}
+
+function toHappening(job: EndedJob, { doubted, refused }: Doubts) {
   const { owner, jobId, attempt, state, result, error } = job;
   if (owner.kind !== "run") return [];
   const { step, branch } = owner;
-  const doubt = { isInDoubt: doubted.has(jobId), isRefused: isRefused(job) };
+  const doubt = { isInDoubt: doubted.has(jobId), isRefused: refused.has(jobId) };
   return [{ kind: "ended", step, branch, jobId, attempt, state, result, error, ...doubt } as const];
 }
 

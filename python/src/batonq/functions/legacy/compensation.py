@@ -80,20 +80,24 @@ def _unfinished_compensation(undoing: Undoing, step: LegacyStep) -> Spec | None:
     return Spec("step", Code(fail))
 
 
+def _may_repeat(undoing: Undoing, step: LegacyStep) -> bool:
+    """Only an operator or `idempotent` permits a step in doubt to run again."""
+    return bool(undoing.options.undo or step.spec.is_idempotent)
+
+
 def _may_recover(undoing: Undoing, step: LegacyStep) -> bool:
-    """Only an operator can permit a step in doubt to run again."""
-    return bool(undoing.options.undo) or undoing.late.may_have(undoing.key_of(step.name))
+    return _may_repeat(undoing, step) or undoing.late.may_have(undoing.key_of(step.name))
 
 
 async def _recover(undoing: Undoing, step: LegacyStep, undo: UndoCode | UndoCall) -> Spec | None:
-    """Gets the result of a step in doubt: a late one, or on request that of another attempt."""
+    """Gets the result of a step in doubt: a late one, or else that of another attempt."""
     work, key = step.spec.work, undoing.key_of(step.name)
 
     async def get_result() -> Any:
         assert isinstance(work, Code)
         if late := await undoing.late.result_of(key):
             return late[0]
-        if not undoing.options.undo:
+        if not _may_repeat(undoing, step):
             raise Fatal("it has ended without a result", code="result_lost")
         attempt = current_attempt.get()
         own_key, attempt.idempotency_key = attempt.idempotency_key, key
@@ -110,7 +114,7 @@ async def _recover(undoing: Undoing, step: LegacyStep, undo: UndoCode | UndoCall
     spec.compensates, spec.is_recovery = step.name, True
     if isinstance(work, Code):
         ms = work.timeout_ms and work.timeout_ms + RECOVERY_MS
-        limits = work.limits if undoing.options.undo else None
+        limits = work.limits if _may_repeat(undoing, step) else None
         run = get_result if isinstance(undo, UndoCode) else use_result
         spec.work = Code(run, max_attempts=1, timeout_ms=ms, limits=limits)
         if isinstance(undo, UndoCode):

@@ -117,6 +117,7 @@ export interface Wait extends Pick<
   | "kind"
   | "isUndoable"
   | "isIdempotent"
+  | "isUndoneByKey"
   | "key"
   | "target"
   | "attempts"

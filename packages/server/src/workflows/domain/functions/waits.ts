@@ -54,7 +54,7 @@ function openWait(
   request: Request,
 ): number {
   const { own, state, facts } = run;
-  const { name, kind, attempts, isUndoable, isIdempotent, compensates } = record;
+  const { name, kind, attempts, isUndoable, isIdempotent, isUndoneByKey, compensates } = record;
   const { job, delayMs, run: child, outgoing, forMs, untilMs, ...shown } = request;
   const isCleanUp = state.ending !== undefined || compensates !== undefined || record.isCleanUp;
   const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
@@ -74,6 +74,7 @@ function openWait(
     attempts,
     isUndoable,
     isIdempotent,
+    isUndoneByKey,
     key: isUndoable ? key : undefined,
     dueMs,
     workId,
@@ -158,8 +159,9 @@ export function callEnded(
   // A child that cannot start has no id, and a job gets a new one if its earlier attempt has not stopped yet.
   if (workId !== undefined && wait?.isAgain !== true && workId !== (jobId ?? childId)) return;
   if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
-  // A refusal under a key answers for the earlier attempts under that key.
-  const isAnswered = isRefused === true && wait?.isIdempotent === true;
+  // A refusal under a key answers for the earlier attempts under that key. `byKey` also covers a request that arrives late.
+  const isAnswered =
+    isRefused === true && wait?.isIdempotent === true && wait.isUndoneByKey !== true;
   run.settle(step, {
     isInDoubt: isAnswered ? false : (jobId !== undefined && isInDoubt) || undefined,
     state: state === "dead" ? "failed" : state,

@@ -1,0 +1,116 @@
+"""What settles a step in doubt, and what must not."""
+
+import asyncio
+import builtins
+import sys
+from contextlib import contextmanager
+
+import pytest
+
+from batonq import Fatal, RetryAfter, current_step, durable, workflow
+from batonq.testing import MemoryRun
+
+
+class Declined(Exception):
+    pass
+
+
+def an_order(answers, form=durable, **options):
+    """Each attempt of its charge takes the next answer. With None, it never ends."""
+
+    async def charge():
+        answer = answers.pop(0)
+        if isinstance(answer, Exception):
+            raise answer
+        return answer or await asyncio.Event().wait()
+
+    @form
+    async def order(ctx):
+        await ctx.step("charge", charge, **{"compensate": print, "retry": {"base": 0}, **options})
+
+    return order
+
+
+def test_the_older_form_repeats_an_idempotent_step_under_its_key_to_undo_it():
+    keys, refunds = [], []
+
+    def charge():
+        keys.append(current_step().idempotency_key)
+        if len(keys) == 1:
+            raise ConnectionError
+        return "receipt"
+
+    @workflow
+    async def order(ctx):
+        await ctx.step("charge", charge, compensate=refunds.append, idempotent=True, max_attempts=1)
+
+    run = MemoryRun(order.prepare())
+
+    assert (run.unresolved, refunds, keys) == ([], ["receipt"], [keys[0]] * 2)
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs ExceptionGroup")
+@pytest.mark.parametrize("form", [durable, workflow])
+@pytest.mark.parametrize(
+    ("other", "unresolved"), [(ConnectionError(), ["charge"]), (Declined(), []), (Fatal("no"), [])]
+)
+def test_a_group_had_no_effect_only_if_all_its_members_are_fatal(form, other, unresolved):
+    group = builtins.ExceptionGroup("cards", [Fatal("no", code="declined"), other])
+
+    run = MemoryRun(an_order([group], form, fatal=Declined).prepare())
+
+    assert (run.error.code, run.unresolved) == ("declined", unresolved)
+
+
+@pytest.mark.parametrize("form", [durable, workflow])
+@pytest.mark.parametrize("attempts", [1, 2])
+def test_no_refusal_settles_an_attempt_that_has_timed_out(baton, runs, form, attempts):
+    answers = [None, Fatal("in progress"), Fatal("in progress")]
+    order = an_order(answers, form, idempotent=True, timeout="50ms", max_attempts=attempts)
+    baton.worker([order])
+
+    assert [one.reason for one in runs.end(order.start()).unresolved] == ["in_doubt"]
+
+
+def test_a_refused_recovery_settles_attempts_that_have_ended():
+    order = an_order([ConnectionError(), Fatal("no")], idempotent=True, max_attempts=1)
+
+    assert MemoryRun(order.prepare()).unresolved == []
+
+
+def test_a_recovery_that_middleware_prevents_settles_nothing(baton, runs):
+    @contextmanager
+    def around(step):
+        if step.name == "charge.recover":
+            raise OSError("the circuit is open")
+        yield
+
+    order = an_order([ConnectionError()], idempotent=True, max_attempts=1)
+    baton.worker([order], around_step=around)
+
+    assert [one.reason for one in runs.end(order.start()).unresolved] == ["in_doubt"]
+
+
+@pytest.mark.parametrize(
+    ("error", "replacement", "state"),
+    [
+        (Declined(), OSError(), "failed"),
+        (Fatal("no"), OSError(), "failed"),
+        (Declined(), RetryAfter(0), "succeeded"),
+    ],
+)
+def test_a_wrapped_error_stays_fatal_unless_middleware_asks_for_a_retry(
+    baton, runs, error, replacement, state
+):
+    @contextmanager
+    def around(step):
+        try:
+            yield
+        except Exception as cause:
+            raise replacement from cause
+
+    order = an_order([error, "receipt"], idempotent=True, fatal=Declined)
+    baton.worker([order], around_step=around)
+    end = runs.end(order.start())
+
+    assert (end.state, end.unresolved) == (state, [])
