@@ -455,7 +455,7 @@ def test_a_refusal_after_a_lost_response_blocks_the_key():
 )
 def test_a_refusal_settles_no_attempt_that_has_timed_out(form, times_out, unresolved):
     async def charge():
-        if current_step().attempt > 1:
+        if current_step().attempt > 1 or current_step().name == "charge.recover":
             raise Fatal("no")
         await asyncio.Event().wait() if times_out else lost()
 
