@@ -396,6 +396,7 @@ create table baton.function_rollout (
   namespace_id integer not null,
   workflow text not null,
   removed_steps text[] not null,
+  is_mixed boolean not null,
   constraint function_rollout_pkey PRIMARY KEY (namespace_id, workflow)
 );
 

@@ -11,7 +11,7 @@ describe("a run that waits in a removed step", () => {
   const baton = new TestedBaton();
 
   /** The old worker has the label that the function prefers, so it takes every job while it is connected. */
-  async function aDeployment() {
+  function aDeployment() {
     const settings = { name: randomUUID(), prefers: { age: "old" } };
     const shipped: string[] = [];
     const before = durable({ ...settings, run: (_input, ctx) => ctx.waitFor("review") });
@@ -22,7 +22,8 @@ describe("a run that waits in a removed step", () => {
     });
     return {
       shipped,
-      old: await baton.worker({ workflows: [before], codeVersion: "1", labels: { age: "old" } }),
+      startOld: () =>
+        baton.worker({ workflows: [before], codeVersion: "1", labels: { age: "old" } }),
       deploy: () => baton.worker({ workflows: [after], codeVersion: "2" }),
       start: async () => {
         const { id } = await baton.client.runs.start(settings.name, null);
@@ -37,7 +38,8 @@ describe("a run that waits in a removed step", () => {
     (await baton.pool.query("select from baton.job_finished where run_id = $1", [id])).rowCount;
 
   it("goes on when the new code connects", async () => {
-    const { old, deploy, start, shipped } = await aDeployment();
+    const { startOld, deploy, start, shipped } = aDeployment();
+    const old = await startOld();
     const id = await start();
     await old.stop();
 
@@ -48,7 +50,8 @@ describe("a run that waits in a removed step", () => {
   });
 
   it("goes on after a rolling deployment in which old code took its job, or began the wait", async () => {
-    const { old, deploy, start, shipped } = await aDeployment();
+    const { startOld, deploy, start, shipped } = aDeployment();
+    const old = await startOld();
     const early = await start();
     await deploy();
     await until(async () => (await endedJobs(early)) === 2);
@@ -59,5 +62,17 @@ describe("a run that waits in a removed step", () => {
 
     await Promise.all([early, late].map(succeeded));
     assert.deepEqual(shipped.toSorted(), [early, late].toSorted());
+  });
+
+  it("goes on after an old worker has come back for a while", async () => {
+    const { startOld, deploy, start, shipped } = aDeployment();
+    await deploy();
+    const old = await startOld();
+    const id = await start();
+
+    await old.stop();
+
+    await succeeded(id);
+    assert.deepEqual(shipped, [id]);
   });
 });

@@ -17,29 +17,31 @@ const hasMixedVersions: Statement = sql`(
      where worker.namespace_id = rollout.namespace_id and gone_at is null
        and ${FUNCTION_TASK_PREFIX}::text || rollout.workflow = any(tasks))`;
 
-/** Stores nothing if all workers of the function have one code version. */
-export async function rolloutInsert(
+/** While versions are mixed, it keeps the steps of all. A function that has never removed a step gets no row. */
+export async function rolloutPut(
   db: Db,
   { namespaceId, workflow, removedSteps }: Rollout,
 ): Promise<void> {
   await db.query(sql`
-    insert into baton.function_rollout as stored (namespace_id, workflow, removed_steps)
-    select namespace_id, workflow, ${textArray(removedSteps)}::text[]
+    insert into baton.function_rollout as stored (namespace_id, workflow, removed_steps, is_mixed)
+    select namespace_id, workflow, ${textArray(removedSteps)}::text[], ${hasMixedVersions}
       from (select ${namespaceId}::integer as namespace_id, ${workflow}::text as workflow) as rollout
-     where ${hasMixedVersions}
+     where ${removedSteps.length > 0}
+        or exists (select from baton.function_rollout where namespace_id = rollout.namespace_id and workflow = rollout.workflow)
         on conflict (namespace_id, workflow) do update
-       set removed_steps = array(select distinct unnest(stored.removed_steps || excluded.removed_steps))`);
+       set is_mixed = excluded.is_mixed,
+           removed_steps = array(
+             select unnest(excluded.removed_steps) union select unnest(stored.removed_steps) where excluded.is_mixed)`);
 }
 
-/** Deletes one that has ended. It is chosen at random, so that one whose transaction fails does not block the others. */
-export async function rolloutTakeEnded(tx: Db): Promise<Rollout | undefined> {
+/** Locks one that has ended. It is chosen at random, so that one whose transaction fails does not block the others. */
+export async function rolloutLockEnded(tx: Db): Promise<Rollout | undefined> {
   const [ended] = await tx.query<Rollout>(sql`
-    delete from baton.function_rollout
-     where (namespace_id, workflow) = (
-             select namespace_id, workflow from baton.function_rollout as rollout
-              where not ${hasMixedVersions}
-              order by random()
-              limit 1)
-    returning namespace_id as "namespaceId", workflow, removed_steps as "removedSteps"`);
+    select namespace_id as "namespaceId", workflow, removed_steps as "removedSteps"
+      from baton.function_rollout as rollout
+     where is_mixed and not ${hasMixedVersions}
+     order by random()
+     limit 1
+       for update`);
   return ended;
 }

@@ -5,31 +5,14 @@
 import type { Database, Db } from "../../db/db.ts";
 import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { runsMismatched, runsWaitingIn } from "../store/function-record.ts";
-import { rolloutInsert, rolloutTakeEnded, type Rollout } from "../store/function-rollout.ts";
+import { rolloutLockEnded, rolloutPut, type Rollout } from "../store/function-rollout.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
 
 /** Called when a worker registers a function. */
 export async function wakeForNewCode(db: Db, rollout: Rollout): Promise<Effects> {
-  // First: the last old worker can leave between the two.
-  if (rollout.removedSteps.length > 0) await rolloutInsert(db, rollout);
-  return wake(db, rollout);
-}
-
-export async function wakeAfterRollouts(
-  db: Database,
-  announce: (effects: Effects) => void,
-): Promise<void> {
-  for (;;) {
-    const effects = await db.transaction(async (tx) => {
-      const ended = await rolloutTakeEnded(tx);
-      return ended && wake(tx, ended);
-    });
-    if (effects === undefined) return;
-    announce(effects);
-  }
-}
-
-async function wake(db: Db, { namespaceId, workflow, removedSteps }: Rollout): Promise<Effects> {
+  // Before the wake: the last old worker can take its job and leave.
+  await rolloutPut(db, rollout);
+  const { namespaceId, workflow, removedSteps } = rollout;
   const runs = [
     ...(await runsMismatched(db, namespaceId, workflow)),
     ...(await runsWaitingIn(db, namespaceId, workflow, removedSteps)),
@@ -40,4 +23,18 @@ async function wake(db: Db, { namespaceId, workflow, removedSteps }: Rollout): P
     runs.map(({ id }) => resumeTimer(id, "resumed")),
   );
   return { timerInMs: 0 };
+}
+
+export async function wakeAfterRollouts(
+  db: Database,
+  announce: (effects: Effects) => void,
+): Promise<void> {
+  for (;;) {
+    const effects = await db.transaction(async (tx) => {
+      const ended = await rolloutLockEnded(tx);
+      return ended && wakeForNewCode(tx, ended);
+    });
+    if (effects === undefined) return;
+    announce(effects);
+  }
 }
