@@ -5,7 +5,7 @@ const IS_COMPLETE = process.env["BATON_TEST_COMPLETE"] === "true";
 
 const ALLOWED = [
   // These run on the newest Python.
-  /^test\/python\/pytest\.slow\.test\.ts: oldest: .*(?:needs Django 6|needs TaskGroup)/,
+  /^test\/python\/pytest\.slow\.test\.ts: oldest: .*(?:needs Django 6|needs (?:Task|Exception)Group)/,
   // These need root, and a release does not.
   /\/db\/embedded\/(?:binaries|data-directory|embedded|embedded-trouble)(?:\.slow)?\.test\.ts: [^(]*$/,
 ];

@@ -61,7 +61,7 @@ describe("a run that waits in a removed step", () => {
     await old.stop();
 
     await Promise.all([early, late].map(succeeded));
-    assert.deepEqual(shipped.toSorted(), [early, late].toSorted());
+    assert.deepEqual([shipped.length, new Set(shipped)], [2, new Set([early, late])]);
   });
 
   it("goes on after an old worker has come back for a while", async () => {
