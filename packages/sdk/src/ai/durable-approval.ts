@@ -2,7 +2,7 @@
 import type { Telemetry, ToolApprovalConfiguration, ToolApprovalStatus, ToolSet } from "ai";
 
 import { trusted } from "../base/trusted.ts";
-import { contextFacts } from "../functions/context-facts.ts";
+import { factsOf } from "../functions/context-facts.ts";
 import type { ModelRequest, ModelResponse } from "./model-interface.ts";
 import { registerOwnTelemetry } from "./telemetry.ts";
 import type { FunctionApprovalOptions, WorkflowContext } from "../functions/workflow-context.ts";
@@ -101,7 +101,7 @@ export function guardProviderApprovals(
   for (const part of content) if (part.type === "tool-approval-request") open.add(part.approvalId);
   if (open.size === 0 || providerRequests.has(ctx)) return;
   providerRequests.set(ctx, open);
-  contextFacts.get(ctx)?.resultChecks.push((result) => {
+  factsOf(ctx)?.resultChecks.push((result) => {
     const json = JSON.stringify(result) ?? "";
     const id = [...open].find((one) => !json.includes(one));
     if (id !== undefined)

@@ -29,7 +29,7 @@ import { modelStepName } from "./step-names.ts";
 import { chunkTimeout, quietReplays } from "./telemetry.ts";
 import { truePrompt } from "./true-prompt.ts";
 import { startTimer } from "../base/timeout.ts";
-import { contextFacts } from "../functions/context-facts.ts";
+import { factsOf } from "../functions/context-facts.ts";
 import { isMarker } from "../functions/core/fold-record.ts";
 import { blamers } from "../functions/step-failed.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
@@ -167,11 +167,7 @@ export function durableModel(
 function mayBeOver(ctx: object, { prompt }: ModelRequest): boolean {
   const { role, content } = prompt.at(-1) ?? {};
   const past = pastOf(ctx);
-  if (
-    role !== "tool" ||
-    past?.replay.isReplaying !== true ||
-    contextFacts.get(ctx)?.isDurable === true
-  )
+  if (role !== "tool" || past?.replay.isReplaying !== true || factsOf(ctx)?.isDurable === true)
     return false;
   const ids = new Set([content].flat().map((part): unknown => memberAt(part, "toolCallId")));
   const round = past.rounds.findLast(({ calls }) =>

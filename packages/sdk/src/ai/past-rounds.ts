@@ -4,7 +4,7 @@
  */
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
-import { contextFacts } from "../functions/context-facts.ts";
+import { factsOf } from "../functions/context-facts.ts";
 import type { RecordedStep } from "../functions/core/history.ts";
 import type { Replay } from "../functions/core/replay.ts";
 import type { ModelResponse } from "./model-interface.ts";
@@ -27,7 +27,7 @@ const NAME = /^(?:(approve|allow) )?(\S+ \S+)(?: #\d+)?(?: in \d+)?( request| re
 const pasts = new WeakMap<object, Past>();
 
 export function pastOf(ctx: object): Past | undefined {
-  const replay = contextFacts.get(ctx)?.replay;
+  const replay = factsOf(ctx)?.replay;
   if (replay !== undefined && !pasts.has(ctx)) pasts.set(ctx, new Past(replay));
   return pasts.get(ctx);
 }

@@ -1,7 +1,7 @@
 /** Asks a person before a tool runs, and tells the readers of a stream. */
 import { createHash } from "node:crypto";
 
-import { contextFacts } from "../functions/context-facts.ts";
+import { factsOf } from "../functions/context-facts.ts";
 import { asCleanUp } from "../functions/program.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { StepFailed } from "../functions/step-failed.ts";
@@ -37,7 +37,7 @@ export async function askApproval(
   };
   // So that a page takes the buttons away.
   const withdraw = async (error: unknown): Promise<never> => {
-    const { history, isReplaying = false } = contextFacts.get(ctx)?.replay ?? {};
+    const { history, isReplaying = false } = factsOf(ctx)?.replay ?? {};
     const isNew = !isReplaying || history?.steps.has(`${step} response`) === true;
     if (stream !== undefined && controlOf(error)?.kind === "cancelled" && isNew)
       await asCleanUp(() =>
@@ -70,7 +70,7 @@ export async function askApproval(
 
 /** Ids of calls can repeat in the next generation, where an old button must not decide. Earlier releases have recorded the plain name. */
 function uniqueInRun(ctx: WorkflowContext, name: string): string {
-  const { steps, resets } = contextFacts.get(ctx)?.replay.history ?? {};
+  const { steps, resets } = factsOf(ctx)?.replay.history ?? {};
   const isRecorded = [name, `${name} details`].some(
     (one) => steps?.has(one) === true || resets?.has(one) === true,
   );

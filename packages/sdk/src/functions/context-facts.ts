@@ -1,4 +1,5 @@
 /** What the SDK's own libraries know of a function beyond its `ctx`. */
+import { trusted } from "../base/trusted.ts";
 import type { Replay } from "./core/replay.ts";
 
 export interface ContextFacts {
@@ -8,4 +9,9 @@ export interface ContextFacts {
   readonly resultChecks: ((result: unknown) => void)[];
 }
 
-export const contextFacts = new WeakMap<object, ContextFacts>();
+/** A member of `ctx`. An entry of a WeakMap would keep each run in memory until a full garbage collection. */
+export const FACTS = Symbol("facts");
+
+export function factsOf(ctx: object): ContextFacts | undefined {
+  return trusted(Reflect.get(ctx, FACTS));
+}

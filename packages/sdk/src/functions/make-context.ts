@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { optionNames } from "../base/option-names.ts";
+import { sharedGetter } from "../base/shared-getter.ts";
 import { shown } from "../base/shown.ts";
 import { trusted } from "../base/trusted.ts";
 import type { TaskLog } from "../jobs/context.ts";
@@ -36,6 +37,7 @@ const APPROVAL_OPTIONS = optionNames<FunctionApprovalOptions>({
   details: true,
   approvers: true,
 });
+const withIsReplaying = sharedGetter("isReplaying");
 
 export function makeContext(
   steps: Steps,
@@ -69,12 +71,9 @@ export function makeContext(
     const spec = { name: `signal:${signal}`, kind: "signal", target: signal };
     return steps.create({ ...spec, forMs, fallback, work, resultOf });
   };
-  return {
+  const context: Omit<WorkflowContext<unknown>, "isReplaying"> = {
     run: ownRun,
     log: withoutReplay(steps, logOf),
-    get isReplaying() {
-      return replay.isReplaying;
-    },
     step: (name: string, run: StepCode["run"], options?: StepOptions) => {
       requireFunction(`step ${name}`, run);
       return create(name, codeStep(run, options, isDurable));
@@ -157,6 +156,7 @@ export function makeContext(
       return new Promise<never>(() => undefined);
     },
   };
+  return withIsReplaying(context, () => replay.isReplaying);
 }
 
 function branchesOf(

@@ -2,7 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import type { TaskLog } from "../jobs/context.ts";
-import { contextFacts, type ContextFacts } from "./context-facts.ts";
+import { FACTS, type ContextFacts } from "./context-facts.ts";
 import type { Changes } from "./core/cursor.ts";
 import type { History } from "./core/history.ts";
 import { DurableProgram } from "./durable-program.ts";
@@ -57,7 +57,7 @@ export async function openProgram(
         isDurable: steps.isDurable,
         resultChecks: [],
       };
-      contextFacts.set(context, facts);
+      Reflect.set(context, FACTS, facts);
       const own: unknown = value instanceof Promise ? await value : value;
       const result = await currentScope.run({ facts }, () => code.run(own, context));
       for (const check of facts.resultChecks) check(result);

@@ -1,6 +1,7 @@
 /** One attempt of a step whose code runs in the worker. */
 import { refuse } from "../base/errors.ts";
 import { OVERDUE_MS_MAX } from "../base/limits.ts";
+import { sharedGetter } from "../base/shared-getter.ts";
 import { startTimer } from "../base/timeout.ts";
 import { startStepSpan, type StepSpan } from "../base/tracing.ts";
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
@@ -20,6 +21,8 @@ import { isMarker } from "./core/fold-record.ts";
 import type { Step, StepCode } from "./core/step.ts";
 import { currentScope } from "./program.ts";
 import type { StepContext } from "./workflow-context.ts";
+
+const withSignal = sharedGetter("signal");
 
 export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotencyKey"> {
   readonly workflow: string;
@@ -68,17 +71,14 @@ export class StepAttempt {
     const { attempt, idempotencyKey, workflow, host } = this.#facts;
     const { log, runId, stepLayers = [] } = host;
     if (timeoutMs > 0) this.#cancelTimer = startTimer(timeoutMs, () => this.#timeOut(), false);
-    const controller = (): AbortController => (this.#controller ??= new AbortController());
-    const context: StepContext = {
+    const members: Omit<StepContext, "signal"> = {
       attempt,
       idempotencyKey,
       log,
       stream: (stream) => this.#openChunks().writer(stream),
       progress: (value) => this.#openChunks().progress(encodeProgress(value)),
-      get signal() {
-        return controller().signal;
-      },
     };
+    const context = withSignal(members, () => (this.#controller ??= new AbortController()).signal);
     const step = this.#step;
     const isOfUser = step.spec.kind === "step" && !isMarker(step.name);
     if (isOfUser && host.hasStreams?.() === true) this.#openChunks().announce();
