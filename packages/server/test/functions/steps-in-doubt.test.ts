@@ -48,6 +48,36 @@ describe("a step with a compensation", () => {
     assert.equal(unresolved[0]?.reason, "in_doubt");
   });
 
+  for (const repair of ["retry", "undo"])
+    it(`does not reuse a refunded key after a forced cancel has cut its ${repair} short`, async () => {
+      const { runs } = baton.client;
+      const [name, charged, refunded] = [randomUUID(), [] as string[], [] as string[]];
+      const byKey = (key: string) => (refunded.push(key) === 1 ? lose() : { settled: true });
+      const code: Code = (ctx) =>
+        ctx.step("charge", (step) => charged.push(step.idempotencyKey) === 1 && lose(), {
+          maxAttempts: 1,
+          compensate: { byKey },
+        });
+      const worker = await deploy(name, code);
+      const { id } = await runs.start(name, null);
+      await runs.wait(id);
+      await worker.stop();
+      await (repair === "retry" ? runs.retry(id) : runs.undo(id, "charge"));
+      await runs.cancel(id, { force: true });
+      await runs.wait(id);
+      await deploy(name, code);
+
+      await runs.retry(id);
+      await runs.wait(id);
+      await runs.retry(id);
+
+      assert.equal((await runs.wait(id)).state, "succeeded");
+      assert.deepEqual(
+        charged.map((key) => refunded.includes(key)),
+        [true, false],
+      );
+    });
+
   it("stays in doubt if middleware prevents its recovery", async () => {
     const { unresolved } = await endOf((ctx) => ctx.step("charge", lose, recoverable), {
       middleware: [{ step: ({ name }, next) => (name === "charge.recover" ? lose() : next()) }],

@@ -152,6 +152,23 @@ export function isUnsettled(undo: RecordHead | undefined): boolean {
   return undo?.state === "succeeded" && undo.isUndoneByKey === true && undo.isInDoubt === true;
 }
 
+/**
+ * By name, the resets of compensations that a repair was to finish, and that have not begun again. They may have had their effect, so
+ * the keys of their steps may be spent.
+ */
+export function owedCompensations(
+  steps: ReadonlyMap<string, RecordHead>,
+  resets: ReadonlyMap<string, StepRecord>,
+): ReadonlyMap<string, StepRecord> {
+  return new Map(
+    resets
+      .entries()
+      .filter(
+        ([name, { compensates = "" }]) => name === compensationOf(compensates) && !steps.has(name),
+      ),
+  );
+}
+
 /** The idempotency key that the handler of a called task has got. */
 export function jobKeyOf({ kind, key, workId }: RecordHead): string | undefined {
   return kind === "task" ? (key ?? workId) : undefined;

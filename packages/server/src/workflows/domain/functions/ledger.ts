@@ -16,6 +16,7 @@ import {
   isUnsettled,
   jobKeyOf,
   OUTPUT,
+  owedCompensations,
   resetsOf,
   stepsOf,
   type RecordedStep,
@@ -106,11 +107,13 @@ function unresolvedIn(
   isKept: boolean,
 ): UnresolvedStep[] {
   const isDurable = records.some(({ rules }) => rules === "durable");
+  const resets = resetsOf(records);
+  const owed = owedCompensations(steps, resets);
   // A retry has discarded them, and the function has not come back to them.
-  const unreached = [...resetsOf(records).values()].filter(({ name }) => !steps.has(name));
+  const unreached = [...resets.values()].filter(({ name }) => !steps.has(name));
   return [...steps.values(), ...unreached].flatMap((step): UnresolvedStep[] => {
     const { name, state, isUndoable, round } = step;
-    const undo = steps.get(compensationOf(name));
+    const undo = steps.get(compensationOf(name)) ?? owed.get(compensationOf(name));
     const isSettled =
       undo === undefined ? isKept && isDone(step) : isDone(undo) && !isUnsettled(undo);
     if (isUndoable !== true || isSettled) return [];

@@ -13,6 +13,7 @@ import {
   isFinal,
   isMarker,
   isUnsettled,
+  owedCompensations,
   STOP,
   TOO_LARGE,
   type RecordedStep,
@@ -198,13 +199,15 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
 
 /** The names of the steps whose compensations are due or have begun, and are not complete. */
 function leftoversOf({ facts }: FunctionDraft, steps: readonly RecordedStep[]): readonly string[] {
-  return steps.flatMap((step) => {
+  const owed = owedCompensations(facts.steps, facts.resets).values();
+  const names = [...steps, ...owed].flatMap((step) => {
     const { name, state, isUndoable, compensates } = step;
     if (compensates !== undefined)
       return name === compensationOf(compensates) && !isDone(step) ? compensates : [];
     const isDue = state === "succeeded" && isUndoable === true && facts.steps.has(FAILURE);
     return isDue && !facts.steps.has(compensationOf(name)) ? name : [];
   });
+  return [...new Set(names)];
 }
 
 /** The function fails again as it did, and runs only the compensations that are left. */

@@ -12,6 +12,7 @@ import {
   isFinal,
   isInDoubt,
   isMarker,
+  isUnsettled,
   jobKeyOf,
   MARKERS_OF_ENDS,
   STOP,
@@ -228,6 +229,7 @@ export function reset(
     ...{ name, kind, state: "reset", round: isNewKey ? round + 1 : round },
     ...(hasEffect && { isInDoubt: true, key: jobKeyOf(step), target: place }),
     ...(hasEffect && { isUndoable, isIdempotent, isUndoneByKey }),
+    ...(compensates && (!isDone(step) || isUnsettled(step)) && { compensates }),
     ...(isValue(step) && !isNewKey && { output: step.output }),
   });
   if (isNewKey) run.forgetWork(name);
