@@ -154,6 +154,34 @@
     - create: pay
     - expect: [pause]
 
+- name: after a retry, changed code starts no other step behind a repeated success
+  isCodeChanged: true
+  history: [a succeeded, b succeeded after=1, a reset, b reset doubt target=a, a succeeded]
+  script:
+    - expect: [start]
+    - create: a
+    - expect: [resolve a]
+    - create: other
+    - expect: [pause]
+
+- name: after a retry, changed code can react to the failure of a step that had succeeded
+  isCodeChanged: true
+  history: [a succeeded, b succeeded after=1, a reset, b reset doubt target=a, a failed]
+  script:
+    - expect: [start]
+    - create: a
+    - expect: [reject a]
+    - create: other
+    - expect: [run other, wait]
+
+- name: the start of a step under its new name is committed first
+  renamed: { charge: pay }
+  history: ["(renamed)_pay succeeded"]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [commit pay running, run pay, wait]
+
 - name: a throw cancels waits and children, lets begun work finish, and starts nothing
   script:
     - expect: [start]

@@ -27,7 +27,7 @@ export class Deployments {
     const { site, events } = this.#story;
     if (this.#edit !== undefined) {
       // A step without a record cannot show under which name a lost worker has run it.
-      if (this.#edit.kind.endsWith("rename") && site.root.generation !== this.#edit.generation)
+      if (this.#edit.kind === "rename" && site.root.generation !== this.#edit.generation)
         return site.deploy();
       return this.#toggle("rolled back");
     }

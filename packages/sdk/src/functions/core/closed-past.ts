@@ -76,6 +76,9 @@ export class ClosedPast {
     const place = this.#places.get(step) ?? "";
     if (history.resets.has(place) ? !isCodeChanged : !history.isBeforeRepair(step.after))
       return undefined;
+    // The discarded steps have followed its success.
+    if (!history.isBeforeRepair(step.after) && history.steps.get(place)?.state === "failed")
+      return undefined;
     return [
       ...[...history.resets.values()].filter(({ target }) => target === place),
       ...[...history.steps.values()].filter(

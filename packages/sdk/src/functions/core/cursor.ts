@@ -74,6 +74,11 @@ export class Cursor {
     );
   }
 
+  /** Whether the code before a rename knows this step under another name, and so under another key. */
+  hasNewName(name: string): boolean {
+    return this.#renamed.some(([, now]) => restOf(name.replace(/~\d+$/, ""), now) !== undefined);
+  }
+
   hasReached(name: string): boolean {
     return this.#reached.has(name);
   }

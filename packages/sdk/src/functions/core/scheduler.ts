@@ -247,7 +247,10 @@ export class Scheduler {
     const { step } = start;
     const { undo, compensates, isRecovery = false, isIdempotent } = step.spec;
     const { attempts = 0, isInDoubt } = this.#replay.history.steps.get(step.name) ?? {};
-    const isFirst = (undo ?? compensates) !== undefined && (attempts === 0 || isInDoubt === false);
+    // Without its record, older code would repeat it in place of pausing.
+    const isRenamed = this.#rules.rules === "durable" && this.#replay.cursor.hasNewName(step.name);
+    const isFirst =
+      (isRenamed || (undo ?? compensates) !== undefined) && (attempts === 0 || isInDoubt === false);
     if (!isFirst && !isRecovery && isIdempotent !== false) return false;
     if (isRecovery && attempts >= RECOVERIES_MAX) {
       const error = wireError("lost_too_often", `its worker was lost ${attempts} times`);

@@ -76,6 +76,9 @@ class ClosedPast:
             is_code_changed if step.cause in history.resets else step.after < history.last_reset
         ):
             return None
+        # The discarded steps have followed its success.
+        if step.after >= history.last_reset and history.of(step.cause).state == "failed":
+            return None
         kept = (one.first for one in history.steps.values() if one.kind in ACTIONS)
         for one in (
             *(reset for reset in history.resets.values() if reset.target == step.cause),

@@ -66,6 +66,12 @@ class Cursor:
             _rest_of(re.sub(r"~\d+$", "", name), pattern) is not None for pattern in self._removed
         )
 
+    def has_new_name(self, name: str) -> bool:
+        """Whether the code before a rename knows this step under another name and key."""
+        return any(
+            _rest_of(re.sub(r"~\d+$", "", name), new) is not None for new in self._renamed.values()
+        )
+
     def expect(self, name: str) -> None:
         """Notes a step of the history."""
         if name not in self.reached and not is_marker(name):

@@ -273,7 +273,9 @@ class Scheduler:
         step, spec = start.step, start.step.spec
         recorded = self._history.of(step.name)
         attempts = recorded.attempts
-        is_first = (spec.undo or spec.compensates) and (
+        # Without its record, older code would repeat it in place of pausing.
+        is_renamed = self._run.rules == "durable" and self._replay.cursor.has_new_name(step.name)
+        is_first = (is_renamed or spec.undo or spec.compensates) and (
             not attempts or recorded.is_in_doubt is False
         )
         if not (is_first or spec.is_recovery or spec.is_idempotent is False):
