@@ -288,6 +288,15 @@ def test_two_functions_of_one_code_base_cannot_share_a_name(baton, module_with, 
     assert 'both define "delete"' in caplog.text
 
 
+def test_a_name_that_is_shared_on_purpose_only_warns(baton, module_with, caplog):
+    users = module_with()
+    baton.worker([users])
+
+    baton.worker([task(lambda: None, name="delete")])
+
+    assert f"and so does {users.__name__}:delete" in caplog.text
+
+
 def test_a_function_can_move_in_a_rolling_deployment(baton, module_with, caplog):
     def findings():
         return block(baton.client._api.get("/diagnosis"))["findings"]

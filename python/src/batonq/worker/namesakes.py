@@ -28,7 +28,9 @@ def judge_namesakes(settings: Settings, namesakes: Iterable[wire.Namesake]) -> B
             f"on the worker {other.worker}; a job of that name can run either"
         )
         queue = next(task.queue for task in hello.tasks if task.name == other.task) or "default"
-        if file and queue in other.queues:
+        # With `name=`, a program can give one task several implementations on purpose.
+        is_accident = function == own.name == getattr(own.function, "__name__", "")
+        if file and is_accident and queue in other.queues:
             message = f'{problem}. Give one another name, with name="..."'
             refusal = BatonError("invalid_argument", message)
         else:
