@@ -82,7 +82,10 @@ export class Deployments {
 
   /** Deploys the other code, if the edit is undeclared. @returns whether it is */
   leaveUndeclared(): boolean {
-    const isUndeclared = UNDECLARED_EDITS.some((one) => one === this.#edit?.kind);
+    const { kind } = this.#edit ?? {};
+    // The code before a rename declares nothing about the new name.
+    const isRenamedBack = kind === "declared rename" && this.#story.site.plan === this.#original;
+    const isUndeclared = isRenamedBack || UNDECLARED_EDITS.some((one) => one === kind);
     if (isUndeclared) this.#toggle("rolled back");
     return isUndeclared;
   }
