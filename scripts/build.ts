@@ -7,7 +7,7 @@ import { cp, glob, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { buildDashboard } from "./build/dashboard.ts";
-import { writeSdkEntries, writeTestingEntry } from "./build/entries.ts";
+import { writeSdkEntries, writeServerEntry } from "./build/entries.ts";
 import { assembleRootPackage, PACKAGES } from "./build/root-package.ts";
 import { vendorLibraries } from "./build/vendor.ts";
 import { runTool } from "./gates/run-tool.ts";
@@ -30,7 +30,8 @@ for (const name of PACKAGES.slice(0, last + 1)) {
   await vendorLibraries(root, name);
   if (name === "sdk") await Promise.all([writeSdkEntries(dist), copyProtos(join(root, folder))]);
   if (name === "sdk") await cp(join(root, "docs"), join(dist, "docs"), { recursive: true });
-  if (name === "server") await writeTestingEntry(dist);
+  if (name === "server")
+    for (const entry of ["index", "testing"]) await writeServerEntry(dist, entry);
   console.log(`${folder}/dist is built`);
 }
 if (["server", "dashboard", "root"].includes(wanted)) {

@@ -38,11 +38,11 @@ export async function writeSdkEntries(dist: string): Promise<void> {
   }
 }
 
-/** `@baton/server/testing` for test runners that load only CommonJS, such as Jest. */
-export async function writeTestingEntry(dist: string): Promise<void> {
+/** An entry of `@baton/server` for programs that load only CommonJS, such as Jest. */
+export async function writeServerEntry(dist: string, name: string): Promise<void> {
   await build({
-    entryPoints: [join(dist, "testing.js")],
-    outfile: join(dist, "testing.cjs"),
+    entryPoints: [join(dist, `${name}.js`)],
+    outfile: join(dist, `${name}.cjs`),
     bundle: true,
     packages: "external",
     platform: "node",
@@ -50,5 +50,5 @@ export async function writeTestingEntry(dist: string): Promise<void> {
     banner: { js: '"use strict";\nconst moduleFile = __filename.replace(/cjs$/, "js");' },
     define: { "import.meta.dirname": "__dirname", "import.meta.filename": "moduleFile" },
   });
-  await copyFile(join(dist, "testing.d.ts"), join(dist, "testing.d.cts"));
+  await copyFile(join(dist, `${name}.d.ts`), join(dist, `${name}.d.cts`));
 }

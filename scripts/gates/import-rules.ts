@@ -66,12 +66,17 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   { files: ["compat"], never: ["main.ts", "startup", "cli"], why: "main.ts mounts it" },
   { files: ["startup"], never: ["compat", "main.ts", "cli"], why: "main.ts runs these steps" },
+  {
+    files: ["embed"],
+    only: ["base", "db", "config", "embed", "cli/run/supported-node.ts"],
+    why: "applications and forwarding replicas do not load the server",
+  },
   { files: ["main.ts"], never: ["cli"], why: "the CLI starts the server" },
   {
     files: ["cli"],
     only: [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
-      ...["plugins/start-plugins.ts", "startup/server-plugins.ts", "torture", "manual"],
+      ...["plugins/start-plugins.ts", "startup/server-plugins.ts", "torture", "manual", "embed"],
       ...[
         "db/{check-database,db,errors,migrate,plain-pool}.ts",
         "db/embedded",

@@ -14,7 +14,9 @@ export {
 export { chunkText } from "./portable/chunk-text.ts";
 export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
 export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-characters.ts";
-export { valueText } from "./base/logger.ts";
+export { stderrLogger, valueText } from "./base/logger.ts";
+export { optionNames } from "./base/option-names.ts";
+export { readOptions } from "./time/time-options.ts";
 export { retryDelayMs } from "./jobs/retry-delay.ts";
 export {
   FAILURE,

@@ -2,12 +2,11 @@
 import { accessModule } from "./access/module.ts";
 import { makeFirstKey } from "./access/transactions/make-credential.ts";
 import { openPrivateDoor } from "./api/grpc/workers/private-door.ts";
-import { listenDuringStartup, type FreePort } from "./api/http/startup-listener.ts";
+import type { FreePort } from "./api/http/startup-listener.ts";
 import { appModule } from "./app/module.ts";
 import { startApp, type App } from "./app/start-app.ts";
 import { doorRecordList } from "./app/store/door-record.ts";
 import type { AppError } from "./base/errors.ts";
-import { COMPATIBILITY_APIS } from "./compat/apis.ts";
 import { queueHandlers } from "./compat/conductor/events/queue-handlers.ts";
 import { handlerSource } from "./compat/conductor/kafka-events.ts";
 import { conductorTranslations } from "./compat/conductor/translations.ts";
@@ -40,6 +39,8 @@ import { workflowModule } from "./workflows/module.ts";
 export interface RunningServer extends Ports {
   /** Data directory of the embedded PostgreSQL; absent with the user's own. */
   readonly dataDirectory: string | undefined;
+  /** With its password. */
+  readonly databaseUrl: string;
   /** The administrator's API key, if this start created it. It is shown once, and kept nowhere. */
   readonly firstKey: string | undefined;
   /** Resolves when the server can not go on and must be stopped. */
@@ -98,6 +99,16 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   return app;
 }
 
+/** Before the server has a lease, which it could not renew while they load. */
+async function importNetworkApis() {
+  const [listener, compat] = await Promise.all([
+    import("./api/http/startup-listener.ts"),
+    import("./compat/apis.ts"),
+    import("./api/http/http.ts"),
+  ]);
+  return { ...listener, ...compat };
+}
+
 /** Starts PostgreSQL if it is the embedded one, then the modules, then the APIs. @throws AppError */
 export async function startServer(options: StartOptions): Promise<RunningServer> {
   const { config, logger, onStep } = options;
@@ -105,7 +116,8 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
   let freeHttpPort: FreePort | undefined;
   try {
     const startup = { ...options, shutdown, ...(await prepareProcess({ ...options, shutdown })) };
-    freeHttpPort = await listenDuringStartup(config, startup.tls);
+    const network = options.sockets === undefined ? await importNetworkApis() : undefined;
+    freeHttpPort = await network?.listenDuringStartup(config, startup.tls);
     const plugins = await startServerPlugins(config, logger, () => ({
       db,
       handlers: handlerSource(engine.entrance),
@@ -133,7 +145,7 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
     const ports = await startApis(startup, {
       engine,
       database,
-      compat: COMPATIBILITY_APIS,
+      compat: network?.COMPATIBILITY_APIS,
       callLimit: () => live.callLimit,
       freeHttpPort,
     });
@@ -142,6 +154,7 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
     return {
       ...ports,
       dataDirectory: postgres?.dataDirectory,
+      databaseUrl: database.url,
       firstKey,
       failed: Promise.race([engine.failed, ...(postgres === undefined ? [] : [postgres.failed])]),
       apply: ({ callLimit, attemptTimeoutMs }) => {

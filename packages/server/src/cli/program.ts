@@ -23,6 +23,7 @@ const RUN_COMMANDS: Commands = {
   doctor: () => import("./commands/doctor.ts"),
   torture: () => import("./commands/torture.ts"),
   "test-server": () => import("./commands/test-server.ts"),
+  embed: () => import("./commands/embed.ts"),
   migrate: () => import("./commands/migrate.ts"),
   config: () => import("./commands/config.ts"),
   plugins: () => import("./commands/plugins.ts"),

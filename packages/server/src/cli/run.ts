@@ -1,6 +1,7 @@
 /** Runs the command and ends the process as it says: one place for errors, exit codes and closed pipes. */
 import { type Command, CommanderError } from "commander";
 
+import { embeddedAddresses } from "../embed/directory.ts";
 import { EXIT } from "./exit-codes.ts";
 import { describeFailure, failureJson, failureText } from "./failure.ts";
 import { loadEnvFiles } from "./input/env-file.ts";
@@ -54,6 +55,8 @@ function report(
   if (error instanceof CommanderError && error.code === "commander.help") return EXIT.usage;
   const failure = describeFailure(error, command);
   process.stderr.write(`${isJson ? failureJson(failure) : failureText(failure)}\n`);
+  const embedded = !isJson && failure.code === "connection_failed" ? embeddedAddresses() : [];
+  for (const other of embedded) note(`An embedded server is at --address ${other}`);
   // Scripts may read the last line, where that is the error itself.
   const isLinked = !isJson && (process.stderr.isTTY || failure.hint !== undefined);
   const page = isLinked ? errorPage(failure.code) : undefined;

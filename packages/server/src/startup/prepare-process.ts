@@ -16,8 +16,13 @@ export interface Prepared {
 }
 
 /** Checks the ports, starts tracing, and reads the certificates. @throws AppError address_in_use, invalid_config */
-export async function prepareProcess({ config, logger, shutdown }: Startup): Promise<Prepared> {
-  await requireFreePorts(config);
+export async function prepareProcess({
+  config,
+  logger,
+  shutdown,
+  sockets,
+}: Startup): Promise<Prepared> {
+  if (sockets === undefined) await requireFreePorts(config);
   // Not fatal: an installation without such steps needs no folder.
   if (config.hasSystemWorker)
     await socketFolder().catch((err: unknown) =>

@@ -1,6 +1,9 @@
 /** Opens a running engine to the network. */
+import type { Server } from "node:http";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+
+import type { FastifyInstance } from "fastify";
 
 import { SingleSignOn } from "../access/dispatch/single-sign-on.ts";
 import { CallTally } from "../api/call-tally.ts";
@@ -9,7 +12,6 @@ import type { CompatibilityApis } from "../api/compatibility.ts";
 import { createGrpcServer } from "../api/grpc/server.ts";
 import { sharePort } from "../api/grpc/shared-port.ts";
 import { workerStream } from "../api/grpc/workers/worker-stream.ts";
-import { createHttpApp } from "../api/http/http.ts";
 import type { FreePort } from "../api/http/startup-listener.ts";
 import { asAddressInUse } from "../api/ports.ts";
 import { proxiedEntrance, TrustedProxies } from "../api/trusted-proxies.ts";
@@ -19,6 +21,7 @@ import { VERSION } from "../base/version.ts";
 import type { Config } from "../config/config.ts";
 import { startMetrics } from "../telemetry/start-metrics.ts";
 import { watchCalls } from "../telemetry/watch-calls.ts";
+import { localEntrance, serveHttpOnDemand } from "./listen-on-sockets.ts";
 import type { Prepared } from "./prepare-process.ts";
 import type { ServerDatabase } from "./start-database.ts";
 import type { Startup } from "./startup.ts";
@@ -26,6 +29,7 @@ import type { Startup } from "./startup.ts";
 /** Grace period for calls in flight at shutdown. */
 const SHUTDOWN_MS = 10_000;
 
+/** 0 for an API on a socket. */
 export interface Ports {
   readonly httpPort: number;
   readonly grpcPort: number;
@@ -36,21 +40,22 @@ export interface Ports {
 interface ApiParts {
   readonly engine: App;
   readonly database: ServerDatabase;
-  readonly compat?: CompatibilityApis;
+  readonly compat?: CompatibilityApis | undefined;
   readonly callLimit: () => Config["callLimit"];
   /** Ends the listener that has answered during the start. */
-  readonly freeHttpPort: FreePort;
+  readonly freeHttpPort: FreePort | undefined;
 }
 
 /** Starts metrics, gRPC and HTTP, and tells the cluster their addresses. @throws AppError address_in_use */
 export async function startApis(
-  { config, logger, shutdown, tls, tracing }: Startup & Prepared,
+  { config, logger, shutdown, tls, tracing, sockets }: Startup & Prepared,
   { engine, database, compat, callLimit, freeHttpPort }: ApiParts,
 ): Promise<Ports> {
   const limited = limitedEntrance(engine.entrance, callLimit);
   const proxies = config.trustedProxies && new TrustedProxies(config.trustedProxies);
   const proxied = proxies === undefined ? limited : proxiedEntrance(limited, proxies);
-  const entrance = tls === undefined ? proxied : certifiedEntrance(proxied, tls);
+  const certified = tls === undefined ? proxied : certifiedEntrance(proxied, tls);
+  const entrance = sockets === undefined ? certified : localEntrance(limited);
   const calls = new CallTally();
   const metrics = await startMetrics({
     config,
@@ -82,24 +87,37 @@ export async function startApis(
     watch: watchCalls(logger, tracing),
     workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
   });
-  const grpcPort = await grpc.listen(`${hostInAddress(config.host)}:${config.grpcPort}`);
+  const grpcPort = await grpc.listen(
+    sockets ? `unix:${sockets.grpc}` : `${hostInAddress(config.host)}:${config.grpcPort}`,
+  );
   shutdown.add("gRPC", () => grpc.shutdown(SHUTDOWN_MS));
   shutdown.add("worker connections", async () => engine.drain());
 
-  const http = createHttpApp({
-    ...shared,
-    allowedHosts: config.allowedHosts,
-    proxies,
-    publicUrl: config.publicUrl,
-    singleSignOn:
-      config.access?.singleSignOn &&
-      new SingleSignOn(config.access.singleSignOn, config.access.claims),
-    version: VERSION,
-    retention: config.retention,
-    valueBytesMax: config.valueBytesMax,
-  });
+  const loadHttp = async (server?: Server): Promise<{ readonly http: FastifyInstance }> => {
+    const { createHttpApp } = await import("../api/http/http.ts");
+    const http = createHttpApp({
+      ...shared,
+      server,
+      allowedHosts: config.allowedHosts,
+      proxies,
+      publicUrl: config.publicUrl,
+      singleSignOn:
+        config.access?.singleSignOn &&
+        new SingleSignOn(config.access.singleSignOn, config.access.claims),
+      version: VERSION,
+      retention: config.retention,
+      valueBytesMax: config.valueBytesMax,
+    });
+    await http.ready();
+    return { http };
+  };
+  if (sockets !== undefined) {
+    await serveHttpOnDemand({ logger, shutdown }, sockets.http, loadHttp);
+    return { httpPort: 0, grpcPort: 0, metricsPort: metrics?.port };
+  }
+
+  const { http } = await loadHttp();
   shutdown.add("HTTP", () => http.close());
-  await http.ready();
   const { grpcPort: furtherPort = grpcPort } = config.compatibility;
   if (furtherPort !== config.httpPort) {
     if (furtherPort !== grpcPort) await grpc.listen(`${hostInAddress(config.host)}:${furtherPort}`);
@@ -107,7 +125,7 @@ export async function startApis(
     const endSharing = sharePort(http.server, grpc.server);
     shutdown.add("gRPC on the HTTP port", async () => endSharing());
   } else logger.warn(`With TLS, port ${furtherPort} serves only HTTP. gRPC is at ${grpcPort}.`);
-  freeHttpPort((request, response) => http.routing(request, response));
+  freeHttpPort?.((request, response) => http.routing(request, response));
   const httpPort = await listen(http, config);
   shutdown.add("new traffic", async () => {
     engine.retire();
@@ -121,7 +139,7 @@ export async function startApis(
   return { httpPort, grpcPort, metricsPort: metrics?.port };
 }
 
-async function listen(http: ReturnType<typeof createHttpApp>, config: Config): Promise<number> {
+async function listen(http: FastifyInstance, config: Config): Promise<number> {
   try {
     await http.listen({ host: config.host, port: config.httpPort });
   } catch (error) {

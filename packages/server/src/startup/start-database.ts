@@ -2,6 +2,7 @@
 import { addAbortListener } from "node:events";
 import { existsSync } from "node:fs";
 
+import { createOutbox } from "@baton/sdk";
 import type { Logger } from "pino";
 
 import { AppError } from "../base/errors.ts";
@@ -10,10 +11,12 @@ import { requireUsableDatabase } from "../db/check-database.ts";
 import { ConnectionBudget, connectionsWanted } from "../db/connection-budget.ts";
 import { openDatabase, type Database } from "../db/db.ts";
 import { defaultDataDirectory } from "../db/embedded/data-directory.ts";
+import { socketUrlOf } from "../db/embedded/answering.ts";
 import { superviseEmbeddedPostgres, type SupervisedPostgres } from "../db/embedded/supervise.ts";
 import { temporaryDataDirectory } from "../db/embedded/temporary-directory.ts";
 import { migrate } from "../db/migrate.ts";
 import { OutageLog } from "../db/outage-log.ts";
+import { openPlainPool } from "../db/plain-pool.ts";
 import { openServerPools } from "../db/server-pools.ts";
 import { noteRefusedServer, requireRightClock } from "../engine/transactions/refuse-server.ts";
 import { DatabaseMeasure } from "../telemetry/database-measure.ts";
@@ -21,6 +24,8 @@ import type { StartOptions, Startup } from "./startup.ts";
 
 export interface ServerDatabase {
   readonly pools: ReturnType<typeof openServerPools>;
+  /** With its password. */
+  readonly url: string;
   readonly budget: ConnectionBudget;
   readonly measures: Readonly<Record<string, DatabaseMeasure>>;
   /** Absent with the user's own. */
@@ -44,6 +49,8 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
     openDatabase({ ...database, connectionsMax: 1 }),
     startup,
   );
+  const url = config.databaseUrl ?? socketUrlOf(database.connection);
+  if (startup.sockets !== undefined) await installOutbox(url);
 
   const measures = { engine: new DatabaseMeasure(), reads: new DatabaseMeasure() };
   const budget = new ConnectionBudget(config.databaseConnections, connectionCount, (count) =>
@@ -58,7 +65,14 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
   shutdown.add("the database connections", () => db.close());
   shutdown.add("the database connections for reading", () => reads.close());
   shutdown.add("the database connection for leases", () => leases.close());
-  return { pools: { db, reads, leases }, budget, measures, postgres };
+  return { pools: { db, reads, leases }, url, budget, measures, postgres };
+}
+
+async function installOutbox(url: string): Promise<void> {
+  const pool = openPlainPool(url);
+  await createOutbox(pool)
+    .install()
+    .finally(() => pool.close());
 }
 
 async function startPostgres(config: Config, logger: Logger): Promise<ServerDatabase["postgres"]> {

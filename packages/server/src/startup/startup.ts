@@ -2,6 +2,7 @@
 import type { Logger } from "pino";
 
 import type { Config } from "../config/config.ts";
+import type { Sockets } from "../embed/protocol.ts";
 import type { Shutdown } from "./shutdown.ts";
 
 export interface StartOptions {
@@ -11,6 +12,8 @@ export interface StartOptions {
   readonly onStep?: ((step: string) => void) | undefined;
   /** Makes the start fail if it has not migrated yet. The migration under way is rolled back. */
   readonly signal?: AbortSignal | undefined;
+  /** Of an embedded server, which listens only there, has no compatibility APIs, and installs the outbox. */
+  readonly sockets?: Sockets | undefined;
 }
 
 export interface Startup extends StartOptions {

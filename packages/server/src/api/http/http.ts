@@ -1,6 +1,6 @@
 /** The HTTP server: public pages, the native API and the compatibility APIs in their scopes. */
 import { randomUUID } from "node:crypto";
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { TypeBoxTypeProvider } from "@fastify/type-provider-typebox";
 import fastify, { type FastifyBaseLogger, type FastifyInstance, LogController } from "fastify";
@@ -89,6 +89,8 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly calls?: CallTally | undefined;
   /** Absent: connections are not encrypted. */
   readonly tls?: ServerTls | undefined;
+  /** One that listens already, and passes its requests to `routing`. @default a new one */
+  readonly server?: Server | undefined;
   /** Absent: nothing is logged. Requests are logged at debug, failures of the server at error. */
   readonly logger?: FastifyBaseLogger | undefined;
   /** Names that the server answers to besides the loopback ones. @default none */
@@ -135,7 +137,8 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
       requestIdLogLabel: "requestId",
     }),
     bodyLimit: payloadBytesMax + REQUEST_ENVELOPE_BYTES,
-    serverFactory: (handler) => createNodeServer(handler, options.tls, receiveMsMax),
+    serverFactory: (handler) =>
+      options.server ?? createNodeServer(handler, options.tls, receiveMsMax),
     exposeHeadRoutes: false,
     // A machine that is busy is slow to add routes, and that is no reason to fail.
     pluginTimeout: 0,

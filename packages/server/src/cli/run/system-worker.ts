@@ -25,8 +25,12 @@ export interface NamespaceMessage extends SystemWork {
 const DRAIN_MS_MAX = 10_000;
 const PROGRAM = `system-worker-program${path.extname(import.meta.filename)}`;
 
-/** Starts a worker process as soon as a namespace uses the queue `system`. */
-export function startSystemWorker(server: RunningServer, logger: Logger): SystemWorker {
+/** Starts a worker process as soon as a namespace uses the queue `system`. @param output file descriptor for its log */
+export function startSystemWorker(
+  server: RunningServer,
+  logger: Logger,
+  output?: number,
+): SystemWorker {
   const namespaces = new Set<string>();
   let opening: Promise<SystemWork> | undefined;
   let worker: SupervisedWorker | undefined;
@@ -37,6 +41,7 @@ export function startSystemWorker(server: RunningServer, logger: Logger): System
     const supervised = superviseWorker({
       program: path.join(import.meta.dirname, PROGRAM),
       arguments: [],
+      output,
       environment: { ...process.env, BATON_LOG_LEVEL: logger.level },
       onStarted: (started) => {
         child = started;

@@ -107,3 +107,10 @@ async function ensureDatabase(client: pg.Client): Promise<void> {
   // Another Baton that starts at the same time may just have made it.
   await client.query(`create database ${POSTGRES_USER}`).catch(ignoringCodes("42P04", "23505"));
 }
+
+/** A result of {@link connectionOf} as a URL for pg and libpq. */
+export function socketUrlOf({ user, password, database, host, options }: pg.ClientConfig): string {
+  const text = (value: unknown): string => encodeURIComponent(String(value));
+  const query = `host=${text(host)}&sslmode=disable&options=${text(options)}`;
+  return `postgresql://${user}:${text(password)}@localhost:5432/${database}?${query}`;
+}

@@ -1,0 +1,122 @@
+/** The process behind an application that embeds Baton (ADR 22). After a failure it exits, and the application starts another. */
+import { writeSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { text } from "node:stream/consumers";
+import { aborted } from "node:util";
+
+import type { Logger } from "pino";
+
+import { runEvery } from "../../base/loop.ts";
+import { privateDirectory, touch } from "../../embed/directory.ts";
+import { elect, type Election } from "../../embed/election.ts";
+import { Holders } from "../../embed/holders.ts";
+import { socketsIn, type Located, type Refusal, type Sockets } from "../../embed/protocol.ts";
+import { readRequest, type Embedding } from "../../embed/read-request.ts";
+import { Replica } from "../../embed/replica.ts";
+import { explainingDatabaseErrors } from "../database-error.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { describeFailure } from "../failure.ts";
+import { note } from "../output/output.ts";
+import { boundHeap } from "./bound-heap.ts";
+import { firstKeyText } from "./first-key-text.ts";
+import { openLifetime } from "./lifetime.ts";
+import { createLogger } from "./log.ts";
+import { outliveRejections } from "./stray-errors.ts";
+import { startSystemWorker } from "./system-worker.ts";
+
+const TOUCH_INTERVAL_MS = 5_000;
+
+interface Host extends Embedding {
+  readonly sockets: Sockets;
+  readonly logger: Logger;
+  readonly stopping: AbortController;
+  readonly onReady: (databaseUrl: string) => void;
+}
+
+export async function runEmbedded(): Promise<ExitCode> {
+  // Standard output carries one answer. Logs and plugins write to the application's standard error.
+  const print = (answer: Located | Refusal): void =>
+    void writeSync(1, `${JSON.stringify(answer)}\n`);
+  Object.defineProperty(process, "stdout", { value: process.stderr });
+  const stopping = new AbortController();
+  let refuse: (refusal: Refusal) => void = print;
+  try {
+    const embedding = readRequest(await text(process.stdin), process.env);
+    const directory = await privateDirectory(embedding.identity, embedding.directory);
+    const holders = new Holders(stopping);
+    process.once("exit", () => holders.listener.close());
+    const election = await elect(directory, holders.listener);
+    print({ directory, hold: election.socket });
+    if (!election.isWon) return EXIT.ok;
+
+    refuse = (refusal) => holders.tell(refusal);
+    const logger = createLogger(embedding.config.logLevel);
+    const sockets = socketsIn(directory);
+    const onReady = (databaseUrl: string): void => {
+      holders.tell({ address: `unix:${sockets.grpc}`, httpSocket: sockets.http, databaseUrl });
+      refuse = ({ error }) => logger.fatal({ code: error.code }, error.message);
+    };
+    await holders.arrived;
+    await explainingDatabaseErrors(() =>
+      lead({ ...embedding, sockets, logger, stopping, onReady }, election),
+    );
+    return EXIT.ok;
+  } catch (error) {
+    if (stopping.signal.aborted) return EXIT.ok;
+    const { code, message } = describeFailure(error);
+    refuse({ error: { code, message } });
+    return EXIT.failed;
+  }
+}
+
+/** Serves the sockets for all processes of the application on this host. */
+async function lead(host: Host, { link, socket }: Election): Promise<void> {
+  const { config, sockets, logger, stopping, onReady } = host;
+  for (const warning of host.warnings) logger.warn(warning);
+  outliveRejections(logger);
+  void openLifetime(() => process.exit(EXIT.interrupted)).stopRequested.then(() =>
+    stopping.abort(),
+  );
+  for (const file of Object.values(sockets)) await rm(file, { force: true });
+  const onError = (): void => stopping.abort();
+  void runEvery({ signal: stopping.signal, intervalMs: TOUCH_INTERVAL_MS, onError }, async () => {
+    await touch(Object.values(sockets));
+    if (await touch([link, socket])) return;
+    logger.warn("the sockets of the embedded server were deleted; it restarts");
+    stopping.abort();
+  });
+
+  const { databaseUrl } = config;
+  if (databaseUrl === undefined) return serve(host);
+  const replica = new Replica({ ...host, databaseUrl });
+  await replica.awaitSeat(() => onReady(databaseUrl));
+  void replica.keepSeat();
+  await serve(host, replica);
+}
+
+async function serve(host: Host, replica?: Replica): Promise<void> {
+  const { config, sockets, logger } = host;
+  const { signal } = host.stopping;
+  // Imported late: a forwarding replica needs none of it.
+  const [{ startServer }, { endHard, stopServer }] = await Promise.all([
+    import("../../main.ts"),
+    import("./run-server.ts"),
+  ]);
+  signal.throwIfAborted();
+  boundHeap();
+  const server = await startServer({ config, logger, signal, sockets });
+  const systemWorker = config.hasSystemWorker
+    ? startSystemWorker(server, logger, process.stderr.fd)
+    : undefined;
+  try {
+    if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
+    await replica?.openToGuests();
+    if (!signal.aborted) host.onReady(server.databaseUrl);
+    const failure = await Promise.race([server.failed, aborted(signal, server)]);
+    if (failure !== undefined) throw failure;
+  } finally {
+    await systemWorker?.stop();
+    const { withinMs } = await stopServer(server, (step) => logger.debug(step));
+    if (!withinMs) await endHard(server.dataDirectory);
+  }
+}

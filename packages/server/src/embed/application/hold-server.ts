@@ -1,0 +1,150 @@
+/** Starts or finds this host's embedded server, and restarts it while the application holds it. Runs on Node 20 too. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import type { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { BatonError, type WorkerLogger } from "@baton/sdk";
+
+import { reasonOf } from "../../base/error-reason.ts";
+import { supportedNode } from "../../cli/run/supported-node.ts";
+import type { EmbedRequest, Located, Ready, Refusal } from "../protocol.ts";
+
+/** A server that is just stopping closes the connection without an answer. */
+const START_TRIES = 5;
+const RESTART_MS_MIN = 50;
+const RESTART_MS_MAX = 5_000;
+/** A server that ran for this long is restarted without backoff. */
+const STABLE_MS = 10_000;
+/** Above the server's own limit for its shutdown. */
+const RELEASE_MS_MAX = 75_000;
+/** Debuggers, loaders and preloaded modules are meant for the application. */
+const INHERITED_NODE_OPTIONS = /--(?:use-\w+-ca|dns-result-order=\w+)/g;
+
+export interface Hold extends Ready {
+  /** Resolves when the server has stopped, or at once if other processes hold it. */
+  release(): Promise<void>;
+}
+
+interface Attached {
+  readonly ready: Ready;
+  readonly directory: string;
+  readonly socket: Socket;
+}
+
+type Launch = (directory: string | undefined) => Promise<Located | undefined>;
+
+/** @param program path of the `baton` command @throws BatonError the reason why the server does not start */
+export async function holdServer(
+  program: string,
+  request: EmbedRequest,
+  logger: WorkerLogger,
+): Promise<Hold> {
+  const launch = launcherOf(program, request);
+  const released = new AbortController();
+  const { signal } = released;
+  let attached = await attach(launch, undefined, signal);
+  const supervise = async (): Promise<void> => {
+    for (let delayMs = 0; !signal.aborted;) {
+      const sinceMs = performance.now();
+      await closed(attached.socket.unref());
+      if (performance.now() - sinceMs > STABLE_MS) delayMs = 0;
+      try {
+        await sleep(delayMs, undefined, { signal, ref: false });
+        delayMs = Math.min(RESTART_MS_MAX, 2 * delayMs + RESTART_MS_MIN);
+        logger.warn("the embedded server has ended; restarting it");
+        attached = await attach(launch, attached.directory, signal);
+      } catch (error) {
+        if (!signal.aborted)
+          logger.error("the embedded server did not start", { error: reasonOf(error) });
+      }
+    }
+  };
+  const supervision = supervise();
+  return {
+    ...attached.ready,
+    release: async () => {
+      released.abort();
+      await supervision;
+    },
+  };
+}
+
+/** @param released tells the server that this holder leaves */
+async function attach(
+  launch: Launch,
+  directory: string | undefined,
+  released: AbortSignal,
+): Promise<Attached> {
+  for (let tries = 1; tries <= START_TRIES; tries += 1) {
+    released.throwIfAborted();
+    const located = await launch(directory);
+    if (located === undefined) continue;
+    const socket = connect(located.hold);
+    const leave = (): void =>
+      void socket
+        .ref()
+        .setTimeout(RELEASE_MS_MAX, () => socket.destroy())
+        .write("\n");
+    if (released.aborted) leave();
+    released.addEventListener("abort", leave);
+    socket.once("close", () => released.removeEventListener("abort", leave));
+    const ready = await answerOn<Ready>(socket);
+    if (ready !== undefined) return { ready, directory: located.directory, socket };
+  }
+  throw new BatonError(
+    "connection_failed",
+    "the embedded server ended during its start; see standard error for the reason",
+  );
+}
+
+/** Each launch has the environment and working directory of the first. */
+function launcherOf(program: string, request: EmbedRequest): Launch {
+  const isNode = !("bun" in process.versions || "deno" in process.versions);
+  const node = isNode ? supportedNode() : "node";
+  const words = [...(program.endsWith(".ts") ? ["--conditions=source"] : []), program, "embed"];
+  const nodeOptions = process.env["NODE_OPTIONS"]?.match(INHERITED_NODE_OPTIONS) ?? [];
+  const surroundings = {
+    cwd: process.cwd(),
+    env: { ...process.env, NODE_OPTIONS: nodeOptions.join(" ") },
+  };
+  return async (directory) => {
+    // In a session of its own, so that it still takes the worker's outcomes after Ctrl-C.
+    const child = spawn(node, words, {
+      ...surroundings,
+      detached: true,
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    await once(child, "spawn").catch((cause: unknown) => {
+      const message = `cannot start Node for the embedded server: ${reasonOf(cause)}`;
+      throw new BatonError("connection_failed", message, {}, { cause });
+    });
+    child.unref();
+    child.stdin.on("error", () => undefined).end(JSON.stringify({ ...request, directory }));
+    return answerOn<Located>(child.stdout).finally(() => child.stdout.destroy());
+  };
+}
+
+/** @returns undefined when the stream closes without one @throws BatonError for a refusal */
+async function answerOn<Answer extends object>(stream: Readable): Promise<Answer | undefined> {
+  const line = await new Promise<string | undefined>((resolve) => {
+    let text = "";
+    stream.on("error", () => undefined).once("close", () => resolve(undefined));
+    stream.setEncoding("utf8").on("data", (chunk: string) => {
+      text += chunk;
+      if (text.endsWith("\n")) resolve(text);
+    });
+  });
+  if (line === undefined) return undefined;
+  const answer: Answer & Partial<Refusal> = JSON.parse(line);
+  if (answer.error !== undefined) throw new BatonError(answer.error.code, answer.error.message);
+  return answer;
+}
+
+function closed(socket: Socket): Promise<void> {
+  return new Promise((resolve) => {
+    if (socket.closed) resolve();
+    else socket.once("close", () => resolve());
+  });
+}

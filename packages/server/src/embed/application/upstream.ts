@@ -1,0 +1,40 @@
+/** Finds the HTTP API that belongs to a client's gRPC address. */
+import { readFile } from "node:fs/promises";
+import path from "node:path";
+import { urlToHttpOptions } from "node:url";
+
+import type { Client, ConnectionOptions } from "@baton/sdk";
+
+import { socketsIn } from "../protocol.ts";
+import type { Upstream } from "./dashboard-proxy.ts";
+
+/** @param url of a separate server. Absent: the one that a running server advertises */
+export function upstreamOf(
+  client: Client,
+  { address = "", apiKey, token, tls }: ConnectionOptions,
+  url: string | undefined,
+): Upstream {
+  const { env } = process;
+  const files = typeof tls === "object" ? tls : {};
+  const read = async (file?: string): Promise<Buffer | undefined> =>
+    file ? readFile(file) : undefined;
+  return async () => {
+    const given = typeof token === "function" ? token() : token;
+    const credential = given ?? apiKey ?? (env["BATON_API_KEY"] || undefined);
+    if (address.startsWith("unix:"))
+      return { credential, socketPath: socketsIn(path.dirname(address.slice(5))).http };
+    return {
+      ...urlToHttpOptions(new URL(url || env["BATON_URL"] || (await advertisedUrl(client)))),
+      credential,
+      ca: await read(files.caFile ?? env["BATON_CA_FILE"]),
+      cert: await read(files.certFile ?? env["BATON_CERT_FILE"]),
+      key: await read(files.keyFile ?? env["BATON_KEY_FILE"]),
+    };
+  };
+}
+
+async function advertisedUrl(client: Client): Promise<string> {
+  const server = (await client.servers()).find((one) => one.isAlive && one.httpAddress);
+  if (server?.httpAddress === undefined) throw new Error("set BATON_URL to its HTTP address");
+  return server.httpAddress;
+}

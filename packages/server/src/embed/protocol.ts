@@ -1,0 +1,38 @@
+/** What an application and `baton embed` tell each other, each as one line of JSON. See docs/protocol.md. */
+import path from "node:path";
+
+/** On standard input, because other users can read a command line. */
+export interface EmbedRequest {
+  readonly databaseUrl?: string | undefined;
+  readonly dataDirectory?: string | undefined;
+  readonly serversMax?: number | undefined;
+  readonly peerAddress?: string | undefined;
+  readonly settings?: Readonly<Record<string, string>> | undefined;
+  /** Of an earlier {@link Located}, so that a restart keeps the addresses. */
+  readonly directory?: string | undefined;
+}
+
+/** On standard output. */
+export interface Located {
+  readonly directory: string;
+  /** The server runs while a connection to this socket is open. */
+  readonly hold: string;
+}
+
+/** On the socket `hold`. */
+export interface Ready {
+  readonly address: string;
+  readonly httpSocket: string;
+  readonly databaseUrl: string;
+}
+
+/** In place of either answer. */
+export interface Refusal {
+  readonly error: { readonly code: string; readonly message: string };
+}
+
+export type Sockets = Readonly<Record<"grpc" | "http", string>>;
+
+export function socketsIn(directory: string): Sockets {
+  return { grpc: path.join(directory, "grpc"), http: path.join(directory, "http") };
+}

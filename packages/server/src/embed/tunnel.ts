@@ -1,0 +1,154 @@
+/**
+ * Forwards the sockets of a replica without a server to those of a replica that has one.
+ *
+ * Connections use TLS 1.3 with a pre-shared key, which both ends derive by X25519 from the public keys in the database. The first
+ * byte of a connection names its channel. The control channel redeems the guest's ticket, and then carries heartbeats. The
+ * others are admitted only while it is open.
+ */
+import assert from "node:assert/strict";
+import { createHash, createPublicKey, diffieHellman, generateKeyPairSync } from "node:crypto";
+import { addAbortListener, once, setMaxListeners } from "node:events";
+import net, { type Socket } from "node:net";
+import tls from "node:tls";
+
+import { runEvery } from "../base/loop.ts";
+import type { Sockets } from "./protocol.ts";
+import type { Peer } from "./store/seat.ts";
+
+const CHANNELS = ["control", "grpc", "http"] as const;
+const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
+const HEARTBEAT_MS = 500;
+/** With the time to find another server, this stays below the default lease of a worker. */
+const SILENCE_MS_MAX = 4_000;
+const CONNECTIONS_MAX = 10_000;
+
+export interface KeyPair {
+  readonly publicKey: string;
+  /** @throws when the other key is malformed */
+  readonly secretWith: (publicKey: string) => Buffer;
+}
+
+export function makeKeyPair(): KeyPair {
+  const { publicKey, privateKey } = generateKeyPairSync("x25519");
+  return {
+    publicKey: String(publicKey.export({ format: "jwk" }).x),
+    secretWith: (x) => {
+      const other = createPublicKey({ format: "jwk", key: { kty: "OKP", crv: "X25519", x } });
+      const shared = diffieHellman({ privateKey, publicKey: other });
+      return createHash("sha256").update(shared).digest();
+    },
+  };
+}
+
+interface TunnelEnd {
+  readonly keys: KeyPair;
+  readonly sockets: Sockets;
+  /** Closes listeners and connections. */
+  readonly signal: AbortSignal;
+}
+
+/** The server's end. @param redeem whether a guest has a ticket @returns its port */
+export async function acceptGuests(
+  { keys, sockets, signal }: TunnelEnd,
+  address: Pick<Peer, "host" | "port">,
+  redeem: (publicKey: string) => Promise<boolean>,
+): Promise<number> {
+  const guestOf = new WeakMap<Socket, string>();
+  const controlOf = new Map<string, Socket>();
+  const serve = async (socket: Socket): Promise<void> => {
+    const guest = guestOf.get(socket) ?? "";
+    await once(socket, "readable", { signal: AbortSignal.timeout(SILENCE_MS_MAX) });
+    const first: Buffer | null = socket.read(1);
+    const channel = CHANNELS[first?.[0] ?? -1];
+    if (channel === "control" && (await redeem(guest))) {
+      controlOf.set(guest, socket);
+      await sendHeartbeats(socket);
+      if (controlOf.get(guest) === socket) controlOf.delete(guest);
+    } else if (channel !== undefined && channel !== "control" && controlOf.has(guest)) {
+      join(socket, net.connect(sockets[channel]));
+    } else socket.destroy();
+  };
+  const server = tls.createServer({
+    ...TLS,
+    handshakeTimeout: SILENCE_MS_MAX,
+    noDelay: true,
+    keepAlive: true,
+    pskCallback: (socket, guest) => {
+      guestOf.set(socket, guest);
+      try {
+        return keys.secretWith(guest);
+      } catch {
+        return null;
+      }
+    },
+  });
+  server.maxConnections = CONNECTIONS_MAX;
+  server.on("tlsClientError", (_error, socket) => socket.destroy());
+  server.on("secureConnection", (socket) => {
+    serve(closedBy(signal, socket)).catch(() => socket.destroy());
+  });
+  await once(server.listen({ ...address, signal }), "listening");
+  const bound = server.address();
+  assert(typeof bound === "object" && bound !== null, "it listens on a port");
+  return bound.port;
+}
+
+/**
+ * The guest's end. It needs a ticket.
+ *
+ * @returns aborted when the peer is lost, which closes the sockets
+ * @throws when the peer cannot be reached, or does not admit this guest
+ */
+export async function forwardTo(peer: Peer, end: TunnelEnd): Promise<AbortSignal> {
+  const lost = new AbortController();
+  const signal = AbortSignal.any([end.signal, lost.signal]);
+  const psk = end.keys.secretWith(peer.publicKey);
+  const open = (channel: (typeof CHANNELS)[number]): Socket => {
+    const socket = tls.connect({
+      ...TLS,
+      host: peer.host,
+      port: peer.port,
+      // Only the key identifies the peer: no certificate can stand in for it.
+      ca: [],
+      rejectUnauthorized: true,
+      checkServerIdentity: () => undefined,
+      pskCallback: () => ({ psk, identity: end.keys.publicKey }),
+    });
+    socket.setNoDelay().write(Buffer.of(CHANNELS.indexOf(channel)));
+    return closedBy(signal, socket);
+  };
+  const control = open("control").once("close", () => lost.abort());
+  control.setTimeout(SILENCE_MS_MAX, () => control.destroy(new Error("no response")));
+  await once(control, "data", { signal });
+  for (const channel of ["grpc", "http"] as const) {
+    const listener = net.createServer((socket) => join(socket, open(channel)));
+    await once(listener.listen({ path: end.sockets[channel], signal }), "listening", { signal });
+  }
+  return signal;
+}
+
+/** Resolves when the connection has closed. */
+async function sendHeartbeats(socket: Socket): Promise<void> {
+  const closed = new AbortController();
+  socket.resume();
+  await runEvery(
+    { signal: closed.signal, intervalMs: HEARTBEAT_MS, onError: () => closed.abort() },
+    async () => (socket.destroyed ? closed.abort() : socket.write(".")),
+  );
+}
+
+function closedBy(signal: AbortSignal, socket: Socket): Socket {
+  setMaxListeners(0, signal);
+  const listening = addAbortListener(signal, () => socket.destroy());
+  return socket.on("error", () => undefined).once("close", () => listening[Symbol.dispose]());
+}
+
+/** An error closes both, which is all that their users need to know. */
+function join(one: Socket, other: Socket): void {
+  const link = (from: Socket, to: Socket): void => {
+    from.on("error", () => undefined).once("close", () => to.destroySoon());
+    from.pipe(to);
+  };
+  link(one, other);
+  link(other, one);
+}

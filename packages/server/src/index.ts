@@ -1,0 +1,159 @@
+/** `@baton/server`: Baton inside an application. See docs/embedding.md. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import path from "node:path";
+
+import {
+  createClient,
+  createWorker,
+  type Client,
+  type ClientOptions,
+  type Task,
+  type Worker,
+  type WorkerOptions,
+} from "@baton/sdk";
+import { optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
+
+import { fetchHandler, nodeHandler } from "./embed/application/dashboard-handlers.ts";
+import { holdServer, type Hold } from "./embed/application/hold-server.ts";
+import { supersede } from "./embed/application/reloads.ts";
+import { upstreamOf } from "./embed/application/upstream.ts";
+
+/** Besides these, all options of `createWorker` and `createClient`. */
+export interface EmbedOptions extends Omit<WorkerOptions, "tasks">, ClientOptions {
+  /** Without tasks and workflows, no worker is started. */
+  readonly tasks?: readonly Task[] | undefined;
+  /** Your PostgreSQL, usually the application's own. DATABASE_URL is not read. @default the embedded PostgreSQL */
+  readonly databaseUrl?: string | undefined;
+  /** Of the embedded PostgreSQL. @default .baton in the working directory, except in production */
+  readonly dataDirectory?: string | undefined;
+  /** How many replicas run a server on this database, 1 to 1,000. Further ones use theirs. @default 4 */
+  readonly serversMax?: number | undefined;
+  /** `host` or `host:port` at which those reach this replica. @default its address towards the database, and a free port */
+  readonly peerAddress?: string | undefined;
+  /** Of the server, by the names of their variables. They take precedence over the environment and baton.yaml. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
+  /** Of a separate server. With it, none is started. @default the environment's BATON_ADDRESS */
+  readonly address?: string | undefined;
+  /** HTTP address of that server, for the dashboard. @default BATON_URL, or the address that it advertises */
+  readonly url?: string | undefined;
+}
+
+export interface DashboardOptions<Request> {
+  /** The whole path at which browsers find it, such as `/admin/baton`. */
+  readonly path: string;
+  /** Asked for each request. `true` grants all that the application itself may do in Baton. */
+  readonly authorize: (request: Request) => boolean | Promise<boolean>;
+}
+
+/** A client whose server and worker are ready. */
+export interface EmbeddedBaton extends Client, AsyncDisposable {
+  /** For further clients, workers and the `baton` command. It stays the same when the server restarts. */
+  readonly address: string;
+  /** With its password; also of the embedded PostgreSQL. Absent with a separate server, unless the option was given. */
+  readonly databaseUrl: string | undefined;
+  /** Absent without tasks and durable functions. */
+  readonly worker: Worker | undefined;
+  /** A handler for `node:http`, Express and NestJS. Mount it before body parsers. @throws BatonError invalid_argument */
+  dashboard<Request extends IncomingMessage = IncomingMessage>(
+    options: DashboardOptions<Request>,
+  ): (request: Request, response: ServerResponse, next?: (error?: unknown) => void) => void;
+  /** The same for Next.js, Hono and other frameworks on the Fetch API. */
+  fetchDashboard<Given extends Request = Request>(
+    options: DashboardOptions<Given>,
+  ): (request: Given) => Promise<Response>;
+  /** Graceful shutdown: waits for running handlers, closes the client, and stops the server unless other processes use it. */
+  stop(): Promise<void>;
+  /** Calls {@link stop} without waiting for it. */
+  close(): void;
+}
+
+const PROGRAM = path.join(import.meta.dirname, `cli/baton${path.extname(import.meta.filename)}`);
+
+/** Which part reads each option. */
+const SERVER = ["server"];
+const CLIENT = ["client"];
+const WORKER = ["worker"];
+const BOTH = ["client", "worker"];
+const READERS = {
+  ...{ databaseUrl: SERVER, dataDirectory: SERVER, serversMax: SERVER, peerAddress: SERVER },
+  ...{ settings: SERVER, url: [], timeoutMs: CLIENT, connectTimeoutMs: CLIENT, parseJson: CLIENT },
+  ...{ tasks: WORKER, workflows: WORKER, queues: WORKER, slots: WORKER, prefetch: WORKER },
+  ...{ name: WORKER, labels: WORKER, leaseMs: WORKER, source: WORKER, version: WORKER },
+  ...{ codeVersion: WORKER, onError: WORKER, loader: WORKER, fatal: WORKER },
+  ...{ address: BOTH, namespace: BOTH, apiKey: BOTH, token: BOTH, tls: BOTH, credentials: BOTH },
+  ...{ codec: BOTH, logger: BOTH, middleware: BOTH, secretsInText: BOTH },
+};
+const OPTION_NAMES = optionNames<EmbedOptions>(READERS);
+
+/**
+ * Starts a server as a child process, and a worker in this one. The server is restarted after a crash, and ends with the application.
+ * Processes of one application on one host share it. It installs no signal handlers.
+ *
+ * @example
+ * const baton = await embedBaton({ databaseUrl: process.env.DATABASE_URL, tasks: [greet] });
+ * const job = await baton.enqueue(greet, { name: "Ada" });
+ * @throws BatonError invalid_argument, invalid_config, database_unusable; unavailable: see `serversMax`
+ */
+export async function embedBaton(given: EmbedOptions = {}): Promise<EmbeddedBaton> {
+  const options = readOptions(given, OPTION_NAMES);
+  const address = options.address || process.env["BATON_ADDRESS"];
+  if (address) return connect({ ...options, address });
+  const hold = await holdServer(PROGRAM, partOf(options, "server"), options.logger ?? stderrLogger);
+  const local = { address: hold.address, tls: false, credentials: undefined };
+  return connect({ ...options, ...local, databaseUrl: hold.databaseUrl }, hold);
+}
+
+async function connect(
+  given: EmbedOptions & { readonly address: string },
+  hold?: Hold,
+): Promise<EmbeddedBaton> {
+  // The text of an application's users must not name secrets, unless it says so.
+  const options = {
+    ...(!process.env["BATON_SECRETS_IN_TEXT"] && { secretsInText: false }),
+    ...given,
+  };
+  const { address, databaseUrl, tasks = [], workflows = [], logger = stderrLogger } = options;
+  const stops: (() => unknown)[] = [() => hold?.release()];
+  let stopped: Promise<void> | undefined;
+  const stopAll = async (): Promise<void> => {
+    for (const stopPart of stops.toReversed()) await stopPart();
+  };
+  const stop = (): Promise<void> => (stopped ??= stopAll());
+  try {
+    const client = createClient(partOf(options, "client"));
+    stops.push(client.close.bind(client));
+    const hasHandlers = tasks.length !== 0 || workflows.some((one) => one.function !== undefined);
+    const worker = hasHandlers ? createWorker({ ...partOf(options, "worker"), tasks }) : undefined;
+    if (worker === undefined) for (const graph of workflows) await client.workflows.put(graph);
+    else {
+      const replaced: (() => Promise<void>)[] = [];
+      stops.push(() => Promise.all([worker.drain(), ...replaced.map((stopOne) => stopOne())]));
+      await worker.start();
+      const { namespace, queues, labels, name } = options;
+      const place = JSON.stringify([address, namespace, queues, labels, name]);
+      const names = [...tasks, ...workflows].map((one) => one.name);
+      replaced.push(...supersede({ place, names, worker, stop }, logger).map((one) => one.stop));
+    }
+    const upstream = upstreamOf(client, options, options.url);
+    const added: Omit<EmbeddedBaton, Exclude<keyof Client, "close">> = {
+      ...{ address, databaseUrl, worker, stop, [Symbol.asyncDispose]: stop },
+      close: () => void stop(),
+      dashboard: (mount) => nodeHandler(upstream, mount, logger),
+      fetchDashboard: (mount) => fetchHandler(upstream, mount),
+    };
+    // Logging the client must not show the password.
+    return Object.defineProperty(Object.assign(client, added), "databaseUrl", {
+      enumerable: false,
+    });
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+}
+
+function partOf(options: EmbedOptions, part: "server" | "client" | "worker"): EmbedOptions {
+  const readers: Readonly<Record<string, readonly string[]>> = READERS;
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => readers[name]?.includes(part)),
+  );
+}
