@@ -46,6 +46,11 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     only: [...CORE, "streams", "workflows/domain"],
     why: "it names the steps that write",
   },
+  {
+    files: ["outbox"],
+    only: [...CORE, "outbox", "access/module.ts", "app", "api/grpc"],
+    why: "it turns entries into the requests of a relay, and passes them through the pipeline",
+  },
   { files: ["manual"], only: ["manual"], why: "the build of the site uses it too" },
   { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
   {

@@ -123,6 +123,7 @@ export const SUITES: readonly Suite[] = [
     inputs: [
       `${SDK}/{outbox/**,functions/step-transaction.ts}`,
       `${SERVER}/{cli/commands/jobs/outbox,engine/store/jobs/receipt}.ts`,
+      `${SERVER}/outbox/**`,
     ],
   },
   {

@@ -37,7 +37,8 @@ import type { Middleware } from "./middleware/middleware.ts";
 import type { Channels } from "./notifications/channels.ts";
 import type { Undelivered } from "./notifications/undelivered.ts";
 import type { Webhooks } from "./webhooks/webhooks.ts";
-import type { InTransaction, OutboxHandle } from "./outbox/transaction.ts";
+import type { OutboxResultHandle } from "./outbox/result-handle.ts";
+import type { InTransaction } from "./outbox/transaction.ts";
 import type { Calendars, Schedules } from "./schedules/schedules.ts";
 import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
@@ -99,7 +100,7 @@ export interface Client {
     options?: EnqueueOptions,
   ): Promise<JobHandle<Output>>;
   /**
-   * Writes a job to the outbox in your transaction, without calling the server. A relay submits it after the commit.
+   * Writes a job to the outbox in your transaction, without calling the server. It is submitted after the commit.
    *
    * @throws BatonError invalid_input, invalid_argument, payload_too_large; the errors of your driver
    */
@@ -107,7 +108,7 @@ export interface Client {
     task: Task<Input, Output> | string,
     input: NoInfer<Input>,
     options: Omit<EnqueueOptions, "tx"> & InTransaction,
-  ): Promise<OutboxHandle>;
+  ): Promise<OutboxResultHandle<Output>>;
   /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */
   enqueue<Output = unknown>(
     task: string,
@@ -131,16 +132,16 @@ export interface Client {
     options?: BulkOptions<unknown>,
   ): Promise<JobBatch<Output>>;
   enqueueMany(requests: readonly JobRequest[]): Promise<JobBatch>;
-  /** Writes jobs to the outbox in your transaction. The relay submits each by itself. @throws as {@link enqueue} with `tx` */
+  /** Writes jobs to the outbox in your transaction. Each is submitted by itself. @throws as {@link enqueue} with `tx` */
   enqueueMany<Input, Output>(
     task: Task<Input, Output> | string,
     inputs: readonly NoInfer<Input>[],
     options: Omit<EnqueueOptions, "tx"> & InTransaction,
-  ): Promise<readonly OutboxHandle[]>;
+  ): Promise<readonly OutboxResultHandle<Output>[]>;
   enqueueMany(
     requests: readonly JobRequest[],
     options: InTransaction,
-  ): Promise<readonly OutboxHandle[]>;
+  ): Promise<readonly OutboxResultHandle[]>;
   /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */
   enqueueMany(requests: readonly JobRequest[]): Promise<JobBatch>;
   /** Submits any number of jobs, batch by batch. See {@link SubmitStreamResult}. */

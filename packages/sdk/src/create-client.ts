@@ -85,6 +85,7 @@ import { pagesOf } from "./transport/pages.ts";
 import { encoded } from "./values/client-values.ts";
 import { makeWebhooks } from "./webhooks/webhooks.ts";
 import { entryOfJob } from "./outbox/new-entry.ts";
+import { withResult, type OutboxResultHandle } from "./outbox/result-handle.ts";
 import { readBulk, toJobSpecs } from "./jobs/bulk-requests.ts";
 import { refuseTransaction, refusingTransactions } from "./outbox/misplaced.ts";
 import {
@@ -271,7 +272,11 @@ export class BatonClient implements Client {
     return toExplanation(await this.#ask(this.#services.holds.explain, { kind, name }));
   }
 
-  enqueue(task: Task | string, input: unknown, options: InTransaction): Promise<OutboxHandle>;
+  enqueue<Output>(
+    task: Task | string,
+    input: unknown,
+    options: InTransaction,
+  ): Promise<OutboxResultHandle<Output>>;
   enqueue<Output>(
     task: Task | string,
     input?: unknown,
@@ -310,7 +315,7 @@ export class BatonClient implements Client {
       );
       return jobs.map(() => ({ jobId: "", isDuplicate: false, state: "" }));
     });
-    return written;
+    return written.map((one) => withResult(one, (id, wanted) => this.job(id).result(wanted)));
   }
 
   /** Submits a job whose input gets references in place of these values, after its schema has checked it. */
@@ -337,10 +342,10 @@ export class BatonClient implements Client {
     return this.#handle<Output>(submitted);
   }
 
-  enqueueMany(
+  enqueueMany<Output>(
     first: Task | string | readonly JobRequest[],
     ...rest: [InTransaction] | [readonly unknown[], InTransaction]
-  ): Promise<readonly OutboxHandle[]>;
+  ): Promise<readonly OutboxResultHandle<Output>[]>;
   enqueueMany<Output>(
     first: Task | string | readonly JobRequest[],
     inputs?: readonly unknown[],

@@ -284,6 +284,7 @@ export {
   type PruneOptions,
   type RelayOptions,
 } from "./outbox/outbox.ts";
+export type { OutboxResultHandle } from "./outbox/result-handle.ts";
 export { OUTBOX_SQL } from "./outbox/schema.ts";
 export type { OutboxEntry, OutboxPool } from "./outbox/store.ts";
 export type { InTransaction, OutboxHandle, OutboxTransaction } from "./outbox/transaction.ts";

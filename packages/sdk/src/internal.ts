@@ -73,3 +73,12 @@ export { seal, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
 export { OVERDUE_MS_MAX, TRANSFER_MS_MAX } from "./base/limits.ts";
 export { entryFiles } from "./workflows/code-version.ts";
+export { ClientValues } from "./values/client-values.ts";
+export type { EntryRequest, Route } from "./outbox/delivery.ts";
+export { entryClaim, entryDelete, type ClaimedEntry, type OutboxPool } from "./outbox/store.ts";
+
+/** On demand, because it needs generated code. */
+export async function loadOutboxDelivery() {
+  const { deliverDue } = await import("./outbox/delivery.ts");
+  return deliverDue;
+}

@@ -15,6 +15,7 @@ import type { Config } from "./config/config.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/domain/new-job.ts";
 import { engineModule } from "./engine/module.ts";
 import { notificationModule } from "./notifications/module.ts";
+import { outboxModule } from "./outbox/module.ts";
 import { publishersOf } from "./plugins/event-queues.ts";
 import { startPluginLoops } from "./plugins/plugin-loops.ts";
 import { scheduleModule } from "./schedules/module.ts";
@@ -84,6 +85,10 @@ export async function startModules(options: ModuleOptions): Promise<App> {
     ...options,
     enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),
   });
+  const outbox = await outboxModule(engine, access, {
+    ...options,
+    enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),
+  });
   const streams = streamModule(engine, workflows.parts.runs.programs);
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
@@ -93,7 +98,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   const app: App = startApp(
     engine,
     access,
-    [...others, webhooks, streams, values],
+    [...others, webhooks, streams, outbox, values],
     options.retention,
   );
   return app;

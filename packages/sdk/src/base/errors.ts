@@ -40,6 +40,8 @@ export type ServerErrorCode =
   | "run_not_failed"
   | "step_not_found"
   | "job_not_dead"
+  | "outbox_pending"
+  | "outbox_set_aside"
   | "stale_lease"
   | "connection_replaced"
   | "protocol_violation"

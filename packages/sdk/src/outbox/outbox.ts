@@ -13,7 +13,14 @@ import { messageOf } from "../worker/job-error.ts";
 import { pruneStepResults } from "./prune.ts";
 import { runRelay } from "./relay.ts";
 import { OUTBOX_SQL } from "./schema.ts";
-import { entryDiscard, entryList, entryRetry, type OutboxEntry, type OutboxPool } from "./store.ts";
+import {
+  entryDiscard,
+  entryList,
+  entryRetry,
+  isInstalled,
+  type OutboxEntry,
+  type OutboxPool,
+} from "./store.ts";
 
 export interface RelayOptions extends ConnectionOptions, Durations<"pollInterval"> {
   /** Stops the relay. */
@@ -31,7 +38,7 @@ export interface PruneOptions extends ConnectionOptions, Durations<"olderThan"> 
 
 /** Except for `relay`, the methods cover all namespaces, and throw the pool's errors. */
 export interface Outbox {
-  /** Runs {@link OUTBOX_SQL}. */
+  /** Runs {@link OUTBOX_SQL}, unless the outbox is current. */
   install(): Promise<void>;
   /**
    * Sends the entries of one namespace to Baton, through outages of either side. Resolves after the signal has aborted and the
@@ -81,7 +88,9 @@ const INSTALL_LOCK = "select pg_advisory_xact_lock(hashtext('baton_outbox'));";
 /** @param pool stays the caller's to close. Give it a `query_timeout`: the relay waits for every statement */
 export function createOutbox(pool: OutboxPool): Outbox {
   return {
-    install: async () => void (await pool.query(INSTALL_LOCK + OUTBOX_SQL)),
+    install: async () => {
+      if (!(await isInstalled(pool, OUTBOX_SQL))) await pool.query(INSTALL_LOCK + OUTBOX_SQL);
+    },
     relay: async (given = {}) => {
       const options = readOptions(given, RELAY_OPTION_NAMES);
       const { signal, logger = stderrLogger, pollIntervalMs = 100 } = options;

@@ -50,13 +50,16 @@ const SAME_DEBOUNCE = `select other.id from baton_outbox.entry as other
 /**
  * Hides due entries from other relays for `leaseMs`, and returns them. Entries with one debounce key go one after the other,
  * so that the last input wins; all but the last get their full delay, so that a backlog still becomes one job.
+ *
+ * @param moreColumns SQL, with a leading comma
  */
-export async function entryClaim(
+export async function entryClaim<Entry extends ClaimedEntry>(
   pool: OutboxPool,
   namespace: string,
   leaseMs: number,
-): Promise<readonly ClaimedEntry[]> {
-  return rowsOf<ClaimedEntry>(
+  moreColumns = "",
+): Promise<readonly Entry[]> {
+  return rowsOf<Entry>(
     pool,
     `with due as materialized (
        select entry.id, entry.bytes, sum(entry.bytes) over (order by entry.due_at, entry.id) as total_bytes
@@ -76,7 +79,7 @@ export async function entryClaim(
      returning id::text, kind, name, input, options::text, request_id::text as "requestId", attempts,
                case when id <> (${SAME_DEBOUNCE} order by other.position desc limit 1) then 0
                     else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
-               end::float8 as "waitedMs"`,
+               end::float8 as "waitedMs" ${moreColumns}`,
     [namespace, leaseMs],
   );
 }
@@ -191,6 +194,19 @@ export function stepResultList(
 
 export async function stepResultDelete(pool: OutboxPool, keys: readonly string[]): Promise<void> {
   await pool.query("delete from baton_outbox.step_result where key = any($1::text[])", [keys]);
+}
+
+/** Whether the outbox has all objects of a script. Needs no privilege, and locks nothing. */
+export async function isInstalled(pool: OutboxPool, script: string): Promise<boolean> {
+  const { rows } = await pool.query(
+    `select 1 from pg_namespace as own
+      where nspname = 'baton_outbox'
+        and (select count(*) from pg_proc where pronamespace = own.oid and strpos($1, prosrc) > 0) = 2
+        and (select count(*) from pg_class where relnamespace = own.oid and relname in ('entry_request', 'step_result', 'watch')) = 3
+        and exists (select from pg_constraint where connamespace = own.oid and conname = 'kind_is_known')`,
+    [script],
+  );
+  return rows.length > 0;
 }
 
 async function rowsOf<Row>(

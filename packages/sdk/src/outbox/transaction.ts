@@ -19,11 +19,11 @@ export type OutboxTransaction =
   | { readonly $queryRawUnsafe: Method };
 
 export interface InTransaction {
-  /** The call takes effect if and only if this transaction commits. Needs the outbox and a relay: see docs/outbox.md. */
+  /** The call takes effect if and only if this transaction commits. Needs the outbox: see docs/outbox.md. */
   readonly tx: OutboxTransaction;
 }
 
-/** What a call with `tx` has written. The job or run does not exist yet, so it has no id. */
+/** What a call with `tx` has written. */
 export interface OutboxHandle {
   readonly outboxId: string;
 }

@@ -1,5 +1,6 @@
 /** What a client can do with runs. */
 import type { RunOptions } from "../gen/options.ts";
+import type { OutboxResultHandle } from "../outbox/result-handle.ts";
 import type { InTransaction, OutboxHandle } from "../outbox/transaction.ts";
 import type { RunFilter } from "./run-filter.ts";
 import type { CancelRunOptions, RunHandle, WaitOptions } from "./run-handle.ts";
@@ -60,7 +61,7 @@ export interface Runs extends RunTriage, RunMessages {
     options?: StartRunOptions,
   ): Promise<RunHandle<Output>>;
   /**
-   * Writes the start of a run to the outbox in your transaction, without calling the server. A relay starts it after the commit.
+   * Writes the start of a run to the outbox in your transaction, without calling the server. It starts after the commit.
    *
    * @throws BatonError invalid_input, invalid_argument; the errors of your driver
    */
@@ -68,7 +69,7 @@ export interface Runs extends RunTriage, RunMessages {
     workflow: Workflow<Input, Output> | string,
     input: NoInfer<Input>,
     options: Omit<StartRunOptions, "tx"> & InTransaction,
-  ): Promise<OutboxHandle>;
+  ): Promise<OutboxResultHandle<Output>>;
   /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */
   start<Output = unknown>(
     workflow: string | { readonly definition: WorkflowDefinition },
@@ -92,12 +93,12 @@ export interface Runs extends RunTriage, RunMessages {
     inputs: readonly Input[],
     options?: StartRunsOptions<Input>,
   ): Promise<readonly RunHandle<Output>[]>;
-  /** Writes the starts to the outbox in your transaction. The relay starts each by itself. */
+  /** Writes the starts to the outbox in your transaction. Each starts by itself. */
   startMany<Input, Output>(
     workflow: Workflow<Input, Output> | string,
     inputs: readonly NoInfer<Input>[],
     options: Omit<StartRunOptions, "tx"> & InTransaction,
-  ): Promise<readonly OutboxHandle[]>;
+  ): Promise<readonly OutboxResultHandle<Output>[]>;
   /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */
   startMany<Output = unknown, Input = unknown>(
     workflow: string | { readonly definition: WorkflowDefinition },
@@ -142,7 +143,7 @@ export interface Runs extends RunTriage, RunMessages {
   cancel(id: string, options?: string | CancelRunOptions): Promise<void>;
   /** Tells a run something that a step waits for, now or later. @throws BatonError run_not_found, run_finished */
   signal(id: string, signal: RunSignal): Promise<void>;
-  /** Writes a signal to the outbox in your transaction. A relay sends it after the commit. */
+  /** Writes a signal to the outbox in your transaction. It is sent after the commit. */
   signal(id: string, signal: RunSignal, options: InTransaction): Promise<OutboxHandle>;
   signal(id: string, signal: RunSignal & InTransaction): Promise<OutboxHandle>;
   /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */

@@ -27,6 +27,7 @@ import {
 } from "../outbox/transaction.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
 import { entryOfRun } from "../outbox/new-entry.ts";
+import { withResult, type OutboxResultHandle } from "../outbox/result-handle.ts";
 import { readOptions } from "../time/time-options.ts";
 import { checkInt32, checkMessage } from "../transport/check-message.ts";
 import { pagesOf } from "../transport/pages.ts";
@@ -216,11 +217,11 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       return send();
     }
   };
-  function start(
+  function start<Output>(
     workflow: StartedWorkflow,
     input: unknown,
     options: InTransaction,
-  ): Promise<OutboxHandle>;
+  ): Promise<OutboxResultHandle<Output>>;
   function start<Output>(
     workflow: StartedWorkflow,
     input?: unknown,
@@ -235,7 +236,8 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const { tx, ...others } = options;
       const request = await startRequest(workflow, input, others);
       checkMessage(request);
-      return writeEntry(tx, entryOfRun(await encoded(request, codec), namespace));
+      const entry = entryOfRun(await encoded(request, codec), namespace);
+      return withResult(await writeEntry(tx, entry), result);
     }
     const [unique] =
       options.uniqueKey === undefined ? [] : await startMany(workflow, [input], options);
@@ -246,11 +248,11 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       await values.sendOne(request, (sealed) => withWorkflow(workflow, () => starts.send(sealed))),
     );
   }
-  function startMany(
+  function startMany<Output>(
     workflow: StartedWorkflow,
     inputs: readonly unknown[],
     options: InTransaction,
-  ): Promise<readonly OutboxHandle[]>;
+  ): Promise<readonly OutboxResultHandle<Output>[]>;
   function startMany<Output>(
     workflow: StartedWorkflow,
     inputs: readonly unknown[],
@@ -269,13 +271,15 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       requests.push(await startRequest(workflow, input, own));
     }
     checkMessage({ runs: requests });
-    if (within !== undefined)
-      return writeEntries(
+    if (within !== undefined) {
+      const written = await writeEntries(
         within.tx,
         await Promise.all(
           requests.map(async (one) => entryOfRun(await encoded(one, codec), namespace)),
         ),
       );
+      return written.map((one) => withResult(one, result));
+    }
     if (requests.length === 0) return [];
     const method = requests.some(({ uniqueKey }) => uniqueKey) ? runs.startUnique : runs.startMany;
     const started = await values.send(requests, (sealed) =>

@@ -7,7 +7,7 @@ import { DEFAULT_NAMESPACE, type Caller, type Scope } from "../base/scope.ts";
 import type { Database } from "../db/db.ts";
 import { requireReplicated } from "../db/replication.ts";
 import { withRetry } from "../db/retry.ts";
-import type { Provided } from "../engine/server-module.ts";
+import type { Call, Module, Provided } from "../engine/server-module.ts";
 import { namespaceFind } from "../engine/store/namespace.ts";
 import { makeNamespace } from "../engine/transactions/make-namespace.ts";
 import type { Operations } from "./operations.ts";
@@ -39,12 +39,13 @@ interface EntranceParts extends Pick<Access, "identify" | "audit"> {
   readonly db: Database;
   /** Of all modules. */
   readonly provided: readonly Provided[];
+  readonly around?: Module["around"];
 }
 
 /** The id of no namespace. */
 const NO_NAMESPACE_ID = 0;
 
-export function createEntrance({ db, provided, identify, audit }: EntranceParts): Entrance {
+export function createEntrance({ db, provided, identify, audit, around }: EntranceParts): Entrance {
   /** Namespaces are never deleted, and their number is bounded. */
   const ids = new Map<string, number>([
     [DEFAULT_NAMESPACE.namespace, DEFAULT_NAMESPACE.namespaceId],
@@ -70,7 +71,12 @@ export function createEntrance({ db, provided, identify, audit }: EntranceParts)
       const named = Object.entries(declarations as Record<string, AnyDeclaration>);
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);
     });
-    return operationsOf(new Map(pipelines), scope.caller.name);
+    const current = (): Scope => places[0]?.context ?? scope;
+    return operationsOf(
+      new Map(pipelines),
+      scope.caller.name,
+      (call) => around?.(current, call) ?? call,
+    );
   };
   const open = (caller: Caller, namespace: string, namespaceId: number): Operations => {
     const own = entered.get(caller) ?? new Map<string, Operations>();
@@ -104,11 +110,15 @@ export function createEntrance({ db, provided, identify, audit }: EntranceParts)
   };
 }
 
-function operationsOf(pipelines: ReadonlyMap<string, Pipeline>, callerName: string): Operations {
-  const calls = [...pipelines].map(([name, pipeline]) => [
-    name,
-    (...given: unknown[]) => pipeline.call(given),
-  ]);
+function operationsOf(
+  pipelines: ReadonlyMap<string, Pipeline>,
+  callerName: string,
+  wrap: (call: Call) => Call,
+): Operations {
+  const calls = [...pipelines].map(([name, pipeline]) => {
+    const call = wrap((given) => pipeline.call(given));
+    return [name, (...given: unknown[]) => call(given)];
+  });
   const refusalOf: Operations["refusalOf"] = (names, object) => {
     const asked = names.map((name) => pipelines.get(name));
     const refusal = asked[0]?.refusal;

@@ -203,7 +203,7 @@ function isAboutStoredData(error: unknown): boolean {
   return http === 404 || http === 409;
 }
 
-function isStream(answer: unknown): answer is AsyncIterable<unknown> {
+export function isStream(answer: unknown): answer is AsyncIterable<unknown> {
   return typeof answer === "object" && answer !== null && Symbol.asyncIterator in answer;
 }
 

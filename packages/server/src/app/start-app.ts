@@ -89,12 +89,19 @@ export function startApp(
     .map(([name, { pass, isEndless, ...pace }], place) => {
       const onError = (error: unknown): void => logFailure(logger, error, name);
       const measured = tally.measured(name, pass, isEndless ? Infinity : intervalMsOf(pace));
-      const delayMs = Math.min(place * LOOP_STAGGER_MS, intervalMsOf(pace));
+      const delayMs = pace.rest
+        ? LOOP_STAGGER_MS
+        : Math.min(place * LOOP_STAGGER_MS, intervalMsOf(pace));
       return runEvery({ ...pace, delayMs, signal: stopping.signal, onError }, measured);
     });
 
   return {
-    entrance: createEntrance({ ...access, db, provided }),
+    entrance: createEntrance({
+      ...access,
+      db,
+      provided,
+      around: modules.find((one) => one.around)?.around,
+    }),
     workerDoor: dispatch.workerDoor,
     serverName: core.name,
     serverId: () => String(lease.id),

@@ -58,6 +58,8 @@ export const ERRORS = {
   not_paused: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   job_finished: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   job_not_dead: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
+  outbox_pending: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
+  outbox_set_aside: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   approval_link_invalid: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   approval_not_waiting: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   job_limit_reached: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: true },

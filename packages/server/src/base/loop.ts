@@ -14,6 +14,8 @@ export interface LoopOptions {
    * took long once, because it waited for a lock, is not. @default 0
    */
   readonly restTimes?: number | undefined;
+  /** Replaces the sleep between passes, for a loop that is woken. It must end within the interval, and with the signal. */
+  readonly rest?: (() => Promise<void>) | undefined;
   /** A pass that fails is reported, and the next one comes after the interval. */
   readonly onError: (error: unknown) => void;
 }
@@ -38,8 +40,10 @@ export async function runEvery(options: LoopOptions, once: () => Promise<unknown
     }
     const restMs = Math.min(REST_MS_MAX, Math.min(tookMs, lastTookMs) * restTimes);
     lastTookMs = tookMs;
-    await sleep(Math.max(intervalMsOf(options), restMs), undefined, { signal }).catch(
-      () => undefined,
-    );
+    if (options.rest) await options.rest();
+    else
+      await sleep(Math.max(intervalMsOf(options), restMs), undefined, { signal }).catch(
+        () => undefined,
+      );
   }
 }

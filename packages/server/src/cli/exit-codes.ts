@@ -49,6 +49,8 @@ const BY_ERROR_CODE: ReadonlyMap<string, ExitCode> = new Map<string, ExitCode>([
   ["idempotency_conflict", EXIT.conflict],
   ["unique_conflict", EXIT.conflict],
   ["job_finished", EXIT.conflict],
+  ["outbox_pending", EXIT.conflict],
+  ["outbox_set_aside", EXIT.conflict],
   ["job_not_dead", EXIT.conflict],
   ["not_paused", EXIT.conflict],
   ["calendar_in_use", EXIT.conflict],

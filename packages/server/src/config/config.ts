@@ -151,6 +151,7 @@ export interface Config {
   readonly logLevel: string;
   /** Whether untidy input is refused. */
   readonly isStrict: boolean;
+  readonly outbox: { readonly isOn: boolean | undefined; readonly role: string | undefined };
 }
 
 /**
@@ -246,6 +247,10 @@ export function readConfig(
     schedulingPolicy: settings.BATON_SCHEDULING_POLICY,
     stopDelayMs: settings.BATON_STOP_DELAY_MS,
     clockDifferenceMsMax: settings.BATON_CLOCK_DIFFERENCE_MS_MAX,
+    outbox: {
+      isOn: settings.BATON_OUTBOX && settings.BATON_OUTBOX === "on",
+      role: settings.BATON_OUTBOX_ROLE,
+    },
     leaseSettings: {
       serverLeaseMs: settings.BATON_CLUSTER_SERVER_LEASE_MS,
       workerLeaseMs: settings.BATON_CLUSTER_WORKER_LEASE_MS,

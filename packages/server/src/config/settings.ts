@@ -340,6 +340,19 @@ const SETTINGS = {
     .describe(
       "Lease of workers that set none: how long they keep their jobs without contact. Stored in the database, for all servers. Default: the stored value, at first 7000.",
     ),
+  BATON_OUTBOX: z
+    .enum(["on", "off"])
+    .optional()
+    .describe(
+      "Whether the server takes the entries of an outbox in its own database. Stored there, for servers without this setting. Default: the stored value; at first on, but off with access control or after an upgrade.",
+    ),
+  BATON_OUTBOX_ROLE: z
+    .string()
+    .min(1)
+    .optional()
+    .describe(
+      "The role with which servers submit outbox entries. Stored in the database, for all servers. Default: the stored value; at first the permissions jobs:submit, runs:start and runs:change.",
+    ),
   BATON_DATABASE_CONNECTIONS: whole(4, 500)
     .default(12)
     .describe(

@@ -79,6 +79,8 @@ export interface Core extends EngineOptions {
   readonly counts: { lostWorkers: number; vacuums: number };
   readonly loops: LoopTally;
   readonly stopping: AbortController;
+  /** Its module sets `wake`. */
+  readonly outbox: { wake?: (namespaces: readonly string[]) => void };
   /** Resolved when this server must not go on. */
   readonly failed: PromiseWithResolvers<AppError>;
   readonly now: () => number;
@@ -109,6 +111,7 @@ export async function startCore(options: EngineOptions): Promise<Core> {
     lease,
     counts: { lostWorkers: 0, vacuums: 0 },
     loops: new LoopTally(),
+    outbox: {},
     stopping: new AbortController(),
     failed: Promise.withResolvers(),
     now,

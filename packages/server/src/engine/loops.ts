@@ -226,7 +226,8 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
   return runListener({
     db,
     serverId: () => lease.id,
-    onWakeUp: ({ lanes, stops, isHoldChanged, isLimitChanged, tasks, hints }) =>
+    onWakeUp: ({ lanes, stops, isHoldChanged, isLimitChanged, tasks, hints, outbox }) => {
+      if (outbox !== undefined) return core.outbox.wake?.(outbox);
       announcer.hear({
         hints,
         queuedLaneIds: lanes,
@@ -239,12 +240,15 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
         isLimitChanged,
         isHoldChanged,
         changedTasks: tasks?.map(([namespaceId, name]) => ({ namespaceId, names: [name] })),
-      }),
-    onConnected: () =>
+      });
+    },
+    onConnected: () => {
+      core.outbox.wake?.([]);
       void leaser
         .pollHolds()
         .then(() => pollJobsOnce(core, dispatch))
-        .catch(onError),
+        .catch(onError);
+    },
     signal: stopping.signal,
     onError,
   });

@@ -16,6 +16,8 @@ export interface Module {
   readonly owners?: JobOwners;
   /** Deletes the module's history when its retention is over. */
   readonly prune?: Prune;
+  /** Wraps each operation of a caller, outside its pipeline. One module at most has it. */
+  readonly around?: (scope: () => Scope, call: Call) => Call;
   /** Called when the clock of a test database has jumped. */
   readonly wake?: () => void;
   /** Finishes what was accepted. Modules stop in reverse order, while passes of loops may still run. */
@@ -24,10 +26,14 @@ export interface Module {
   readonly close?: () => Promise<void>;
 }
 
+/** @returns a promise or a stream */
+export type Call = (given: readonly unknown[]) => unknown;
+
 export interface Loop {
   readonly intervalMs: LoopOptions["intervalMs"];
   /** See `LoopOptions.restTimes`. */
   readonly restTimes?: number | undefined;
+  readonly rest?: LoopOptions["rest"];
   /** Its one pass lasts until the server stops, and so is never overdue. */
   readonly isEndless?: true;
   readonly pass: () => Promise<unknown>;

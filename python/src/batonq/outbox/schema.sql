@@ -21,6 +21,23 @@ create table if not exists baton_outbox.entry (
   debounce_id text generated always as (namespace || ' ' || kind || ' ' || name || ' ' || (options #>> '{debounce,key}')) stored
 );
 
+-- Until when a server in this database listens for new entries.
+create table if not exists baton_outbox.watch (
+  is_only boolean     primary key default true check (is_only),
+  until   timestamptz not null default '-infinity'
+);
+insert into baton_outbox.watch (is_only) select true where not exists (select from baton_outbox.watch);
+
+-- NOTIFY serialises commits, and a transaction that has used it cannot be prepared.
+create or replace function baton_outbox.wake() returns trigger language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+begin
+  if current_setting('max_prepared_transactions') = '0' and exists (select from baton_outbox.watch where until > now()) then
+    perform pg_notify('baton', json_build_object('server', 0, 'outbox', array[left(new.namespace, 200)])::text);
+  end if;
+  return null;
+end $$;
+
+-- Each change locks the table, also with "if not exists".
 do $$
 begin
   if not exists (select from pg_constraint where conrelid = 'baton_outbox.entry'::regclass and conname = 'kind_is_known') then
@@ -28,13 +45,17 @@ begin
       drop constraint if exists kind_is_job_or_run,
       add constraint kind_is_known check (kind in ('job', 'run', 'signal'));
   end if;
+  if to_regclass('baton_outbox.entry_request') is null then
+    drop trigger if exists wake on baton_outbox.entry;
+    create trigger wake after insert on baton_outbox.entry for each row execute function baton_outbox.wake();
+    create index if not exists entry_due on baton_outbox.entry (namespace, (attempts > 0), due_at) where due_at is not null;
+    create index if not exists entry_debounced on baton_outbox.entry (debounce_id, position) where debounce_id is not null;
+    create index entry_request on baton_outbox.entry (request_id);
+    if current_setting('max_prepared_transactions') = '0' then
+      perform pg_notify('baton', '{"server": 0, "outbox": []}');
+    end if;
+  end if;
 end $$;
-
-create index if not exists entry_due on baton_outbox.entry (namespace, (attempts > 0), due_at)
-  where due_at is not null;
-
-create index if not exists entry_debounced on baton_outbox.entry (debounce_id, position)
-  where debounce_id is not null;
 
 -- The results of ctx.transaction, by the idempotency keys of their steps.
 create table if not exists baton_outbox.step_result (
@@ -48,7 +69,10 @@ create or replace function baton_outbox.enqueue(
   kind text, name text, input anycompatible default null::text, options jsonb default '{}', namespace text default 'default'
 ) returns uuid language plpgsql as $$
 declare
-  entry_id uuid := gen_random_uuid();
+  micros bigint := extract(epoch from clock_timestamp()) * 1000000;
+  -- A UUIDv8: the time, 16 bits of the transaction's id, and 32 random bits.
+  entry_id uuid := lpad(to_hex(micros / 1000), 12, '0') || '8000' || to_hex(32768 + mod(micros, 1000))
+    || lpad(to_hex(mod(pg_current_xact_id()::text::bigint, 65536)), 4, '0') || left(gen_random_uuid()::text, 8);
 begin
   -- Entries with one debounce_id are relayed in order.
   if kind = 'signal' then

@@ -4,6 +4,7 @@ import {
   type ChangeRunsRequest,
   RunServiceDefinition,
   RunServiceService,
+  type SignalRunRequest,
   StartRunRequest,
   type StartRunResponse,
   StartRunsRequest,
@@ -144,11 +145,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       resume: ({ runId }, operations) => operations.runResume(runId),
       cancel: ({ runId, reason, force }, operations) =>
         operations.runCancel(runId, presentText(reason), force),
-      signal: ({ runId, name, payload, signalId, execution }, operations, call) => {
-        const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
-        const signal = { name, payload: text, id: presentText(signalId), execution };
-        return operations.runSignal(runId, signal, requestIdOf(call));
-      },
+      signal: (request, operations, call) =>
+        operations.runSignal(request.runId, signalOf(request, payloadBytesMax), requestIdOf(call)),
       send: (request, operations, call) =>
         operations.messageSend(messageOf(request, payloadBytesMax), requestIdOf(call)),
       ask: async (request, operations) => {
@@ -232,7 +230,15 @@ function checkedJson(
   return requireJson(checkJsonText(text, { bytesMax }), field, `${field} must be JSON`);
 }
 
-function runRequest(request: StartRunRequest, payloadBytesMax: number): RunRequest {
+export function signalOf(
+  { name, payload, signalId, execution }: SignalRunRequest,
+  payloadBytesMax: number,
+) {
+  const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
+  return { name, payload: text, id: presentText(signalId), execution };
+}
+
+export function runRequest(request: StartRunRequest, payloadBytesMax: number): RunRequest {
   const { workflow, version, definition, input, traceParent, waitedMs } = request;
   return {
     ...runTargetOf({

@@ -10,6 +10,7 @@ import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
 import type { Permits, PermitsOfJob } from "../domain/job-limit.ts";
 import { jobPromote } from "../store/jobs/job-change.ts";
+import { outboxIsUsable } from "../store/jobs/receipt.ts";
 import * as store from "../store/limits/limit-change.ts";
 import { memberAdd } from "../store/limits/limit-member.ts";
 import type { LimitRedriven } from "../transactions/change-jobs.ts";
@@ -24,6 +25,7 @@ const JOBS_MAX = 1_000;
 const KNOWN_MS = 35_000;
 /** Between the clocks of servers, which make the ids of jobs. */
 const CLOCKS_MS = 60_000;
+const ENTRY_ID_AGE_MS_MAX = 86_400_000;
 
 /** Transactions that a change of a limit waits for: it holds for this many thousand jobs when the call returns. */
 const AWAITED_MAX = 10;
@@ -168,7 +170,9 @@ async function applyNext(
   }
   if (change.is_again) await store.limitChangeDelete(tx, namespaceId);
   else {
-    const from = jobIdBefore(change.at_ms - CLOCKS_MS);
+    const from = jobIdBefore(
+      change.at_ms - ((await outboxIsUsable(tx)) ? ENTRY_ID_AGE_MS_MAX : CLOCKS_MS),
+    );
     await store.limitChangeAdvance(tx, { ...change, after: from, is_again: true });
   }
   return [];

@@ -14,6 +14,15 @@ export const RISKS = {
     what: "Loops deleted their oldest undelivered items to stay within the limits",
     remedy: "Fix the cause that `baton undelivered` shows. Deleted items cannot be resent.",
   },
+  outbox_waiting: {
+    what: "Outbox entries have waited for over 5 minutes",
+    remedy:
+      "Read their errors in `baton outbox list`. If nothing takes them, start a relay, or run `baton outbox install` and set BATON_OUTBOX=on.",
+  },
+  outbox_set_aside: {
+    what: "Outbox entries were refused, and are quarantined",
+    remedy: "Fix the cause that `baton outbox list` shows, and run `baton outbox retry`.",
+  },
   messages_unread: {
     what: "Runs left messages unread, or may have",
     remedy: "Read the run's warnings. Retry a failed run, or send the messages again with new ids.",

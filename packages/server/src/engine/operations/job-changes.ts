@@ -12,7 +12,12 @@ import { jobOwner } from "../store/jobs/job-change.ts";
 import { jobHolders } from "../store/jobs/job-enqueue.ts";
 import { ownerOf } from "../store/jobs/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
-import { releaseRequests, settleRequest, withRequestId } from "../transactions/request-ids.ts";
+import {
+  entryIdOf,
+  releaseRequests,
+  settleRequest,
+  withRequestId,
+} from "../transactions/request-ids.ts";
 import type { EngineContext } from "./context.ts";
 import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "./job-policy.ts";
 import { submitGroup } from "./submit-group.ts";
@@ -34,6 +39,7 @@ export const JOB_CHANGES = {
    * @param unread jobs of the same call that their API could not read; `specs` are the others, in order. With any,
    *   nothing is accepted, and the error tells of every bad job at once
    * @param requestId a UUID by which `submitRecover` finds the answer
+   * @param entryId saves the lookup of {@link entryIdOf}. No API passes it
    * @throws AppError `bulk_rejected` with `details.items: {index, code, message}[]` when several specs were given,
    *   otherwise the code of the one bad spec: invalid_argument, malformed_json, payload_too_large, task_not_found,
    *   idempotency_conflict, unique_conflict; resource_exhausted, unavailable
@@ -45,12 +51,15 @@ export const JOB_CHANGES = {
       specs: readonly JobSpec[],
       unread?: readonly BadJob[],
       requestId?: RequestId,
+      entryId?: string,
     ): Promise<readonly SubmitResult[]> => {
       const { aroundSubmit, namespace } = context;
       // A call with unread jobs is refused as a whole.
       if (aroundSubmit === undefined || (unread?.length ?? 0) > 0)
-        return submitJobs(context, specs, unread, requestId);
-      return aroundSubmit(namespace, specs, (jobs) => submitJobs(context, jobs, unread, requestId));
+        return submitJobs(context, specs, unread, requestId, entryId);
+      return aroundSubmit(namespace, specs, (jobs) =>
+        submitJobs(context, jobs, unread, requestId, entryId),
+      );
     },
   }),
   /** See {@link submitGroup}. */
@@ -197,10 +206,12 @@ async function submitJobs(
   specs: readonly JobSpec[],
   unread: readonly BadJob[] | undefined,
   requestId: RequestId | undefined,
+  entryId: string | undefined,
 ): Promise<readonly SubmitResult[]> {
   const { db, namespaceId, submissions, quotas, spans, holds } = context;
+  const id = entryId ?? (await entryIdOf(context, requestId));
   const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
-    submissions.submit(context, traced, unread, requestId);
+    submissions.submit(context, traced, unread, requestId, id);
   const results = await withRequestId(db, { namespaceId, requestId }, () =>
     quotas.submit(namespaceId, specs.length, () => spans?.submit(specs, submit) ?? submit()),
   );

@@ -126,6 +126,8 @@ export function riskList(db: Db): Promise<readonly Risk[]> {
         where paused_at is not null and paused_by = 'baton'
         limit ${COUNTED_MAX})
        union all
+      select risk, 0, subject, at from baton.outbox_risks(${COUNTED_MAX})
+       union all
       (${deadlockedRuns})
     )
     select kind, count(*) as count,

@@ -4,9 +4,12 @@ import { isUuid, uuidOf, type RequestId } from "../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../base/limits.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
+import { isDuplicateError } from "../../db/errors.ts";
 import { withRetry } from "../../db/retry.ts";
 import {
+  isHeld,
   isReceiptConflict,
+  outboxFreeId,
   receiptFind,
   receiptRelease,
   receiptSettle,
@@ -52,6 +55,15 @@ export async function releaseRequests(
   );
 }
 
+/** The id for the job or run of a relay's request, if its outbox is in this database. */
+export function entryIdOf(
+  { db, namespace }: Pick<Scope, "namespace"> & { readonly db: Database },
+  requestId: RequestId | undefined,
+): Promise<string | undefined> | undefined {
+  if (typeof requestId !== "string" || !isHeld(requestId) || !isUuid(requestId)) return undefined;
+  return withRetry(db, () => outboxFreeId(db, namespace, requestId));
+}
+
 /** Refusals that a call can owe to itself, when a proxy has delivered it twice. */
 const CONFLICTS: ReadonlySet<string> = new Set([
   "unique_conflict",
@@ -75,8 +87,11 @@ export async function withRequestId<Result>(
   try {
     return await write();
   } catch (error) {
+    // Two deliveries of an outbox entry can also collide on the id of its job or run.
     const isSuspect =
-      error instanceof AppError && (CONFLICTS.has(error.code) || "quota" in error.details);
+      error instanceof AppError
+        ? CONFLICTS.has(error.code) || "quota" in error.details
+        : isHeld(requestId) && isDuplicateError(error);
     if (!isSuspect && !isReceiptConflict(error)) throw error;
     const mustRead = isSuspect || typeof given !== "string";
     if (mustRead && !(await hasReceipt(db, namespaceId, given))) throw error;

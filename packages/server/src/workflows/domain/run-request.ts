@@ -15,6 +15,8 @@ interface RunStart extends OptionValues<typeof RUN_OPTIONS> {
   readonly input: string;
   /** Reuses the idempotency key if the run that holds it has ended. */
   readonly isKeyFreedAtEnd?: boolean | undefined;
+  /** Of the outbox entry, for the run. The operation sets it. */
+  readonly entryId?: string | undefined;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
   /** The caller's span, as the header `traceparent` names it. */

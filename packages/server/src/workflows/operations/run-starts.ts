@@ -13,7 +13,7 @@ import { withRetry } from "../../db/retry.ts";
 import { untidyRunOptions } from "../../engine/domain/check-options.ts";
 import { checkRunOptions } from "../../engine/domain/check-spec.ts";
 import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
-import { settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
+import { entryIdOf, settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { requireValues } from "../../engine/dispatch/require-values.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
@@ -64,9 +64,10 @@ export const RUN_STARTS = {
     ): Promise<StartedRun> => {
       const { db, namespaceId, spans } = context;
       const traceParent = validTraceParent(request.traceParent);
+      const entryId = await entryIdOf(context, requestId);
       const start = (own = traceParent) =>
         withRequestId(db, { namespaceId, requestId }, () =>
-          startRun(context, { ...request, traceParent: own }, requestId),
+          startRun(context, { ...request, traceParent: own, entryId }, requestId),
         );
       const workflow = "workflow" in request ? request.workflow : "";
       return spans?.startRun(workflow, traceParent, start) ?? start();
@@ -229,7 +230,7 @@ function keyedRun(
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
   const { traceParent, jobDefaults, depth } = request;
   const inherited = { traceParent, jobDefaults, depth, given: request.given };
-  const id = newJobId(Date.now());
+  const id = request.entryId ?? newJobId(Date.now());
   // No caller can give this key.
   const idempotencyKey = request.idempotencyKey ?? ((debounce ?? uniqueKey) && `\n${id}`);
   const delay = delayOf(request);
@@ -337,7 +338,9 @@ async function startRuns(
     const message = `One call starts 1 to ${BULK_RUNS_MAX} runs, got ${count}.`;
     throw new AppError("invalid_argument", message);
   }
-  const prepared = await prepareRuns(context, numberedSpecs(requests, unread));
+  const entryId = count === 1 ? await entryIdOf(context, requestId) : undefined;
+  const own = entryId === undefined ? requests : requests.map((one) => ({ ...one, entryId }));
+  const prepared = await prepareRuns(context, numberedSpecs(own, unread));
   refuseBadJobs([...unread, ...prepared.problems], count, "run");
   const runs = withIdsInOrder(prepared.runs);
   const start = (): Promise<readonly StartedRun[]> =>

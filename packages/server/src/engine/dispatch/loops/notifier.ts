@@ -19,6 +19,8 @@ const WakeUp = z.object({
   stops: z.array(z.tuple([z.string(), z.number(), z.number(), z.string()])).optional(),
   /** See `Effects`. */
   hints: z.array(z.string()).optional(),
+  /** From the outbox itself: namespaces that have new entries. */
+  outbox: z.array(z.string()).optional(),
   /** A limit of jobs was defined or deleted. */
   isLimitChanged: z.boolean().optional(),
   /** A pause began or ended. */

@@ -91,16 +91,19 @@ export class Submissions {
     this.#keyed = new KeyedSubmissions({ ...options, bounds });
   }
 
-  /** Accepts 1 to BULK_JOBS_MAX jobs, all or none. @see Operations.submit */
+  /** Accepts 1 to BULK_JOBS_MAX jobs, all or none. @param id for a lone job @see Operations.submit */
   submit(
     scope: Scope,
     specs: readonly JobSpec[],
     unread: readonly BadJob[] = [],
     requestId?: RequestId,
+    id?: string,
   ): Promise<readonly SubmitResult[]> {
     const { db, check } = this.#options;
     return withDeadline(async (caller) => {
-      const jobs = await check.admit(scope.namespaceId, specs, unread);
+      const checked = await check.admit(scope.namespaceId, specs, unread);
+      const jobs =
+        id === undefined || checked.length > 1 ? checked : checked.map((job) => ({ ...job, id }));
       if (refersToValues(jobs)) {
         await requireValues(
           db,

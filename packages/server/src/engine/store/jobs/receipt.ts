@@ -6,7 +6,7 @@
  * commit, however late it arrives, and is safe to send again under a new id.
  *
  * The receipt of an id that starts with `ffffffff` is held until its caller releases it. The outbox's relay may be down for any time before it
- * sends a request again.
+ * sends a request again. If the outbox is in this database, a trigger deletes the entry with the insert of its receipt (ADR 23).
  */
 import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
@@ -58,9 +58,31 @@ function fingerprintOf({ requestId }: Receipt): number | undefined {
   return typeof requestId === "string" ? undefined : requestId.fingerprint;
 }
 
+export function isHeld(requestId: string): boolean {
+  return /^f{8}/i.test(requestId);
+}
+
+/** See `baton.outbox_free_id`. */
+export async function outboxFreeId(
+  db: Db,
+  namespace: string,
+  requestId: string,
+): Promise<string | undefined> {
+  const [row] = await db.query<{ id: string | null }>(
+    sql`select baton.outbox_free_id(${requestId}, ${namespace}) as id`,
+    "outbox_free_id",
+  );
+  return row?.id ?? undefined;
+}
+
+/** Whether jobs can have the ids of outbox entries, which are up to a day older than they are. */
+export async function outboxIsUsable(db: Db): Promise<boolean> {
+  return (await db.query(sql`select where baton.outbox_is_usable()`)).length > 0;
+}
+
 function keptMs(receipt: Receipt): number {
   const requestId = uuidOf(receipt.requestId);
-  if (/^f{8}/i.test(requestId)) return HELD_MS_MAX;
+  if (isHeld(requestId)) return HELD_MS_MAX;
   const version = requestId[14];
   return version === "8" ? NAMED_RECEIPT_KEPT_MS : RECEIPT_KEPT_MS;
 }

@@ -1,0 +1,150 @@
+/**
+ * Moves outbox entries to Baton, each exactly once.
+ *
+ * An entry is always sent under its request id. Baton commits a receipt with the job or run, refuses the id from then on, and keeps
+ * the receipt until the relay has deleted the entry and releases it. So an entry can be sent again after any crash, however much
+ * later, and the user's own keys stay free for the user. Claims only save work: two relays may send the same entry.
+ *
+ * Before an entry is set aside, `Recover` either finds that an earlier attempt was accepted, or makes the request id void.
+ */
+import { BatonError } from "../base/errors.ts";
+import { RECOVERY_MS_MAX } from "../base/limits.ts";
+import type { WorkerLogger } from "../base/logger.ts";
+import type { ClientValues } from "../values/client-values.ts";
+import { messageOf } from "../worker/job-error.ts";
+import { jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
+import { entryFail, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
+
+export type EntryRequest = Awaited<
+  ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry>
+>;
+
+/** The way of one namespace's entries to Baton: from a relay, or within a server. Calls of Baton throw only BatonError. */
+export interface Route<Entry extends ClaimedEntry = ClaimedEntry> {
+  readonly pool: OutboxPool;
+  readonly logger: WorkerLogger;
+  readonly values: ClientValues;
+  claim(): Promise<readonly Entry[]>;
+  send(request: EntryRequest, entry: Entry): Promise<unknown>;
+  /** What the entry's request has created. If nothing, it never will. */
+  recover(entry: Entry): Promise<readonly unknown[]>;
+  /** Deletes accepted entries. */
+  finish(ids: readonly string[]): Promise<void>;
+}
+
+const RETRY_MS_MAX = 30_000;
+/** About a day of retries. */
+const UNKNOWN_ATTEMPTS_MAX = 2_880;
+/** About a minute, which outlasts a claim. */
+const EARLY_ATTEMPTS_MAX = 9;
+const ERROR_CHARACTERS_MAX = 2_000;
+
+/** The same entry would be refused again. */
+const PERMANENT_CODES: ReadonlySet<string> = new Set([
+  ...[
+    "invalid_argument",
+    "invalid_input",
+    "invalid_workflow",
+    "malformed_json",
+    "payload_too_large",
+    "opaque_value",
+  ],
+  ...["idempotency_conflict", "unique_conflict", "plugin_refused"],
+  ...["run_not_found", "run_finished", "change_refused"],
+]);
+/** A typing mistake, or a worker that is not deployed yet; a slow schema, or a busy server. */
+const UNKNOWN_CODES: ReadonlySet<string> = new Set([
+  "task_not_found",
+  "workflow_not_found",
+  "input_check_timed_out",
+]);
+
+/** @returns the request ids of the entries that were deleted; undefined when none was due */
+export async function deliverDue<Entry extends ClaimedEntry>(
+  route: Route<Entry>,
+): Promise<string[] | undefined> {
+  const { pool, logger } = route;
+  // The wall clock, which also counts the time for which the machine is suspended.
+  const claimedAtMs = Date.now();
+  const entries = await route.claim();
+  if (entries.length === 0) return undefined;
+  const outcomes = await Promise.all(entries.map((entry) => deliver(route, entry, claimedAtMs)));
+  const accepted = entries.filter((_, index) => outcomes[index] === undefined);
+  const failures = entries.flatMap(({ id, requestId, name, attempts }, index) => {
+    const failure = outcomes[index];
+    return failure === undefined ? [] : [{ ...failure, id, requestId, name, attempts }];
+  });
+  if (accepted.length > 0) {
+    await route.finish(accepted.map(({ id }) => id));
+  }
+  if (failures.length > 0) await entryFail(pool, failures);
+  // Without the message, which can quote the input.
+  for (const { id, name, code, retryInMs, attempts } of failures) {
+    if (retryInMs === undefined) logger.error("outbox entry set aside", { id, name, code });
+    else if (attempts === 1) logger.warn("outbox entry not accepted; retrying", { id, name, code });
+  }
+  return accepted.map(({ requestId }) => requestId);
+}
+
+/** @returns undefined when Baton has the entry, from this attempt or an earlier one */
+async function deliver(
+  route: Route,
+  entry: ClaimedEntry,
+  claimedAtMs: number,
+): Promise<Failure | undefined> {
+  const { attempts } = entry;
+  const backoffMs = Math.min(RETRY_MS_MAX, 250 * 2 ** (attempts - 1));
+  let refusal: Pick<Failure, "code" | "message">;
+  try {
+    await send(route, entry, claimedAtMs);
+    return undefined;
+  } catch (error) {
+    refusal = reasonOf(error);
+  }
+  const isPermanent =
+    (PERMANENT_CODES.has(refusal.code) && !mayPrecedeStart(entry, refusal.code)) ||
+    (UNKNOWN_CODES.has(refusal.code) && attempts >= UNKNOWN_ATTEMPTS_MAX);
+  if (!isPermanent && refusal.code !== "request_id_used") {
+    return { ...refusal, retryInMs: backoffMs, isRequestVoid: false };
+  }
+  try {
+    if ((await route.recover(entry)).length > 0) return undefined;
+    return { ...refusal, retryInMs: isPermanent ? undefined : 0, isRequestVoid: true };
+  } catch (error) {
+    return { ...reasonOf(error), retryInMs: backoffMs, isRequestVoid: false };
+  }
+}
+
+/** A message to a key can overtake the entry that starts its run. The name of its entry is workflow and key. */
+function mayPrecedeStart({ kind, name, attempts }: ClaimedEntry, code: string): boolean {
+  const isToKey = kind === "signal" && name.includes(" ");
+  return (
+    isToKey &&
+    attempts < EARLY_ATTEMPTS_MAX &&
+    (code === "run_not_found" || code === "run_finished")
+  );
+}
+
+async function send(route: Route, entry: ClaimedEntry, claimedAtMs: number): Promise<void> {
+  const given = await { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry }[entry.kind](
+    entry,
+  );
+  await route.values.sendOne(given, async (request) => {
+    // Another relay may have finished the entry meanwhile, and a released receipt expires.
+    if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX) {
+      throw new BatonError(
+        "deadline_exceeded",
+        "the relay was suspended after it claimed the entry",
+      );
+    }
+    await route.send(request, entry);
+  });
+}
+
+/** Calls throw only BatonError: anything else comes from reading the entry. The message is fit for a text column. */
+function reasonOf(error: unknown): Pick<Failure, "code" | "message"> {
+  return {
+    code: error instanceof BatonError ? error.code : "invalid_argument",
+    message: messageOf(error).slice(0, ERROR_CHARACTERS_MAX).toWellFormed().replaceAll("\0", ""),
+  };
+}

@@ -1,0 +1,102 @@
+/** What a relay does over gRPC, as calls of operations. */
+import { JobSpec, SendMessageRequest, StartRunRequest } from "@baton/sdk/contract";
+import {
+  BatonError,
+  ClientValues,
+  entryDelete,
+  type EntryRequest,
+  type Route,
+} from "@baton/sdk/internal";
+
+import { jobSpecFromMessage } from "../../api/grpc/jobs/job-spec-message.ts";
+import { messageOf } from "../../api/grpc/messages.ts";
+import { runRequest, signalOf } from "../../api/grpc/workflows.ts";
+import type { Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import { sdkLogger } from "../../base/sdk-logger.ts";
+import type { Core } from "../../engine/core.ts";
+import { outboxClaim, poolOf, type TakenEntry } from "../store/outbox.ts";
+
+/** How long a killed server hides entries. A slower delivery may be repeated, without a second effect. */
+const CLAIM_MS = 3_000;
+
+/** For one claim. */
+export function routeOf(
+  { db, logger, onError, payloadBytesMax }: Core,
+  namespace: string,
+  enter: () => Operations | Promise<Operations>,
+): Route<TakenEntry> {
+  let entered: ReturnType<typeof enter> | undefined;
+  const call = async <Answer>(
+    work: (operations: Operations) => Promise<Answer>,
+  ): Promise<Answer> => {
+    try {
+      return await work(await (entered ??= enter()));
+    } catch (error) {
+      if (error instanceof AppError) throw new BatonError(error.code, error.message, error.details);
+      onError(error);
+      throw new BatonError("internal", "The server failed. Its log has the cause.");
+    }
+  };
+  const values = new ClientValues(
+    {
+      limits: async () => {
+        const limits = await call((operations) => operations.valueLimits());
+        return limits.isSupported ? limits : undefined;
+      },
+      childInput: () => Promise.resolve(undefined),
+      store: () => ({
+        put: (part) => call((operations) => operations.valuePartPut(part)),
+        get: (part) => call((operations) => operations.valuePartGet(part)),
+      }),
+    },
+    undefined,
+  );
+  values.keepsEncoded = true;
+  const pool = poolOf(db);
+  return {
+    pool,
+    values,
+    logger: sdkLogger(logger),
+    claim: () => outboxClaim(db, namespace, CLAIM_MS),
+    send: (request, entry) =>
+      call((operations) => send(operations, request, entry, payloadBytesMax)),
+    recover: ({ kind, requestId }) => {
+      return call<readonly unknown[]>((operations) =>
+        kind === "job"
+          ? operations.submitRecover(requestId)
+          : operations.runStartRecover(requestId),
+      );
+    },
+    // New receipts have deleted their entries. This is for those that were accepted without a new one.
+    finish: (ids) => entryDelete(pool, ids),
+  };
+}
+
+function send(
+  operations: Operations,
+  request: EntryRequest,
+  { requestId, jobId }: TakenEntry,
+  bytesMax: number,
+): Promise<unknown> {
+  if ("task" in request) {
+    const spec = jobSpecFromMessage(asReceived(JobSpec, request), bytesMax);
+    return operations.submit([spec], [], requestId, jobId ?? undefined);
+  }
+  if ("runId" in request)
+    return operations.runSignal(request.runId, signalOf(request, bytesMax), requestId);
+  if ("payload" in request)
+    return operations.messageSend(
+      messageOf(asReceived(SendMessageRequest, request), bytesMax),
+      requestId,
+    );
+  return operations.runStart(runRequest(asReceived(StartRunRequest, request), bytesMax), requestId);
+}
+
+/** The SQL function takes options of any type. Operations rely on those that the wire gives. */
+function asReceived<Message>(
+  codec: { encode(message: Message): { finish(): Uint8Array }; decode(bytes: Uint8Array): Message },
+  message: Message,
+): Message {
+  return codec.decode(codec.encode(message).finish());
+}

@@ -1,0 +1,85 @@
+/** Takes the entries of an outbox in the server's own database (ADR 23). */
+import type { Access, AccessOptions } from "../access/module.ts";
+import type { Entrance } from "../app/entrance.ts";
+import type { Caller, Permission } from "../base/scope.ts";
+import { withRetry } from "../db/retry.ts";
+import { atStart } from "../engine/core.ts";
+import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
+import type { Engine } from "../engine/module.ts";
+import { every, provide, type Module } from "../engine/server-module.ts";
+import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
+import { routeOf } from "./dispatch/route.ts";
+import { POLL_MS_MAX, Taker } from "./dispatch/taker.ts";
+import {
+  aliasPrune,
+  outboxLocate,
+  outboxLook,
+  outboxSettingsPut,
+  type OutboxSettings,
+} from "./store/outbox.ts";
+
+const DAY_MS = 86_400_000;
+const DEFAULT_CALLER: Caller = {
+  name: "outbox",
+  permissions: new Set<Permission>(["jobs:submit", "runs:start", "runs:change"]),
+};
+
+interface OutboxOptions extends AccessOptions {
+  readonly outbox?: OutboxSettings;
+  readonly enterAs: Entrance["enterAs"];
+}
+
+export async function outboxModule(
+  { core }: Engine,
+  access: Access,
+  { outbox = {}, access: control, enterAs }: OutboxOptions,
+): Promise<Module> {
+  const {
+    db,
+    stopping: { signal },
+  } = core;
+  await atStart(core, () => outboxSettingsPut(db, outbox));
+  const callerOf = callersOf(access);
+  const taker = new Taker({
+    look: () => outboxLook(db, outbox.isOn, control === undefined),
+    routeOf: (namespace, role) =>
+      routeOf(core, namespace, () => enterAs(callerOf(role), namespace)),
+    signal,
+  });
+  core.outbox.wake = taker.wake;
+  const entries: Entries = {
+    locate: (scope, id) => withRetry(db, () => outboxLocate(db, scope, id)),
+    isTaking: () => taker.isTaking,
+    stopping: signal,
+  };
+  let pass = Promise.resolve();
+  return {
+    operations: provide({}, {}),
+    around: (scope, call) => followEntries(entries, scope, call),
+    loops: {
+      take_outbox: {
+        ...every(POLL_MS_MAX, () => (pass = taker.passOnce())),
+        rest: () => taker.rest(),
+      },
+    },
+    prune: (pool, retention) => ({
+      outbox_alias: () =>
+        untilDone((limit) => aliasPrune(pool, Date.now() - historyDays(retention) * DAY_MS, limit)),
+    }),
+    // The loop reports its error.
+    stop: () => pass.catch(() => undefined),
+  };
+}
+
+/** Gives the same caller until its role changes, because the entrance caches by caller. */
+function callersOf({ permissionsNow }: Access): (role: string | null) => Caller {
+  let last: { role: string; caller: Caller; changed: AbortSignal } | undefined;
+  return (role) => {
+    if (role === null) return DEFAULT_CALLER;
+    if (last?.role !== role || last.changed.aborted) {
+      const { permissions, changed } = permissionsNow([role]);
+      last = { role, changed, caller: { ...DEFAULT_CALLER, roles: [role], permissions } };
+    }
+    return last.caller;
+  };
+}
