@@ -62,7 +62,10 @@ export async function accessModule(
     audit,
     operations: provide(ACCESS_OPERATIONS, { ...parts, identities }),
     loops: {
-      refresh_identities: every(ACCESS_REFRESH_MS, () => identities.refreshOnce()),
+      refresh_identities: {
+        ...every(ACCESS_REFRESH_MS, () => identities.refreshOnce()),
+        restsWhileIdle: access === undefined,
+      },
       ...(audit && { write_audit_log: every(AUDIT_WRITE_MS, () => audit.flushOnce()) }),
     },
     prune: pruneAccess,

@@ -1,6 +1,6 @@
 /** The operations that span modules. */
 import type { Engine } from "../engine/module.ts";
-import { every, provide, type Module } from "../engine/server-module.ts";
+import { every, unlessIdle, provide, type Module } from "../engine/server-module.ts";
 import type { Schedules } from "../schedules/module.ts";
 import type { Workflows } from "../workflows/module.ts";
 import { INDEX_INTERVAL_MS, SearchIndexer } from "./dispatch/search-indexer.ts";
@@ -36,7 +36,7 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
       return_pulled_jobs: every(RETURN_PULLED_MS, () =>
         returnPulledOnce(engine.parts, engine.dispatch.workers),
       ),
-      index_search: every(
+      index_search: unlessIdle(
         INDEX_INTERVAL_MS,
         async () => lease.isLeader && indexer.passOnce(stopping.signal),
       ),

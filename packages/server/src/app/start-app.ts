@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { runApart } from "../engine/dispatch/loops/run-apart.ts";
 import type { Access } from "../access/module.ts";
 import type { AppError } from "../base/errors.ts";
+import { SLOW_POLL_MS } from "../base/limits.ts";
 import { intervalMsOf, runEvery } from "../base/loop.ts";
 import { clockSkip } from "../db/clock.ts";
 import { withRetry } from "../db/retry.ts";
@@ -21,10 +22,11 @@ import { every, type Module } from "../engine/server-module.ts";
 import { namespaceNames } from "../engine/store/namespace.ts";
 import { createEntrance, type Entrance } from "./entrance.ts";
 import { DECLARATIONS } from "./operations.ts";
+import { activityRead } from "./store/activity.ts";
 
 /** The parts that count what they do. */
 type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"> &
-  Pick<Core, "lease" | "counts" | "loops"> &
+  Pick<Core, "lease" | "counts" | "loops" | "idleness"> &
   Pick<Announcer, "tally">;
 
 export interface App extends Pick<Engine, "retire" | "drain"> {
@@ -54,6 +56,8 @@ export interface App extends Pick<Engine, "retire" | "drain"> {
 const PRUNE_INTERVAL_MS = 10 * 60_000;
 /** Between the first passes of two loops. All at once, they would open every connection of the pool, and keep callers waiting. */
 const LOOP_STAGGER_MS = 25;
+/** A look is slow while a long snapshot keeps the index entries of ended jobs. */
+const LOOK_REST_TIMES = 20;
 
 /** @param others they stop in reverse order, before these two */
 export function startApp(
@@ -63,7 +67,7 @@ export function startApp(
   retention: Retention,
 ): App {
   const { core, dispatch, retire, drain } = engine;
-  const { db, logger, lease, stopping, loops: tally } = core;
+  const { db, logger, lease, stopping, idleness, loops: tally } = core;
   const modules = [engine, access, ...others];
   const provided = modules.map(({ operations }) => operations);
   assert.deepEqual(
@@ -74,24 +78,34 @@ export function startApp(
   for (const { owners, due = {} } of modules) {
     Object.assign(core.owners, owners);
     for (const [name, pass] of Object.entries(due)) {
-      dispatch.dueService.add(name, tally.measured(name, pass));
+      dispatch.dueService.add(name, tally.measured(name, idleness.restingDue(pass)));
     }
   }
   dispatch.dueService.start();
   // In turn, because dropping a partition locks its table.
   const pruning = modules.flatMap(({ prune }) => Object.entries(prune?.(db, retention) ?? {}));
   const pruneOnce = (): Promise<void> => runApart(db, "prune", Object.fromEntries(pruning));
+  const wakeAll = (): void => {
+    idleness.wake();
+    dispatch.dueService.wake(0);
+    for (const { wake } of modules) wake?.();
+  };
+  const lookOnce = async (): Promise<void> => {
+    if (await idleness.lookOnce(() => activityRead(db))) wakeAll();
+  };
   const running = [
     ...modules.map(({ loops = {} }) => loops),
     { prune: every(PRUNE_INTERVAL_MS, pruneOnce) },
+    { poll_activity: every(SLOW_POLL_MS, lookOnce, LOOK_REST_TIMES) },
   ]
     .flatMap((loops) => Object.entries(loops))
-    .map(([name, { pass, isEndless, ...pace }], place) => {
+    .map(([name, { pass, isEndless, restsWhileIdle, ...pace }], place) => {
       const onError = (error: unknown): void => logFailure(logger, error, name);
-      const measured = tally.measured(name, pass, isEndless ? Infinity : intervalMsOf(pace));
       const delayMs = pace.rest
         ? LOOP_STAGGER_MS
         : Math.min(place * LOOP_STAGGER_MS, intervalMsOf(pace));
+      const once = restsWhileIdle ? idleness.resting(pass, (hasMore) => hasMore !== true) : pass;
+      const measured = tally.measured(name, once, isEndless ? Infinity : intervalMsOf(pace));
       return runEvery({ ...pace, delayMs, signal: stopping.signal, onError }, measured);
     });
 
@@ -118,8 +132,7 @@ export function startApp(
     },
     skipTime: async (ms) => {
       await clockSkip(db, ms);
-      dispatch.dueService.wake(0);
-      for (const { wake } of modules) wake?.();
+      wakeAll();
     },
     announce: (addresses) => lease.announce(addresses),
     failed: core.failed.promise,

@@ -7,6 +7,7 @@ import { DueService } from "../base/due-service.ts";
 import { AppError } from "../base/errors.ts";
 import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../base/limits.ts";
 import { LoopTally } from "../base/loop-tally.ts";
+import { Idleness } from "../base/time/idleness.ts";
 import type { Database, Db } from "../db/db.ts";
 import { asConnectionError, isLockTimeout, isUnavailable } from "../db/errors.ts";
 import { withRetry } from "../db/retry.ts";
@@ -78,6 +79,7 @@ export interface Core extends EngineOptions {
   /** Since the start of this server. */
   readonly counts: { lostWorkers: number; vacuums: number };
   readonly loops: LoopTally;
+  readonly idleness: Idleness;
   readonly stopping: AbortController;
   /** Its module sets `wake`. */
   readonly outbox: { wake?: (namespaces: readonly string[]) => void };
@@ -112,6 +114,7 @@ export async function startCore(options: EngineOptions): Promise<Core> {
     counts: { lostWorkers: 0, vacuums: 0 },
     loops: new LoopTally(),
     outbox: {},
+    idleness: new Idleness(now),
     stopping: new AbortController(),
     failed: Promise.withResolvers(),
     now,
@@ -179,7 +182,15 @@ export function wireDispatch(core: Core) {
   const dueService = new DueService({}, (error, loop) => logFailure(core.logger, error, loop));
   const serverId = (): number => lease.id;
   const notifier = new Notifier({ db, serverId, hasOthers, onError });
-  announcer.connect({ leaser, prefetcher, stops, dueService, watchers, otherServers: notifier });
+  announcer.connect({
+    leaser,
+    prefetcher,
+    stops,
+    dueService,
+    watchers,
+    otherServers: notifier,
+    idleness: core.idleness,
+  });
   const parts = {
     lanes,
     announcer,

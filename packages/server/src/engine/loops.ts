@@ -24,7 +24,7 @@ import { runListener } from "./dispatch/loops/notifier.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "./dispatch/loops/reaper.ts";
 import { Vacuumer } from "./dispatch/loops/vacuumer.ts";
 import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
-import { every, type Loop } from "./server-module.ts";
+import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./store/jobs/job-lease.ts";
 import { wakeWaitingJobs } from "./transactions/permits.ts";
 import { noteRefusedServer } from "./transactions/refuse-server.ts";
@@ -87,6 +87,7 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
   const { lease, logger, failed } = core;
   let isDraining = false;
   let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
+  const dropReplacedOnce = core.idleness.resting(() => workerDoor.dropReplacedOnce());
   const renewOnce = async (): Promise<void> => {
     if (!(await lease.renew())) {
       workerDoor.suspend("server_lease_lost");
@@ -113,11 +114,11 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
     if (!isDeepStrictEqual(times, logged)) logger.info(times, "lease times of the cluster");
     logged = times;
     await workerDoor.dropSilentOnce();
-    await workerDoor.dropReplacedOnce();
+    await dropReplacedOnce();
     await workerDoor.dropUnauthorizedOnce();
   };
   const rebalanceOnce = async (): Promise<void> => {
-    const count = await workerDoor.rebalanceOnce();
+    const count = lease.hasOthers ? await workerDoor.rebalanceOnce() : 0;
     if (count > 0) logger.info({ count }, "rebalanced workers to other servers");
   };
   // Other servers may still reach the database. A loop of its own, because a renewal can hang.
@@ -145,18 +146,26 @@ function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
     },
   });
   const reaper = new Reaper(options, now);
-  workerDoor.onDetached(() => reaper.wake());
+  workerDoor.onDetached(() => {
+    core.idleness.wake();
+    reaper.wake();
+  });
+  const reapAlone = core.idleness.resting(() => reaper.passOnce());
   const expiring = new DueBatches({ ...core, announce }, expiry(core.db, core.owners));
   const expireOnce = async (): Promise<void> => {
     while ((await expiring.passOnce()) === 0);
   };
   const polled = new PolledAttempts({ ...core, workerDoor });
   return {
-    adopt_polled_attempts: every(SLOW_POLL_MS, () => polled.passOnce()),
-    reap_workers: every(REAP_INTERVAL_MS, () => reaper.passOnce()),
-    detach_absent_workers: every(DETACH_ABSENT_INTERVAL_MS, () => workerDoor.detachAbsentOnce()),
-    reap_gone_workers: every(SLOW_POLL_MS, () => reapGoneOnce(options()), SWEEP_REST_TIMES),
-    expire_jobs: every(EXPIRE_INTERVAL_MS, expireOnce, SWEEP_REST_TIMES),
+    adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
+    reap_workers: every(REAP_INTERVAL_MS, () =>
+      core.lease.hasOthers ? reaper.passOnce() : reapAlone(),
+    ),
+    detach_absent_workers: unlessIdle(DETACH_ABSENT_INTERVAL_MS, () =>
+      workerDoor.detachAbsentOnce(),
+    ),
+    reap_gone_workers: unlessIdle(SLOW_POLL_MS, () => reapGoneOnce(options()), SWEEP_REST_TIMES),
+    expire_jobs: unlessIdle(EXPIRE_INTERVAL_MS, expireOnce, SWEEP_REST_TIMES),
   };
 }
 
@@ -166,11 +175,13 @@ function pollLoops(core: Core, dispatch: Dispatch): Loops {
   const ageing = new Ageing();
   const ageOnce = () => ageing.passOnce(core.db, core.lease.id, announcer.announce);
   return {
-    age_jobs: every(AGE_INTERVAL_MS, ageOnce, SWEEP_REST_TIMES),
+    age_jobs: unlessIdle(AGE_INTERVAL_MS, ageOnce, SWEEP_REST_TIMES),
     reload_lanes: every(RELOAD_INTERVAL_MS, () => lanes.load()),
-    poll_holds: every(SLOW_POLL_MS, () => leaser.pollHolds()),
-    apply_limits: every(SLOW_POLL_MS, () => applyLimitsOnce(core.db, lanes, announcer.announce)),
-    poll_jobs: every(SLOW_POLL_MS, () => pollJobsOnce(core, dispatch), SWEEP_REST_TIMES),
+    poll_holds: unlessIdle(SLOW_POLL_MS, () => leaser.pollHolds()),
+    apply_limits: unlessIdle(SLOW_POLL_MS, () =>
+      applyLimitsOnce(core.db, lanes, announcer.announce),
+    ),
+    poll_jobs: unlessIdle(SLOW_POLL_MS, () => pollJobsOnce(core, dispatch), SWEEP_REST_TIMES),
   };
 }
 
@@ -206,8 +217,8 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
   });
   return {
     // Without rests: what it leaves it finds again, with what has come meanwhile.
-    tidy_leases: every(SLOW_POLL_MS, () => tidyLeasesOnce(db)),
-    vacuum: every(VACUUM_INTERVAL_MS, async () => {
+    tidy_leases: unlessIdle(SLOW_POLL_MS, () => tidyLeasesOnce(db)),
+    vacuum: unlessIdle(VACUUM_INTERVAL_MS, async () => {
       if (await vacuumer.passOnce()) core.counts.vacuums += 1;
     }),
     sample_backlog: every(

@@ -29,7 +29,7 @@ import { QUEUES } from "./operations/queues.ts";
 import { SECRETS } from "./operations/secrets.ts";
 import { TASKS } from "./operations/tasks.ts";
 import { UNDELIVERED } from "./operations/undelivered.ts";
-import { every, provide, type Module } from "./server-module.ts";
+import { every, unlessIdle, provide, type Module } from "./server-module.ts";
 import { eventLatest } from "./store/event.ts";
 import { queueList } from "./store/lane.ts";
 import { drainServer } from "./transactions/change-cluster.ts";
@@ -78,6 +78,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   const retire = (): void => {
     if (isRetired) return;
     isRetired = true;
+    core.idleness.wake();
     workerDoor.close("server_shutdown");
     void drainServer(db, lease.id, true).catch(core.onError);
   };
@@ -103,7 +104,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
       ...engineLoops(core, dispatch),
       listen: { ...every(0, () => listen(core, dispatch)), isEndless: true },
       report_loops: every(LOOP_REPORT_MS, () => parts.loopReports.reportOnce()),
-      refresh_quotas: every(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
+      refresh_quotas: unlessIdle(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
     },
     due: enginePasses(core, dispatch),
     prune: pruneJobs,

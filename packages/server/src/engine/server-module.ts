@@ -10,7 +10,7 @@ export interface Module {
   readonly operations: Provided;
   /** By name, which their log lines and metrics have. */
   readonly loops?: Readonly<Record<string, Loop>>;
-  /** By name: passes that run when something is due, or a write says that it may be. */
+  /** By name: passes that run when something is due, or a write says that it may be. They rest as in {@link unlessIdle}. */
   readonly due?: Readonly<Record<string, DuePass>>;
   /** What reacts to the ends of the module's jobs. */
   readonly owners?: JobOwners;
@@ -18,7 +18,7 @@ export interface Module {
   readonly prune?: Prune;
   /** Wraps each operation of a caller, outside its pipeline. One module at most has it. */
   readonly around?: (scope: () => Scope, call: Call) => Call;
-  /** Called when the clock of a test database has jumped. */
+  /** Called when the clock of a test database has jumped, and when an idle server finds work. */
   readonly wake?: () => void;
   /** Finishes what was accepted. Modules stop in reverse order, while passes of loops may still run. */
   readonly stop?: () => Promise<void>;
@@ -36,6 +36,8 @@ export interface Loop {
   readonly rest?: LoopOptions["rest"];
   /** Its one pass lasts until the server stops, and so is never overdue. */
   readonly isEndless?: true;
+  /** See `Idleness.resting`. A pass that returns true has more to do. */
+  readonly restsWhileIdle?: boolean;
   readonly pass: () => Promise<unknown>;
 }
 
@@ -45,6 +47,11 @@ export function every(
   restTimes?: number,
 ): Loop {
   return { intervalMs, pass, restTimes };
+}
+
+/** A loop that rests while the cluster is idle. Its work must show in app/store/activity.ts. */
+export function unlessIdle(...loop: Parameters<typeof every>): Loop {
+  return { ...every(...loop), restsWhileIdle: true };
 }
 
 /** Declarations, and the parts that their handlers need. */

@@ -43,9 +43,10 @@ export function notificationModule(
     mayWrite: () => !servesHttp || baseUrl() !== undefined,
     onLag: (lagMs) => core.loops.lags(NOTIFICATION_LOOP, lagMs),
   });
+  const pass = heartbeat ? service.passOnce : core.idleness.restingDue(service.passOnce);
   // Not among the passes that every write of a delayed job wakes.
   const loop = new DueService(
-    { [NOTIFICATION_LOOP]: core.loops.measured(NOTIFICATION_LOOP, service.passOnce) },
+    { [NOTIFICATION_LOOP]: core.loops.measured(NOTIFICATION_LOOP, pass) },
     (error, name) => logFailure(core.logger, error, name),
   );
   service.onFree(() => loop.wake(0));

@@ -35,7 +35,10 @@ export function scheduleModule(
   const { owners, announce } = engine;
   // Not among the passes that every write of a delayed job wakes.
   const gateLoop = new DueService({}, (error, name) => logFailure(core.logger, error, name));
-  const wake = (): void => gateLoop.wake(0);
+  const wake = (): void => {
+    core.idleness.wake();
+    gateLoop.wake(0);
+  };
   const gate = tickHook && {
     plugins: tickHook.plugins,
     holdMs: tickHook.timeoutMs + HOLD_MARGIN_MS,
@@ -52,7 +55,10 @@ export function scheduleModule(
     ...work,
   };
   const tickGate = new TickGate({ ...core, announce }, schedules, tickHook);
-  gateLoop.add(GATE_LOOP, core.loops.measured(GATE_LOOP, tickGate.passOnce));
+  gateLoop.add(
+    GATE_LOOP,
+    core.loops.measured(GATE_LOOP, core.idleness.restingDue(tickGate.passOnce)),
+  );
   gateLoop.start();
   loadTimeZones();
   return {

@@ -84,6 +84,7 @@ export async function startApis(
   };
   const grpc = createGrpcServer({
     ...shared,
+    idleness: engine.counting.idleness,
     watch: watchCalls(logger, tracing),
     workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
   });

@@ -5,7 +5,7 @@ import { atStart } from "../engine/core.ts";
 import { historyDays, untilDone, type Prune } from "../engine/dispatch/loops/pruner.ts";
 import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
 import type { Engine } from "../engine/module.ts";
-import { every, provide, type Module } from "../engine/server-module.ts";
+import { unlessIdle, provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
@@ -162,7 +162,7 @@ export async function workflowModule(
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
     loops: {
-      end_rollouts: every(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
+      end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
     },
     due: {
       timers: async () => Math.min(await timers.passOnce(), stepLines.startIfDue()),

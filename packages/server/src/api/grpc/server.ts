@@ -13,6 +13,7 @@ import {
   WORKERS_PER_SERVER_MAX,
 } from "../../base/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
+import type { Idleness } from "../../base/time/idleness.ts";
 import { CallTally } from "../call-tally.ts";
 import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.ts";
 import type { ServerTls } from "../server-tls.ts";
@@ -69,6 +70,8 @@ export interface GrpcServerOptions {
   readonly payloadBytesMax?: number | undefined;
   /** How often the health status follows `operations.isReady()`, in milliseconds. @default 2,000 */
   readonly healthIntervalMs?: number | undefined;
+  /** While the server is idle, a healthy status is not checked again. */
+  readonly idleness?: Idleness | undefined;
   /** Absent: connections are not encrypted. */
   readonly tls?: ServerTls | undefined;
 }
@@ -83,7 +86,7 @@ export interface GrpcServer {
    */
   listen(address: string): Promise<number>;
   /** One look at `operations.isReady()`: sets the health status. `listen` repeats it. */
-  refreshHealth(): Promise<void>;
+  refreshHealth(): Promise<boolean>;
   /**
    * Turns NOT_SERVING, takes no new calls, ends watches with `unavailable` and lets the other calls finish; what is still
    * open after `deadlineMs` is cut. Worker streams are to be ended before by their owner.
@@ -120,7 +123,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   addReflection(server);
 
   const isReadyNow = async () => (await entrance.enterAs(LOCAL_ADMINISTRATOR)).isReady();
-  const refreshHealth = async (): Promise<void> => {
+  const refreshHealth = async (): Promise<boolean> => {
     const late = new AbortController();
     const isReady = await Promise.race([
       isReadyNow().catch(() => false),
@@ -128,14 +131,16 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     ]);
     late.abort();
     health.setServing(isReady);
+    return isReady;
   };
 
   const stopFollowing = new AbortController();
   let following: Promise<void> | undefined;
   const follow = async (intervalMs: number): Promise<void> => {
     const { signal } = stopFollowing;
+    const refresh = options.idleness?.resting(refreshHealth, Boolean) ?? refreshHealth;
     while (!signal.aborted) {
-      await refreshHealth();
+      await refresh();
       await sleep(intervalMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
   };

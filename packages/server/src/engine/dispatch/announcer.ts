@@ -14,6 +14,7 @@ export interface Listeners {
   /** Handles jobs and schedules when they are due. */
   readonly dueService: { wake(dueInMs: number, only?: "timers"): void };
   readonly watchers: { hint(jobIds: readonly string[]): void; hintEvents(): void };
+  readonly idleness?: { wake(): void };
   readonly otherServers: {
     lanes(laneIds: Iterable<number>): void;
     stop(jobId: string, attempt: number, workerId: number, message: string): void;
@@ -72,7 +73,8 @@ export class Announcer {
 
   /** @returns stops of workers that are not connected here */
   #announceHere(effects: Effects): readonly StopNotice[] {
-    const { leaser, prefetcher, dueService, watchers, stops } = this.#connected();
+    const { leaser, prefetcher, dueService, watchers, stops, idleness } = this.#connected();
+    if (hasAny(effects)) idleness?.wake();
     const { queuedLaneIds = NONE, requeuedLaneIds = NONE, dueInMs, changedJobIds } = effects;
     if (queuedLaneIds.length > 0)
       this.#withLanes(queuedLaneIds, (lanes) => leaser.wakeLanes(lanes));
@@ -102,6 +104,13 @@ export class Announcer {
     if (this.#listeners === undefined) throw new Error("nobody listens to effects yet");
     return this.#listeners;
   }
+}
+
+/** Passes announce empty effects too. */
+function hasAny(effects: Effects): boolean {
+  return Object.values(effects).some((one) =>
+    Array.isArray(one) ? one.length > 0 : one === 0 || one,
+  );
 }
 
 const NONE: readonly number[] = [];

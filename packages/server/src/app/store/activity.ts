@@ -1,0 +1,52 @@
+/** The one poll of an idle server. A loop may rest only if all of its work shows here. */
+import assert from "node:assert/strict";
+
+import { LOOK_AHEAD_MS, type Activity } from "../../base/time/idleness.ts";
+import type { Db } from "../../db/db.ts";
+import { sql } from "../../db/sql.ts";
+import { detachedWorker } from "../../engine/store/worker.ts";
+
+export async function activityRead(db: Db): Promise<Activity> {
+  const [row] = await db.query<Activity>(
+    sql`
+    select coalesce(
+             exists (select from baton.lease_batch)
+             or (select lane_id from baton.job where is_in_line order by lane_id limit 1) is not null
+             or (select min(waits_for) from baton.job) is not null
+             or exists (select from baton.worker where ${detachedWorker})
+             or exists (select from baton.bulk_change where state = 'running')
+             or exists (select from baton.limit_change)
+             or exists (select from baton.set_aside where retry_at is not null)
+             or exists (select from baton.schedule_backfill)
+             or exists (select from baton.pending_tick)
+             or exists (select from baton.step_claim where line is not null)
+             or exists (select from baton.function_rollout where is_mixed)
+             or exists (select from baton.undelivered where resend_at is not null)
+             or exists (select from baton.notification_rule where definition::text like '%"expect"%')
+             -- Readers get these events when an older transaction ends.
+             or latest.sequence >= baton.event_horizon()
+             or baton.clock() + ${LOOK_AHEAD_MS}::integer * interval '1 ms' > least(
+                  (select run_at from baton.job where state = 'scheduled' and run_at is not null order by 1 limit 1),
+                  (select least(start_by, finish_by) from baton.job where start_by is not null or finish_by is not null order by 1 limit 1),
+                  (select min(opens_at) from baton.limit_key),
+                  (select min(until) from baton.pause),
+                  (select min(due_at) from baton.schedule_due),
+                  (select min(due_at) from baton.timer),
+                  (select min(due_at) from baton.run_outgoing),
+                  (select min(due_at) from baton.notification_group),
+                  (select min(due_at) from baton.notification)),
+             false) as "isPending",
+           md5(row(
+             latest.sequence,
+             array(select row(id, is_draining) from baton.server where stopped_at is null order by id),
+             array(select row(id, connection, server_id) from baton.worker where gone_at is null order by id),
+             array(select id from baton.lane where is_held order by id),
+             array(select xmin::text from baton.pause union all
+                   select xmin::text from baton.namespace union all
+                   select xmin::text from baton.role order by 1))::text) as version
+      from (select max(sequence) as sequence from baton.event) as latest`,
+    "activity_read",
+  );
+  assert(row !== undefined, "an aggregate has a row");
+  return row;
+}
