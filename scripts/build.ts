@@ -7,6 +7,7 @@ import { cp, glob, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { buildDashboard } from "./build/dashboard.ts";
+import { bundleEmbeddedServer } from "./build/embedded-bundle.ts";
 import { writeSdkEntries, writeServerEntry } from "./build/entries.ts";
 import { assembleRootPackage, PACKAGES } from "./build/root-package.ts";
 import { vendorLibraries } from "./build/vendor.ts";
@@ -32,6 +33,7 @@ for (const name of PACKAGES.slice(0, last + 1)) {
   if (name === "sdk") await cp(join(root, "docs"), join(dist, "docs"), { recursive: true });
   if (name === "server")
     for (const entry of ["index", "testing"]) await writeServerEntry(dist, entry);
+  if (name === "server") await bundleEmbeddedServer(root, dist);
   console.log(`${folder}/dist is built`);
 }
 if (["server", "dashboard", "root"].includes(wanted)) {

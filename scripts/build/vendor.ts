@@ -33,7 +33,7 @@ const VENDORED: Readonly<Record<string, readonly string[]>> = {
 /** The server and its libraries must use one copy of these. */
 const SHARED = ["@grpc/grpc-js", "@opentelemetry/api", "ajv", "ajv-formats", "pino", "yaml", "zod"];
 /** What CommonJS has and an ES module lacks. */
-const BANNER =
+export const BANNER =
   'const require = process.getBuiltinModule("module").createRequire(import.meta.url), __dirname = import.meta.dirname;';
 
 /** @param name of a compiled package */
@@ -104,7 +104,7 @@ function entriesFrom(resolveDir: string): Plugin {
 }
 
 /** The name, version and licence of each package that has a file among the inputs. */
-function licensesOf(root: string, inputs: readonly string[]): string {
+export function licensesOf(root: string, inputs: readonly string[]): string {
   const folders = inputs.flatMap((file) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
   const sections = [...new Set(folders)].sort().map((folder) => {
     const read = (file: string): string => readFileSync(join(root, folder, file), "utf8");

@@ -7,6 +7,9 @@ import { nodeVersionProblem } from "./run/node-version.ts";
 
 if (nodeVersionProblem(process.versions.node) === undefined) {
   module.enableCompileCache(compileCacheDirectory());
+  // An application waits for this start, which needs no parser of commands.
+  if (process.argv.slice(2).join() === "embed" && !process.stdin.isTTY)
+    process.exit(await (await import("./run/run-embedded.ts")).runEmbedded());
   const { run } = await import("./run.ts");
   const command = await run(process.argv.slice(2));
   // A plugin that leaves a timer or a connection open must not keep the process.

@@ -7,8 +7,6 @@ import { exactJson } from "../base/json/exact-json.ts";
 import { parseJsonText } from "../base/json/json-text.ts";
 import type { JobSpec } from "../engine/domain/job-spec.ts";
 
-const checkBody = compileShape<Body>(JobBody);
-
 /** @param job JSON in bytes, or an object whose `input` may be bytes @throws AppError malformed_json, payload_too_large, invalid_argument */
 export function jobOfBody(job: object): JobSpec {
   const json = parseJsonText(
@@ -16,7 +14,8 @@ export function jobOfBody(job: object): JobSpec {
   );
   if (json.kind === "invalid") throw new AppError(json.code, json.message);
   const { value: body } = json;
-  requireShape(checkBody, body);
+  // Ajv compiles a schema once, at its first use.
+  requireShape(compileShape<Body>(JobBody), body);
   return jobSpecOf(body, JSON.stringify(memberOf(exactJson(body, json.text), "input")));
 }
 

@@ -1,5 +1,4 @@
 /** The options of the modules, from the settings. */
-import { tokenVerifier } from "../access/dispatch/verify-token.ts";
 import type { AccessOptions } from "../access/module.ts";
 import { VERSION } from "../base/version.ts";
 import type { Config } from "../config/config.ts";
@@ -53,7 +52,9 @@ export async function moduleOptions(
     name: config.serverName,
     access: config.access && {
       ...config.access,
-      verifyToken: config.access.tokens && tokenVerifier(config.access.tokens),
+      verifyToken:
+        config.access.tokens &&
+        (await import("../access/dispatch/verify-token.ts")).tokenVerifier(config.access.tokens),
       fileRoles: () => live().fileRoles,
     },
     version: VERSION,

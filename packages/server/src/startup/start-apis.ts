@@ -5,7 +5,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { FastifyInstance } from "fastify";
 
-import { SingleSignOn } from "../access/dispatch/single-sign-on.ts";
 import { CallTally } from "../api/call-tally.ts";
 import { certifiedEntrance } from "../api/certified-entrance.ts";
 import type { CompatibilityApis } from "../api/compatibility.ts";
@@ -85,6 +84,7 @@ export async function startApis(
   const grpc = createGrpcServer({
     ...shared,
     idleness: engine.counting.idleness,
+    isPrivate: sockets !== undefined,
     watch: watchCalls(logger, tracing),
     workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
   });
@@ -104,7 +104,10 @@ export async function startApis(
       publicUrl: config.publicUrl,
       singleSignOn:
         config.access?.singleSignOn &&
-        new SingleSignOn(config.access.singleSignOn, config.access.claims),
+        new (await import("../access/dispatch/single-sign-on.ts")).SingleSignOn(
+          config.access.singleSignOn,
+          config.access.claims,
+        ),
       version: VERSION,
       retention: config.retention,
       valueBytesMax: config.valueBytesMax,

@@ -3,6 +3,7 @@
  * serves have the same. Its own handlers rather than the library's, whose table of watched names grows with each name
  * that a caller makes up.
  */
+import { createRequire } from "node:module";
 import {
   type MethodDefinition,
   type sendUnaryData,
@@ -12,7 +13,9 @@ import {
   type ServerWritableStream,
   status as Rpc,
 } from "@grpc/grpc-js";
-import { service as healthService, type ServingStatus } from "grpc-health-check";
+import type { service as healthService, ServingStatus } from "grpc-health-check";
+
+const require = createRequire(import.meta.url);
 
 /** What bytes that are no request ask for. grpc-js would call them a failure of this server. */
 const MALFORMED = { service: "(a malformed request)" };
@@ -38,7 +41,8 @@ export function addHealth(server: Server, serviceNames: readonly string[]): Heal
   let status: ServingStatus = "NOT_SERVING";
   let isClosed = false;
 
-  server.addService(strict(healthService), {
+  const library: { service: typeof healthService } = require("grpc-health-check");
+  server.addService(strict(library.service), {
     check(
       call: ServerUnaryCall<HealthRequest, HealthResponse>,
       callback: sendUnaryData<HealthResponse>,

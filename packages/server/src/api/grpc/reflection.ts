@@ -1,7 +1,10 @@
 /** gRPC server reflection, versions v1 and v1alpha, from descriptors that were made from proto/ at build time. */
+import { createRequire } from "node:module";
 import type { Server } from "@grpc/grpc-js";
-import { ReflectionService } from "@grpc/reflection";
+import type { ReflectionService } from "@grpc/reflection";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
+
+const require = createRequire(import.meta.url);
 
 type Service = Parameters<Server["addService"]>;
 
@@ -17,7 +20,8 @@ export function addReflection(server: Server): void {
 function reflectionServices(): readonly Service[] {
   const made: Service[] = [];
   const files = Object.values(DESCRIPTORS).map((text) => Buffer.from(text, "base64"));
-  new ReflectionService({
+  const library: { ReflectionService: typeof ReflectionService } = require("@grpc/reflection");
+  new library.ReflectionService({
     // The library takes the files of any entry together; name and kind of the entry mean nothing to it.
     all: {
       format: "Protocol Buffer 3 DescriptorProto",

@@ -72,6 +72,8 @@ export interface GrpcServerOptions {
   readonly healthIntervalMs?: number | undefined;
   /** While the server is idle, a healthy status is not checked again. */
   readonly idleness?: Idleness | undefined;
+  /** Leaves out health and reflection, which only tools use, and which are slow to load. */
+  readonly isPrivate?: boolean | undefined;
   /** Absent: connections are not encrypted. */
   readonly tls?: ServerTls | undefined;
 }
@@ -119,8 +121,10 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     watch,
   };
   for (const method of allMethods(options, context)) method(server);
-  const health = addHealth(server, [...SERVICE_NAMES, ...(options.compat?.grpcServices ?? [])]);
-  addReflection(server);
+  const health = options.isPrivate
+    ? undefined
+    : addHealth(server, [...SERVICE_NAMES, ...(options.compat?.grpcServices ?? [])]);
+  if (!options.isPrivate) addReflection(server);
 
   const isReadyNow = async () => (await entrance.enterAs(LOCAL_ADMINISTRATOR)).isReady();
   const refreshHealth = async (): Promise<boolean> => {
@@ -130,7 +134,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
       sleep(HEALTH_ANSWER_MS_MAX, false, { signal: late.signal, ref: false }).catch(() => false),
     ]);
     late.abort();
-    health.setServing(isReady);
+    health?.setServing(isReady);
     return isReady;
   };
 
@@ -155,7 +159,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     },
     async shutdown(deadlineMs) {
       stopFollowing.abort();
-      health.close();
+      health?.close();
       for (const stream of context.openStreams) stream.abort(SHUTTING_DOWN);
       await Promise.all([close(server, deadlineMs, logger), following]);
     },

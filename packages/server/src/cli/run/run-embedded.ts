@@ -33,6 +33,7 @@ interface Host extends Embedding {
   readonly onReady: (databaseUrl: string) => void;
 }
 
+/** The process must exit when this resolves: that frees its sockets and its seat. */
 export async function runEmbedded(): Promise<ExitCode> {
   // Standard output carries one answer. Logs and plugins write to the application's standard error.
   const print = (answer: Located | Refusal): void =>

@@ -107,7 +107,8 @@ function launcherOf(program: string, request: EmbedRequest): Launch {
   const nodeOptions = process.env["NODE_OPTIONS"]?.match(INHERITED_NODE_OPTIONS) ?? [];
   const surroundings = {
     cwd: process.cwd(),
-    env: { ...process.env, NODE_OPTIONS: nodeOptions.join(" ") },
+    // More arenas of glibc cost memory, and the server has few threads.
+    env: { MALLOC_ARENA_MAX: "1", ...process.env, NODE_OPTIONS: nodeOptions.join(" ") },
   };
   return async (directory) => {
     // In a session of its own, so that it still takes the worker's outcomes after Ctrl-C.

@@ -1,0 +1,70 @@
+/**
+ * Bundles `baton embed`, whose start every application waits for. Node spends more time and memory on loading two thousand modules
+ * than on running them.
+ */
+import { readFile, writeFile } from "node:fs/promises";
+import { dirname, join, relative } from "node:path";
+
+import { build, type Plugin } from "esbuild";
+
+import { BANNER, licensesOf } from "./vendor.ts";
+
+/** They have many modules, and no state that another copy needs. Drivers and cryptography stay dependencies, which users can update. */
+const BUNDLED =
+  /^(?:@baton\/\w+|@bufbuild\/protobuf|@fastify\/type-provider-typebox|ajv|ajv-formats|cronstrue|typebox|yaml|zod)(?:\/|$)/;
+
+export async function bundleEmbeddedServer(root: string, dist: string): Promise<void> {
+  const entry = join(dist, "cli/run/run-embedded.js");
+  const outdir = join(dist, "vendor/embed");
+  const { metafile } = await build({
+    entryPoints: [entry],
+    absWorkingDir: root,
+    outdir,
+    bundle: true,
+    splitting: true,
+    format: "esm",
+    platform: "node",
+    target: "node22",
+    // Not "module": the SDK is bundled as Node would load it.
+    conditions: [],
+    banner: { js: BANNER },
+    minifyWhitespace: true,
+    lineLimit: 200,
+    metafile: true,
+    logLevel: "error",
+    plugins: [keepPlaces(dist, outdir)],
+  });
+  await writeFile(join(outdir, "LICENSES.txt"), licensesOf(root, Object.keys(metafile.inputs)));
+  await writeFile(entry, 'export * from "../../vendor/embed/run-embedded.js";\n');
+}
+
+/** Leaves the other libraries where they are, and lets each module find the files beside its original. */
+function keepPlaces(dist: string, outdir: string): Plugin {
+  return {
+    name: "places",
+    setup: (bundler) => {
+      bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {
+        const isOfLibrary = relative(dist, importer).includes("node_modules");
+        return BUNDLED.test(path) || isOfLibrary ? undefined : { path, external: true };
+      });
+      bundler.onResolve({ filter: /\/vendor\/lib\// }, ({ path, importer }) =>
+        importer.startsWith(dist)
+          ? { path: path.replace(/.*\/vendor/, ".."), external: true }
+          : undefined,
+      );
+      bundler.onLoad({ filter: /\.js$/ }, async ({ path }) => {
+        if (!path.startsWith(dist)) return undefined;
+        const at = (file: string): string =>
+          `process.getBuiltinModule("path").join(__dirname, ${JSON.stringify(relative(outdir, file))})`;
+        const contents = (await readFile(path, "utf8"))
+          .replaceAll("import.meta.dirname", at(dirname(path)))
+          .replaceAll("import.meta.filename", at(path))
+          .replaceAll(
+            "import.meta.url",
+            `process.getBuiltinModule("url").pathToFileURL(${at(path)}).href`,
+          );
+        return { contents };
+      });
+    },
+  };
+}
