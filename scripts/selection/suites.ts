@@ -21,7 +21,7 @@ const PODMAN = ["runc", "podman", "busybox-static"];
 /** How Baton is built. The gate `packages` always builds it, but installs nothing. */
 const PACKAGING = [
   "packages/*/tsconfig.build.json",
-  "scripts/build/{dashboard,root-package,vendor}.ts",
+  "scripts/build/{dashboard,embedded-bundle,root-package,vendor}.ts",
   "{scripts/site/ensure-site.ts,site/package*.json}",
   "scripts/{build.ts,baton.mjs,pack-manifest.mjs,prepare-*.mjs}",
 ];
@@ -41,7 +41,7 @@ export const INSTALL_SUITE: Suite = {
     "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",
     "examples/baton-plugin-ntfy/**",
     "docs/testing.md",
-    `${SERVER}/{testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
+    `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
     `${SERVER}/cli/run/{compile-cache,node-version,relaunch,supported-node}.ts`,
     "packages/tasks/src/{import-file,find-tsconfig,is-native-module}.ts",
   ],
@@ -81,6 +81,14 @@ export const SUITES: readonly Suite[] = [
       "node_modules/pg*",
     ],
     debianPackages: ["postgresql", "pgbouncer"],
+  },
+  {
+    name: "embedding",
+    tests: ["test/embed/*.slow.test.ts"],
+    inputs: [
+      `${SERVER}/{embed,outbox,startup}/**`,
+      `${SERVER}/{index.ts,main.ts,cli/run/run-embedded.ts}`,
+    ],
   },
   {
     name: "schedules",

@@ -66,6 +66,7 @@ export function readRequest(json: string, environment: NodeJS.ProcessEnv): Embed
         databaseConnections: ENGINE_CONNECTIONS_DEFAULT,
       }),
       metricsPort: config.metricsPort ?? "off",
+      outbox: { ...config.outbox, isOn: config.outbox.isOn ?? true },
       tls: undefined,
       // The application, when it mounts the dashboard.
       trustedProxies: ["127.0.0.1"],

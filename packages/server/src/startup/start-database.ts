@@ -50,7 +50,7 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
     startup,
   );
   const url = config.databaseUrl ?? socketUrlOf(database.connection);
-  if (startup.sockets !== undefined) await installOutbox(url);
+  if (startup.sockets !== undefined && config.outbox.isOn === true) await installOutbox(url);
 
   const measures = { engine: new DatabaseMeasure(), reads: new DatabaseMeasure() };
   const budget = new ConnectionBudget(config.databaseConnections, connectionCount, (count) =>
