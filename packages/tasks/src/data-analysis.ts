@@ -12,6 +12,7 @@ import { PATH_CHARACTERS_MAX, type AllowedFolder } from "./files/allowed-folder.
 import { Places } from "./places.ts";
 import { tableOptions } from "./table/options.ts";
 import { NO_ROWS, TableError } from "./table/table-error.ts";
+import { requireLibrary } from "./require-library.ts";
 import { orTestData, TEST_RESULT, TEST_RUN } from "./test-data.ts";
 import { untilAborted } from "./until-aborted.ts";
 
@@ -117,6 +118,7 @@ export function dataAnalysisTask(options: DataAnalysisOptions) {
     input: orTestData(input),
     async run(request, ctx) {
       if (request === TEST_RUN) return TEST_RESULT;
+      requireLibrary("@duckdb/node-api");
       const deadline = AbortSignal.timeout(request.timeoutMs);
       const signal = AbortSignal.any([ctx.signal, deadline]);
       try {

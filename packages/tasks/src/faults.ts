@@ -16,6 +16,7 @@ export const FAULT_CODES = [
   "image_refused",
   "image_too_large",
   "image_unreadable",
+  "library_missing",
   "memory_exceeded",
   "page_unreadable",
   "path_refused",

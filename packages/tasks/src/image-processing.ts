@@ -16,6 +16,7 @@ import { FITS, SIDE_PIXELS_MAX } from "./image/transform-image.ts";
 import { IsolatedPool, IsolationError, moduleBeside } from "./isolation/isolated-pool.ts";
 import { URL_CHARACTERS_MAX, USER_AGENT, type Network } from "./network/network.ts";
 import { fetchedOrThrow } from "./network/response-status.ts";
+import { requireLibrary } from "./require-library.ts";
 import { orTestData, TEST_RESULT, TEST_RUN } from "./test-data.ts";
 
 const SOURCE_BYTES_MAX = 32 * 1024 * 1024;
@@ -119,6 +120,7 @@ export function imageProcessingTask(options: ImageProcessingOptions) {
     input: orTestData(input, (url) => ({ operation: "metadata" as const, source: { url } })),
     async run(request, ctx) {
       if (request === TEST_RUN) return TEST_RESULT;
+      requireLibrary("sharp");
       const { operation, output, timeoutMs } = request;
       const { signal } = ctx;
       const bytes = await sourceBytes(options, request, signal);

@@ -1,0 +1,34 @@
+"""Where pip finds the platform wheels. No answer can lead to a package of that name on PyPI."""
+
+import os
+import re
+import subprocess
+from pathlib import Path
+
+ROOT = Path(__file__).parents[3]
+
+
+def requirement(name: str, version: str) -> str:
+    """Of `batonq-{name}`, from the same sources as this build."""
+    folder = f"python/wheels/{name}"
+    if os.environ.get("BATONQ_FIND_LINKS") or not (ROOT / folder).exists():
+        # PyPI refuses versions with a local label.
+        return f"batonq-{name}=={version}+local"
+    if url := _git_url():
+        return f"batonq-{name} @ {url}#subdirectory={folder}"
+    return f"batonq-{name} @ {(ROOT / folder).as_uri()}"
+
+
+def _git_url() -> str | None:
+    """If this is pip's temporary clone, whose path must not reach its cache or `pip freeze`."""
+    is_temporary = any(re.match("pip-(install|wheel|download|req)-", it) for it in ROOT.parts[-2:])
+    if not is_temporary or not (ROOT / ".git").exists():
+        return None
+    origin = _git("config", "remote.origin.url")
+    if "://" not in origin or re.match("https?://[^/]*@", origin):  # A password stays out.
+        return None
+    return f"git+{origin}@{_git('rev-parse', 'HEAD')}"
+
+
+def _git(*arguments: str) -> str:
+    return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).strip()
