@@ -15,6 +15,8 @@ const METHODS = [
   "ValueService",
   // For `batonq workflows check`.
   "RunService.ListRecords",
+  // For `embed_baton` with a separate server.
+  "ServerService.List",
   // For the relay of the outbox.
   ...["JobService.Recover", "JobService.ReleaseReceipts"],
   ...["RunService.StartUnique", "RunService.Signal", "RunService.Send"],

@@ -28,6 +28,10 @@ export async function supervise(node, command) {
       PATH: [dirname(node), bin, process.env["PATH"] ?? ""].join(delimiter),
     },
   });
+  // For a parent with such a channel of its own, such as `batonq dev`.
+  child.on("message", (message) => process.connected && process.send?.(message));
+  process.once("disconnect", () => child.connected && child.disconnect());
+  process.channel?.unref();
   process.on("SIGINT", () => undefined);
   for (const signal of /** @type {const} */ (["SIGTERM", "SIGHUP"])) {
     process.on(signal, () => child.kill(signal));

@@ -31,7 +31,13 @@ if TYPE_CHECKING:
     from .context import StepContext as StepContext
     from .context import StepInfo as StepInfo
     from .context import current_job as current_job
+    from .dashboard.asgi import asgi_dashboard as asgi_dashboard
+    from .dashboard.wsgi import wsgi_dashboard as wsgi_dashboard
     from .duration import Duration as Duration
+    from .embed.clients import AsyncEmbeddedBaton as AsyncEmbeddedBaton
+    from .embed.clients import EmbeddedBaton as EmbeddedBaton
+    from .embed.clients import aembed_baton as aembed_baton
+    from .embed.clients import embed_baton as embed_baton
     from .errors import BatonError as BatonError
     from .errors import Cancelled as Cancelled
     from .errors import Fatal as Fatal
@@ -77,7 +83,10 @@ else:
         "client.views": "Job JobFailedError Run RunFailedError StreamChunk StreamEnd StreamReset",
         "values": "AesCodec Codec",
         "context": "JobContext JobInfo StepContext StepInfo current_job",
+        "dashboard.asgi": "asgi_dashboard",
+        "dashboard.wsgi": "wsgi_dashboard",
         "duration": "Duration",
+        "embed.clients": "AsyncEmbeddedBaton EmbeddedBaton aembed_baton embed_baton",
         "errors": "BatonError Cancelled Fatal LeaseLost RateLimited RetryAfter Snooze TimedOut"
         " WorkerStopped",
         "functions.attempt": "current_step",

@@ -1,4 +1,4 @@
-"""`batonq worker` and `batonq workflows check`. Administration is in the `baton` command."""
+"""The `batonq` command. Administration is in the `baton` command."""
 
 import argparse
 import os
@@ -8,14 +8,22 @@ from types import ModuleType
 from typing import Any
 
 from . import __version__
+from .dev import watched
+from .dev.starter import TASKS_FILE, write_starter
 from .discovery import members_of
+from .embed import process
 from .errors import BatonError, refuse
+
+_MODULES = "such as shop.tasks or tasks.py"
+_USUAL_FILES = (TASKS_FILE, "tasks.py")
+_SERVER_FLAGS = {"http-port": 8080, "grpc-port": 9000, "data-directory": ".baton"}
 
 
 def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
-    """Each is the option of `Worker` with the same name."""
+    """Each but `--watch` is the option of `Worker` with the same name."""
     _add_server_arguments(parser)
     add = parser.add_argument
+    add("--watch", action="store_true", help="reload changed code; for development")
     add("--slots", type=int, help="jobs that run at the same time; default: 10")
     add("--prefetch", type=_prefetch, help="jobs to hold beyond the slots, or auto")
     add("--queues", type=_items, metavar="A,B", help="default: default, and those of the tasks")
@@ -46,47 +54,87 @@ def _add_server_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def main() -> None:
+    options: dict[str, Any] = vars(_parser().parse_args())
+    sys.path.insert(0, os.getcwd())
+    process.has_own_worker = True
+    try:
+        options.pop("command")(options)
+    except BatonError as error:
+        sys.exit(f"batonq: {error} ({error.code})")
+    except KeyboardInterrupt:
+        sys.exit(130)
+
+
+def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="batonq")
     parser.add_argument("--version", action="version", version=__version__)
     commands = parser.add_subparsers(required=True)
-    add_worker_arguments(_add_command(commands, "worker", _work))
+    _add_command(commands, "init", _init)
+    add = _add_command(commands, "dev", _dev).add_argument
+    add("modules", nargs="*", help=f"{_MODULES}; default: {' or '.join(_USUAL_FILES)}")
+    add("--slots", type=int, help="jobs that run at the same time; default: 10")
+    for flag, default in _SERVER_FLAGS.items():
+        add(f"--{flag}", help=f"default: {default}")
+    worker = _add_command(commands, "worker", _work)
+    worker.add_argument("modules", nargs="+", help=_MODULES)
+    add_worker_arguments(worker)
     workflows = commands.add_parser("workflows", help="Checks durable functions.")
     check = _add_command(workflows.add_subparsers(required=True), "check", _check)
+    check.add_argument("modules", nargs="+", help=_MODULES)
     _add_server_arguments(check)
     check.add_argument("--url", help="of the server's REST API; default: BATON_URL")
-    options: dict[str, Any] = vars(parser.parse_args())
-    sys.path.insert(0, os.getcwd())
-    try:
-        options.pop("command")([_load(name) for name in options.pop("modules")], options)
-    except BatonError as error:
-        sys.exit(f"batonq: {error} ({error.code})")
+    return parser
 
 
 def _add_command(commands: Any, name: str, command: Any) -> argparse.ArgumentParser:
     parser: argparse.ArgumentParser = commands.add_parser(
         name, help=command.__doc__, description=command.__doc__
     )
-    parser.add_argument("modules", nargs="+", help="such as shop.tasks or tasks.py")
     parser.set_defaults(command=command)
     return parser
 
 
-def _work(modules: list[ModuleType], options: dict[str, Any]) -> None:
+def _init(_options: dict[str, Any]) -> None:
+    """Writes a task, a durable function and their test into this folder."""
+    write_starter()
+
+
+def _dev(options: dict[str, Any]) -> None:
+    """Runs a server with its dashboard, and a worker that reloads changed code."""
+    from .dev.server import run_dev
+
+    flags = {flag: options.pop(flag.replace("-", "_")) for flag in _SERVER_FLAGS}
+    options["modules"] = options["modules"] or [*filter(os.path.exists, _USUAL_FILES)][:1]
+    if watched.is_watched():
+        _work(options)
+    else:
+        run_dev(flags, has_worker=bool(options["modules"]))
+
+
+def _work(options: dict[str, Any]) -> None:
     """Runs the tasks and durable functions of these modules."""
-    from .worker.job_log import log_by_default
-    from .worker.worker import Worker
+    if options.pop("watch", False) and not watched.is_watched():
+        from .dev.watch import Watcher
 
-    log_by_default()
-    options["version"] = options.pop("source_version")
-    Worker(modules, **options).run()
+        return Watcher().run()
+    with watched.reporting():
+        modules = [_load(name) for name in options.pop("modules")]
+        from .worker.job_log import log_by_default
+        from .worker.worker import Worker
+
+        log_by_default()
+        options["version"] = options.pop("source_version", None)
+        worker = Worker(modules, **options)
+        watched.report_start(worker._connected)
+        worker.run()
 
 
-def _check(modules: list[ModuleType], options: dict[str, Any]) -> None:
+def _check(options: dict[str, Any]) -> None:
     """Replays the functions of these modules over all unfinished runs. Fails if one would pause."""
     from .check import check_runs
     from .functions.workflow import Workflow
 
-    members = (one for module in modules for one in members_of(module))
+    members = (one for name in options.pop("modules") for one in members_of(_load(name)))
     functions = {one.name: one for one in members if type(one) is Workflow}
     if not functions:
         refuse("the modules have no @durable function at their top level")

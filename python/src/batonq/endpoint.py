@@ -11,7 +11,10 @@ from .errors import refuse, shown
 from .network import Routes, read_proxy
 from .values import VALUES_HEADER
 
-_ADDRESS = r"(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}"
+UNIX = "unix:/"
+"""Begins the address of a socket. An embedded server has `grpc` and `http` in one folder."""
+
+_ADDRESS = r"unix:/.+|(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}"
 _TLS_FILES = ("ca_file", "cert_file", "key_file")
 
 
@@ -69,9 +72,16 @@ def read_endpoint(options: EndpointOptions) -> Endpoint:
     if not all(re.fullmatch(_ADDRESS, address, re.ASCII) for address in addresses):
         # It is not quoted, because a URL may have a password.
         refuse("address must be host:port of the server's gRPC, such as localhost:9000")
-    tls = read_tls_files(options.get("tls"))
-    proxy = read_proxy(options.get("proxy"))
+    is_local = all(address.startswith(UNIX) for address in addresses)
+    tls = None if is_local else read_tls_files(options.get("tls"))
+    proxy = False if is_local else read_proxy(options.get("proxy"))
     return Endpoint(addresses, read_namespace(options), read_credential(options), tls, proxy)
+
+
+def socket_beside(address: str | None, name: Literal["grpc", "http"]) -> str | None:
+    """None unless the address is of a Unix socket."""
+    text = str(address)
+    return f"{text.rpartition('/')[0]}/{name}" if text.startswith(UNIX) else None
 
 
 def read_namespace(options: CallerOptions) -> str:

@@ -10,7 +10,7 @@ import pytest
 from batonq import AsyncClient, BatonError, Client, Worker
 from batonq.client.http.driver import block
 from batonq.client.http.transport import Request
-from batonq.testing.server import baton_command
+from batonq.server_command import baton_command
 
 from .samples import echo
 

@@ -27,6 +27,8 @@ def _git_url() -> str | None:
     origin = _git("config", "remote.origin.url")
     if "://" not in origin or re.match("https?://[^/]*@", origin):  # A password stays out.
         return None
+    # Before version 24.1, pip refuses a URL without a host.
+    origin = origin.replace("file:///", "file://localhost/")
     return f"git+{origin}@{_git('rev-parse', 'HEAD')}"
 
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from typing_extensions import Unpack
 
+from ..endpoint import socket_beside
 from ..errors import refuse
 from .asynchronous import AsyncClient
 from .blocking import Client
@@ -21,10 +22,17 @@ class _Defaults:
         self.options = options
         self.client: Client | None = None
         self.async_client: AsyncClient | None = None
+        self.prepare: Callable[[], object] | None = None
+
+
+def _prepared() -> _Defaults:
+    if prepare := _defaults.prepare:
+        prepare()
+    return _defaults
 
 
 _defaults = _Defaults({})
-_current: ContextVar[Callable[[], _Defaults]] = ContextVar("clients", default=lambda: _defaults)
+_current: ContextVar[Callable[[], _Defaults]] = ContextVar("clients", default=_prepared)
 
 
 def configure(**options: Unpack[ClientOptions]) -> None:
@@ -33,6 +41,11 @@ def configure(**options: Unpack[ClientOptions]) -> None:
     defaults = _Defaults(options)
     defaults.client = Client(**options)
     _defaults = defaults
+
+
+def configure_on_first_use(prepare: Callable[[], object]) -> None:
+    """`prepare` must call `configure`."""
+    _defaults.prepare = prepare
 
 
 @contextmanager
@@ -50,7 +63,9 @@ def configured(**options: Unpack[ClientOptions]) -> Iterator[None]:
 def worker_options(own: Mapping[str, Any]) -> Any:
     """The options of `configure`, with those of a worker on top."""
     has_credential = own.keys() & {"api_key", "token"}
+    embedded = socket_beside(own.get("url") or _defaults.options.get("url"), "grpc")
     return {
+        **({"address": embedded} if embedded else {}),
         **_defaults.options,
         **({"api_key": None, "token": None} if has_credential else {}),
         **own,

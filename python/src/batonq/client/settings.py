@@ -6,7 +6,14 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from ..duration import Duration
-from ..endpoint import CallerOptions, read_credential, read_namespace, read_tls_files
+from ..endpoint import (
+    UNIX,
+    CallerOptions,
+    read_credential,
+    read_namespace,
+    read_tls_files,
+    socket_beside,
+)
 from ..errors import milliseconds, refuse
 from ..middleware import PendingJob, read_code
 from ..network import USER_AGENT, read_proxy
@@ -48,6 +55,7 @@ class Server(NamedTuple):
     port: int
     prefix: str
     tls: Tls | None
+    socket_path: str | None = None
 
 
 class Settings:
@@ -77,10 +85,10 @@ class Settings:
 
 def default_url(address: str | None = None) -> str:
     """`address` is that of the same servers' gRPC."""
-    if url := os.environ.get("BATON_URL"):
+    address = address or os.environ.get("BATON_ADDRESS") or "localhost:9000"
+    if url := os.environ.get("BATON_URL") or socket_beside(address, "http"):
         return url
-    addresses = (address or os.environ.get("BATON_ADDRESS") or "localhost:9000").split(",")
-    hosts = [address.strip().rpartition(":") for address in addresses]
+    hosts = [one.strip().rpartition(":") for one in address.split(",")]
     if any(port != "9000" for _, _, port in hosts):
         # A guess could send jobs to another installation than the workers use.
         refuse(
@@ -91,6 +99,8 @@ def default_url(address: str | None = None) -> str:
 
 
 def _server_of(url: str, tls: Tls | None) -> Server:
+    if url.startswith(UNIX):
+        return Server(url, "localhost", "localhost", 0, "", None, url.partition(":")[2])
     parts = re.fullmatch(_URL, url, re.ASCII)
     if parts is None or int(parts["port"] or 0) > 65_535:
         # It is not quoted, because it may have a password.

@@ -2,10 +2,11 @@
 
 from typing import TYPE_CHECKING
 
+from .dashboard import dashboard_urls
 from .outbox import DjangoOutbox
 from .periodic import periodic
 
-__all__ = ["BatonBackend", "DjangoOutbox", "periodic"]
+__all__ = ["BatonBackend", "DjangoOutbox", "dashboard_urls", "periodic"]
 
 if TYPE_CHECKING:
     from .backend import BatonBackend

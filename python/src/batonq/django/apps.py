@@ -3,14 +3,18 @@
 from contextlib import ExitStack
 
 from django.apps import AppConfig
+from django.conf import settings
 from django.core.signals import setting_changed
 
 from ..client import configure
+from ..client.defaults import configure_on_first_use
+from ..client.http.transport import SUBSTITUTES
 from ..client.remote import LOCATORS
 from ..client.submissions import DETOURS
 from .outbox import locate, through_outbox
-from .settings import client_options, is_set
+from .settings import client_options, embed_options, is_set
 
+_MIDDLEWARE = "batonq.django.embedded.worker_middleware"
 _eager = ExitStack()
 
 
@@ -24,8 +28,19 @@ class BatonConfig(AppConfig):
             LOCATORS.append(locate)
         if options := client_options():
             configure(**options)
+        if embed_options() is not None:
+            configure_on_first_use(_embed)
+            if _MIDDLEWARE not in settings.MIDDLEWARE:
+                settings.MIDDLEWARE = [*settings.MIDDLEWARE, _MIDDLEWARE]
         _follow_eager("BATON")
         setting_changed.connect(_follow_eager)
+
+
+def _embed() -> None:
+    if not SUBSTITUTES:
+        from .embedded import embedding
+
+        embedding()
 
 
 def _follow_eager(setting: str, **_: object) -> None:

@@ -21,10 +21,12 @@ _STOP_SECONDS_MAX = 30
 
 
 @contextmanager
-def relay_process() -> Iterator[None]:
+def relay_process(address: str | None = None) -> Iterator[None]:
     """Keeps one running until the end of the block."""
     stopping = Event()
-    supervisor = Thread(target=_supervise, args=(stopping,), name="baton-relay", daemon=True)
+    supervisor = Thread(
+        target=_supervise, args=(stopping, address), name="baton-relay", daemon=True
+    )
     supervisor.start()
     try:
         yield
@@ -33,18 +35,20 @@ def relay_process() -> Iterator[None]:
         supervisor.join()
 
 
-def _supervise(stopping: Event) -> None:
+def _supervise(stopping: Event, address: str | None) -> None:
     while not stopping.is_set():
         try:
-            _run_child(stopping)
+            _run_child(stopping, address)
         except OSError as error:
             logging.getLogger("batonq.outbox").error("restarting the outbox relay: %s", error)
             stopping.wait(_CHECK_SECONDS)
 
 
-def _run_child(stopping: Event) -> None:
+def _run_child(stopping: Event, address: str | None) -> None:
     command = [sys.executable, "-m", __name__, str(os.getpid())]
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+    if address:
+        environment["BATON_ADDRESS"] = address
     # In its own session, so that it outlasts Ctrl-C and relays what the last jobs enqueue.
     with subprocess.Popen(command, env=environment, start_new_session=True) as child:
         while not stopping.wait(_CHECK_SECONDS):

@@ -19,6 +19,7 @@ _NAMES = {
     "database",
     "transactional",
     "eager",
+    "embed",
 }
 
 
@@ -33,6 +34,16 @@ def worker_options() -> dict[str, Any]:
 
 def handler_options() -> dict[str, Any]:
     return {name: value for name, value in _read().items() if name in _OF_HANDLERS}
+
+
+def embed_options() -> dict[str, Any] | None:
+    """None if Baton is not embedded."""
+    given = _read().get("embed", False)
+    if isinstance(given, bool):
+        return {} if given else None
+    if not isinstance(given, dict):
+        raise ImproperlyConfigured('BATON["embed"] must be True, False or a dictionary of options')
+    return given
 
 
 def is_set(name: str) -> bool:
@@ -57,6 +68,7 @@ def _read() -> dict[str, Any]:
     for name in given.keys() - _NAMES:
         known = ", ".join(sorted(_NAMES))
         raise ImproperlyConfigured(f'BATON has the unknown key "{name}"; its keys are {known}')
-    if given.get("address") and not (given.get("url") or os.environ.get("BATON_URL")):
+    has_url = given.get("url") or os.environ.get("BATON_URL")
+    if given.get("address") and not has_url and given.get("embed", False) is False:
         raise ImproperlyConfigured('BATON has an "address" for workers, but no "url" for clients')
     return given

@@ -1,17 +1,14 @@
 """A server for tests, as a child process."""
 
 import json
-import os
 import select
-import shlex
-import shutil
 import subprocess
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 
 from ..duration import Duration
 from ..errors import milliseconds
+from ..server_command import baton_command
 
 _ANSWER_SECONDS_MAX = 180
 _STOP_SECONDS_MAX = 60
@@ -74,16 +71,3 @@ class TemporaryServer:
             if line.startswith(b"{"):  # A launcher such as npm prints lines of its own.
                 return json.loads(line)
         raise RuntimeError(f"The test server has not answered for {_ANSWER_SECONDS_MAX} s.")
-
-
-def baton_command() -> list[str]:
-    """Finds Baton's command: in `BATON_TEST_COMMAND`, in node_modules, or on the PATH."""
-    if command := os.environ.get("BATON_TEST_COMMAND"):
-        return shlex.split(command)
-    nearby = [str(folder / "node_modules" / ".bin") for folder in [Path.cwd(), *Path.cwd().parents]]
-    if program := shutil.which("baton", path=os.pathsep.join([*nearby, *os.get_exec_path()])):
-        return [program]
-    raise RuntimeError(
-        "Cannot start a test server: the command baton is not on the PATH or in node_modules. "
-        "Install it with npm (docs/install.md), or set BATON_TEST_COMMAND to its command."
-    )

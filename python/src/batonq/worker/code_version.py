@@ -55,7 +55,7 @@ def _digest(root: Path | None) -> str:
         return str(uuid.uuid4())
     digest, size = hashlib.sha256(), 0
     try:
-        for path in _sources_in(root):
+        for path in sources_in(root):
             size += path.stat().st_size
             if size > _BYTES_MAX:
                 raise OSError(f"its sources have more than {_BYTES_MAX} bytes")
@@ -71,7 +71,7 @@ def _digest(root: Path | None) -> str:
     return digest.hexdigest()
 
 
-def _sources_in(root: Path) -> Iterator[Path]:
+def sources_in(root: Path) -> Iterator[Path]:
     """In an order that is the same on every machine."""
     if root.is_file():
         yield root

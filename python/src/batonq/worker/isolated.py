@@ -19,6 +19,7 @@ from typing import Any
 from ..client.defaults import follow_worker
 from ..client.guards import Waiter
 from ..discovery import members_of
+from ..embed import process
 from ..gen import wire
 from ..tasks import Task
 from .attempt import Attempt
@@ -59,6 +60,7 @@ class _IsolatedHost(Host):
         self._failures = FailureLog()
         self.namespace = setup["namespace"]
         follow_worker(setup["connection"])
+        process.inherited = setup["place"]
         sys.argv = setup["argv"]
         faulthandler.enable(setup["crash_fd"])
 

@@ -111,7 +111,9 @@ class Runner(ConnectedHost):
             if tasks:
                 await asyncio.wait(tasks, timeout=_CLEAN_UP_S)
             await self._processes.close()
-            code = await self.threads.run(self._link.wait)
+            # Without a thread: Python 3.12 starts none while it exits.
+            while (code := self._link.poll()) is None:
+                await asyncio.sleep(0.005)
             await self.threads.close(_CLEAN_UP_S)
         if self._refusal is not None:
             raise self._refusal

@@ -113,6 +113,10 @@ class Settings:
         self.has_connected = False
         self.isolation: dict[str, Any] = {
             "namespace": self.endpoint.namespace,
+            "place": {
+                "address": ",".join(self.endpoint.addresses),
+                "url": str(connection.get("url") or ""),
+            },
             "setup": plain.get("setup"),
             "jobs_max": plain.get("jobsPerProcess", 1_000),
             "bytes_max": plain.get("megabytesPerProcess", math.inf) * 2**20,

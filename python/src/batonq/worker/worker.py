@@ -46,6 +46,7 @@ class Worker:
         self._settings = Settings(tasks, options)
         self._runner: Runner | None = None
         self._is_started = self._is_ending = self._is_forced = False
+        self._connected: Future[None] = Future()
 
     def run(self) -> None:
         """Blocks until it has stopped. SIGTERM and SIGINT `drain` it, and a second one `stop`s it.
@@ -53,7 +54,7 @@ class Worker:
         Raises `BatonError` if the server refuses the worker.
         """
         with handling(self._on_signal, signal.SIGINT, signal.SIGTERM):
-            self._run_loop(Future())
+            self._run_loop(self._connected)
 
     def drain(self) -> None:
         """Begins a graceful shutdown: running jobs finish, and the others are returned."""
@@ -68,6 +69,14 @@ class Worker:
         self.drain()
 
     def __enter__(self) -> Self:
+        try:
+            self._start_thread().result()
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def _start_thread(self) -> Future[None]:
         def run() -> None:
             try:
                 self._run_loop(started)
@@ -79,12 +88,7 @@ class Worker:
         started: Future[None] = Future()
         self._thread = threading.Thread(target=run, name="baton-worker", daemon=True)
         self._thread.start()
-        try:
-            started.result()
-        except BaseException:
-            self.stop()
-            raise
-        return self
+        return started
 
     def __exit__(self, *_: object) -> None:
         self.drain()

@@ -5,7 +5,7 @@ import os
 import ssl
 import time
 from collections.abc import Callable
-from socket import IPPROTO_TCP, TCP_NODELAY, socket
+from socket import AF_INET, AF_INET6, IPPROTO_TCP, TCP_NODELAY, socket
 from typing import TypeVar
 
 from httptools import HttpParserError, HttpParserUpgrade, HttpResponseParser
@@ -30,6 +30,7 @@ class Response:
     def __init__(self) -> None:
         self.status = 0
         self.content_type = b""
+        self.headers: list[tuple[bytes, bytes]] = []
         self.body = bytearray()
         self.is_complete = False
         self.keeps_alive = False
@@ -38,6 +39,7 @@ class Response:
 
     def on_header(self, name: bytes, value: bytes) -> None:
         name = name.lower()
+        self.headers.append((name, value))
         if name == b"content-type":
             self.content_type = value.partition(b";")[0].strip().lower()
         self.is_framed |= name in (b"content-length", b"transfer-encoding")
@@ -63,7 +65,8 @@ class Connection:
         self._pid = os.getpid()
         self._used_at = time.monotonic()
         sock.setblocking(False)
-        sock.setsockopt(IPPROTO_TCP, TCP_NODELAY, 1)
+        if sock.family in (AF_INET, AF_INET6):
+            sock.setsockopt(IPPROTO_TCP, TCP_NODELAY, 1)
 
     def is_reusable(self) -> bool:
         """Whether this process has opened it, and the server has been silent since its last use."""

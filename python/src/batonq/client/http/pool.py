@@ -55,13 +55,26 @@ class Pool:
         host, tls = self.server.host, self.server.tls
         seconds = seconds_until(min(deadline, time.monotonic() + _CONNECT_SECONDS_MAX))
         address = host, self.server.port
-        if self._proxy is None:
+        if self.server.socket_path:
+            sock = _connect_unix(self.server.socket_path, seconds)
+        elif self._proxy is None:
             sock = socket.create_connection(address, seconds)
         else:
             sock = _tunnel(self._proxy, address, seconds)
         if tls is None:
             return Connection(sock, self._driver)
         return TlsConnection(sock, self._driver, tls.context(), tls.server_name or host)
+
+
+def _connect_unix(path: str, seconds: float) -> socket.socket:
+    sock = socket.socket(socket.AF_UNIX)
+    try:
+        sock.settimeout(seconds)
+        sock.connect(path)
+    except OSError:
+        sock.close()
+        raise
+    return sock
 
 
 def _tunnel(proxy: str, address: tuple[str, int], seconds: float) -> socket.socket:

@@ -120,16 +120,19 @@ class Transport:
             f"{request.method} {server.prefix}/api/v1{request.path} HTTP/1.1\r\n"
             f"host: {server.authority}\r\n{settings.headers}{request.headers}"
         )
-        if callable(settings.credential):
-            head += f"authorization: Bearer {await self.driver.offload(settings.credential)}\r\n"
-        elif settings.credential:
-            head += f"authorization: Bearer {settings.credential}\r\n"
+        head += await self.authorization()
         if request.method == "POST" and (parent := trace_parent()):
             head += f"traceparent: {parent}\r\n"
         if request.body:
             head += f"content-type: {request.content_type}\r\n"
             head += f"content-length: {len(request.body)}\r\n"
         return f"{head}\r\n".encode() + request.body
+
+    async def authorization(self) -> str:
+        """The line of that header, or nothing."""
+        given = self.settings.credential
+        credential = await self.driver.offload(given) if callable(given) else given
+        return f"authorization: Bearer {credential}\r\n" if credential else ""
 
     def note_failure(self, pool: Pool, cause: OSError | BatonError) -> BatonError:
         """Returns the error to report, and leaves a server that cannot serve."""

@@ -11,11 +11,20 @@ from django.db import connections
 
 from batonq import BatonError, Worker
 from batonq.__main__ import add_worker_arguments
-from batonq.django import outbox
+from batonq.dev import watched
+from batonq.dev.watch import Watcher
+from batonq.django import embedded, outbox
 from batonq.django.connections import like_a_request
 from batonq.django.relay_process import relay_process
-from batonq.django.settings import handler_options, has_backend, is_set, worker_options
+from batonq.django.settings import (
+    embed_options,
+    handler_options,
+    has_backend,
+    is_set,
+    worker_options,
+)
 from batonq.django.worker import discover, queues_of
+from batonq.embed import process
 from batonq.middleware import read_around
 from batonq.worker.job_log import log_by_default
 from batonq.worker.settings import WorkerOptions
@@ -39,6 +48,16 @@ class Command(BaseCommand):
         )
         add_worker_arguments(parser)
 
+    def execute(self, *args: Any, **flags: Any) -> None:
+        process.has_own_worker = True
+        # Before the checks, which import code that may be broken.
+        if flags.get("watch") and not watched.is_watched():
+            if embed_options() is not None:
+                embedded.embedding()  # So the server outlasts each worker.
+            return Watcher().run()
+        with watched.reporting():
+            super().execute(*args, **flags)
+
     def handle(self, *_: Any, **flags: Any) -> None:
         if is_set("eager"):
             raise CommandError('With BATON["eager"], tasks run where they are enqueued.')
@@ -48,11 +67,15 @@ class Command(BaseCommand):
             raise CommandError(_NO_TASKS)
         try:
             options = _options_of(flags)
+            needs_relay = outbox.has_outbox()
+            if embed_options() is not None:
+                options["address"], options["url"], _ = embedded.embedding().place
+                needs_relay = embedded.needs_relay()
             connections.close_all()  # Those of the checks would stay idle.
             log_by_default()
             with ExitStack() as stack:
-                if outbox.has_outbox() and not flags["no_relay"]:
-                    stack.enter_context(relay_process())
+                if needs_relay and not flags["no_relay"]:
+                    stack.enter_context(relay_process(options.get("address")))
                 self._work(tasks, options, stack if looks_up else None)
         except BatonError as error:
             raise CommandError(error.message) from error
@@ -83,6 +106,7 @@ class Command(BaseCommand):
                 self.stderr.write(f'The schedule "{name}" is in UTC. For TIME_ZONE, use @periodic.')
         if lookups:
             Thread(target=lookup.run, args=[add], name="baton-lookup", daemon=True).start()
+        watched.report_start(worker._connected)
         worker.run()
 
 

@@ -1,0 +1,1 @@
+"""The dashboard below a path of the application."""

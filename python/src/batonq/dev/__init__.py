@@ -1,0 +1,1 @@
+"""The commands of daily development: `init`, `dev` and `worker --watch`."""

@@ -1,0 +1,62 @@
+"""Notices changed source files. Polling sees atomic saves, and works in mounted volumes."""
+
+import os
+import sys
+import sysconfig
+from collections.abc import Iterable
+from contextlib import suppress
+from importlib.util import cache_from_source
+from pathlib import Path
+
+from ..untidy import warn_once
+from ..worker.code_version import sources_in
+
+
+class Sources:
+    """Those below the working directory, and those that were added."""
+
+    def __init__(self) -> None:
+        self._added: set[str] = set()
+        self._stamps = self._scan()
+
+    def add(self, files: Iterable[str]) -> None:
+        self._added.update(files)
+        self._stamps = {**_stamps_of(self._added), **self._stamps}
+
+    def changed(self) -> list[str]:
+        """Since the last call."""
+        before, self._stamps = self._stamps, self._scan()
+        return sorted({file for file, _ in before.items() ^ self._stamps.items()})
+
+    def remove_doubtful_bytecode(self) -> None:
+        """Python takes a file for unchanged if it has the same size, and time in whole seconds."""
+        for file in self._stamps:
+            with suppress(OSError):
+                bytecode = cache_from_source(file)
+                if os.stat(bytecode).st_mtime < os.stat(file).st_ctime + 1:
+                    os.remove(bytecode)
+
+    def _scan(self) -> dict[str, object]:
+        files = set(self._added)
+        try:
+            files.update(map(str, sources_in(Path.cwd())))
+        except OSError as error:
+            warn_once(f"Only imported files are sure to be watched in this folder: {error}.")
+        return _stamps_of(files)
+
+
+def imported_files() -> list[str]:
+    """Of this process, without Python's own and installed ones."""
+    modules = list(sys.modules.values())
+    files = (getattr(one, "__dict__", {}).get("__file__") or "" for one in modules)
+    foreign = (sysconfig.get_path("stdlib"), "/site-packages/", "/dist-packages/")
+    return [it for it in files if it.endswith(".py") and not any(one in it for one in foreign)]
+
+
+def _stamps_of(files: Iterable[str]) -> dict[str, object]:
+    stamps: dict[str, object] = {}
+    for file in files:
+        with suppress(OSError):
+            facts = os.stat(file)
+            stamps[file] = facts.st_mtime_ns, facts.st_size, facts.st_ino
+    return stamps

@@ -1,0 +1,108 @@
+"""`BATON["embed"]`: a process starts the server when it needs it, and web processes run jobs."""
+
+import logging
+import os
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from functools import cache
+from threading import Lock, Thread
+from typing import Any, NoReturn
+from urllib.parse import quote, urlencode
+
+from django.core.exceptions import ImproperlyConfigured, MiddlewareNotUsed
+from django.db import connections
+
+from ..embed.embedding import Embedding, in_background
+from ..embed.process import caller
+from ..middleware import read_around
+from . import outbox, settings
+from .relay_process import relay_process
+from .worker import discover, like_a_request, queues_of
+
+_TLS_PARAMETERS = ("sslmode", "sslrootcert", "sslcert", "sslkey")
+_starting = Lock()
+
+
+def embedding() -> Embedding:
+    """That of this process."""
+    with _starting:
+        return _start()
+
+
+def needs_relay() -> bool:
+    """Unless the server is known to share the outbox's database."""
+    return outbox.has_outbox() and not _shares_database()
+
+
+def worker_middleware(_get_response: object) -> NoReturn:
+    """Django loads middleware only where it serves requests: in no other command or script."""
+    is_test = caller("django.test.client", "request")
+    if not is_test and not settings.is_set("eager"):
+        _serve()
+    raise MiddlewareNotUsed
+
+
+@cache
+def _start() -> Embedding:
+    options = _options()
+    options.pop("worker", None)
+    if _shares_database():
+        options["database_url"] = _database_url()
+    return Embedding(options)
+
+
+@cache
+def _serve() -> None:
+    own, options = embedding(), _options()
+    if options.get("worker", True):
+        tasks = discover([*options.get("tasks", ()), *options.get("workflows", ())])
+        own.run(lambda: _working(own, tasks, options))
+
+
+@contextmanager
+def _working(own: Embedding, tasks: list[Any], options: dict[str, Any]) -> Iterator[None]:
+    def add(found: list[Any]) -> None:
+        worker._add(found, [] if "queues" in options else queues_of(found))
+
+    with ExitStack() as stack:
+        if needs_relay():
+            stack.enter_context(relay_process(own.place.address))
+        if tasks:
+            around = [like_a_request, *read_around(options.get("around"))]
+            queues = options.get("queues") or queues_of(tasks)
+            worker = own.worker(tasks, setup="django:setup", around=around, queues=queues)
+            stack.enter_context(in_background(worker))
+        else:
+            logging.getLogger("batonq.embed").warning("no worker runs: no app has a tasks.py")
+        if tasks and settings.has_backend():
+            from .path_lookup import PathLookup
+
+            lookup = PathLookup(task.name for task in tasks)
+            stack.callback(lookup.stopping.set)
+            Thread(target=lookup.run, args=[add], name="baton-lookup", daemon=True).start()
+        yield
+
+
+def _options() -> dict[str, Any]:
+    shared = settings.client_options() | settings.worker_options() | settings.handler_options()
+    return shared | (settings.embed_options() or {})
+
+
+def _shares_database() -> bool:
+    is_elsewhere = any(map(_options().get, ("address", "database_url", "data_directory")))
+    is_postgres = connections[settings.outbox_database()].vendor == "postgresql"
+    return is_postgres and not is_elsewhere and not os.environ.get("BATON_ADDRESS")
+
+
+def _database_url() -> str:
+    """By a connection, because libpq also reads service files, .pgpass and the environment."""
+    database: Any = connections[settings.outbox_database()]
+    with closing(database.Database.connect(**database.get_connection_params())) as connection:
+        info = connection.info
+        given = getattr(info, "dsn_parameters", None) or info.get_parameters()  # psycopg 2 or 3
+        if "," in given.get("host", ""):
+            raise ImproperlyConfigured('With several hosts, set BATON["embed"]["database_url"].')
+        tls = {"sslmode": "prefer", **{it: given[it] for it in _TLS_PARAMETERS if it in given}}
+        query = {"host": info.host, "port": info.port, **({} if info.host[0] == "/" else tls)}
+        login = ":".join(quote(one, safe="") for one in (info.user, info.password) if one)
+        return f"postgresql://{login}@localhost/{quote(info.dbname)}?{urlencode(query)}"

@@ -1,0 +1,1 @@
+"""Baton inside the application. See docs/python-embedding.md."""

@@ -1,0 +1,157 @@
+"""One call of `embed_baton`: its server, the default clients and its worker, across forks."""
+
+import logging
+import os
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import wait
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from typing import Any, NamedTuple
+
+from ..client.defaults import configure, worker_options
+from ..client.settings import ClientOptions
+from ..errors import refuse
+from ..worker.settings import WorkerOptions
+from ..worker.worker import Worker
+from . import process
+from .hold import Hold
+from .options import EmbedOptions, only, server_request
+from .separate import url_of
+
+# An outage of a separate server must not keep the application from starting.
+_CONNECT_SECONDS_MAX = 15
+
+Work = Callable[[], AbstractContextManager[object]]
+
+_logger = logging.getLogger("batonq.embed")
+_open: "list[Embedding]" = []
+_of_parent: list[object] = []
+"""Kept in a fork, where garbage collection would run their cleanup."""
+
+
+class Place(NamedTuple):
+    address: str
+    url: str
+    database_url: str | None
+
+
+class Embedding:
+    _hold: Hold | None = None
+    _deferred: Work | None = None
+    _task_names: object = None
+
+    def __init__(self, given: Mapping[str, Any]) -> None:
+        for name in given.keys() - EmbedOptions.__annotations__.keys():
+            refuse(f'embed_baton has no option "{name}"')
+        given = {name: value for name, value in given.items() if value is not None}
+        self._working = ExitStack()
+        self._stopping = threading.RLock()
+        self.place = self._locate(given)
+        self._options = {**given, "address": self.place.address, "url": self.place.url}
+        self.client_options = only(ClientOptions, worker_options(self._options))
+        _open.append(self)
+        with self.stopping_on_error():
+            configure(**self.client_options)
+
+    def _locate(self, given: Mapping[str, Any]) -> Place:
+        if process.inherited is not None:
+            if process.caller("__mp_main__", "<module>"):
+                refuse(
+                    "isolated tasks import this script, which would run it again; "
+                    'call embed_baton under `if __name__ == "__main__":`'
+                )
+            return Place(**{"database_url": given.get("database_url"), **process.inherited})
+        if address := given.get("address") or os.environ.get("BATON_ADDRESS"):
+            url = url_of(worker_options({"url": None, **given, "address": address}))
+            return Place(address, url, given.get("database_url"))
+        if given.get("url") or os.environ.get("BATON_URL"):
+            refuse("url or BATON_URL names a separate server; set BATON_ADDRESS too, or neither")
+        self._hold = Hold(server_request(given))
+        ready = self._hold.ready
+        return Place(ready["address"], f"unix:{ready['httpSocket']}", ready["databaseUrl"])
+
+    @property
+    def may_work(self) -> bool:
+        return not process.has_own_worker and process.inherited is None
+
+    def worker(self, tasks: list[Any], **options: Any) -> Worker:
+        """It replaces an earlier one with the same tasks, as when a notebook's cell runs again."""
+        worker = Worker(tasks, **only(WorkerOptions, {**self._options, **options}))
+        settings = worker._settings
+        settings.isolation["place"] = self.place._asdict()
+        names = {one.name for one in settings.hello.tasks}
+        self._task_names = self.place.address, settings.endpoint.namespace, names
+        for other in _open:
+            if other is not self and other._task_names == self._task_names:
+                other._drain()
+        return worker
+
+    def run(self, work: Work) -> None:
+        """Enters it until `stop`: here, or in each worker process of a preloading Gunicorn."""
+        if process.is_gunicorn_master():
+            self._deferred = work
+        elif self.may_work:
+            with self.stopping_on_error():
+                self._working.enter_context(work())
+
+    def stop(self) -> None:
+        with self._stopping:
+            self._drain()
+            if self._hold:
+                self._hold.release()
+            if self in _open:
+                _open.remove(self)
+
+    @contextmanager
+    def stopping_on_error(self) -> Iterator[None]:
+        try:
+            yield
+        except BaseException:
+            self.stop()
+            raise
+
+    def _drain(self) -> None:
+        with self._stopping:
+            self._working.close()
+
+    def _enter_fork(self) -> None:
+        """The server and the worker stay the parent's."""
+        if self._hold:
+            self._hold.forget()
+        _of_parent.append(self._working)
+        work, self._deferred, self._hold = self._deferred, None, None
+        self._working, self._stopping = ExitStack(), threading.RLock()
+        if work:
+            process.after_gunicorn_boot(lambda: self.run(work))
+
+
+@contextmanager
+def in_background(worker: Worker) -> Iterator[None]:
+    """`with worker:` with a bounded wait for its connection."""
+    pid, started = os.getpid(), worker._start_thread()
+    try:
+        if wait([started], _CONNECT_SECONDS_MAX).done:
+            started.result()
+        else:
+            _logger.warning("the worker has not connected yet, and keeps trying")
+            started.add_done_callback(lambda it: it.result())  # Logs a refusal.
+        yield
+    finally:
+        if pid == os.getpid():
+            worker.__exit__()
+
+
+def _after_fork() -> None:
+    for one in list(_open):
+        one._enter_fork()
+
+
+def _before_exit() -> None:
+    """The server outlasts this process for a moment, in which a reloaded one finds it."""
+    for one in list(_open):
+        one._drain()
+
+
+process.at_exit(_before_exit)
+if os.name == "posix":
+    os.register_at_fork(after_in_child=_after_fork)

@@ -1,0 +1,120 @@
+"""Starts or finds this host's embedded server, and restarts it. See docs/protocol.md."""
+
+import json
+import logging
+import os
+import socket
+import subprocess
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from threading import Event, Thread
+from typing import Any
+
+from ..client.http.transport import backoff_seconds
+from ..errors import BatonError
+from ..server_command import baton_command
+
+# A server that is just stopping closes the connection without an answer.
+_START_TRIES = 5
+# A server that ran for this long is restarted without backoff.
+_STABLE_SECONDS = 10
+# Above the server's own limit for its shutdown.
+_RELEASE_SECONDS_MAX = 75
+
+_logger = logging.getLogger("batonq.embed")
+
+
+class Hold:
+    """The server runs while any process has one. Raises the `BatonError` of a failed start."""
+
+    def __init__(self, request: dict[str, Any]) -> None:
+        self._request = request
+        self._spawn = partial(
+            subprocess.Popen,
+            [*baton_command(), "embed"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            cwd=os.getcwd(),
+            env=dict(os.environ),
+            # It must still take the worker's outcomes after Ctrl-C.
+            start_new_session=True,
+        )
+        self._released = Event()
+        self._socket: socket.socket | None = None
+        try:
+            self.ready: dict[str, str] = self._attach()
+        except BaseException:
+            self.forget()
+            raise
+        self._supervisor = Thread(target=self._supervise, name="baton-server", daemon=True)
+        self._supervisor.start()
+
+    def release(self) -> None:
+        """Returns when the server has ended, or at once if others hold it."""
+        self._released.set()
+        self._leave_if_released()
+        self._supervisor.join(_RELEASE_SECONDS_MAX)
+
+    def forget(self) -> None:
+        """Closes this process's copy of the connection, and tells the server nothing."""
+        if self._socket:
+            self._socket.close()
+
+    def _leave_if_released(self) -> None:
+        if self._socket and self._released.is_set():
+            with suppress(OSError):
+                self._socket.send(b"\n")
+
+    def _supervise(self) -> None:
+        failures = 0
+        while self._socket:
+            since = time.monotonic()
+            _read_answer(self._socket.recv)
+            self.forget()
+            failures = failures + 1 if time.monotonic() - since < _STABLE_SECONDS else 0
+            if self._released.wait(backoff_seconds(failures)):
+                return
+            _logger.warning("the embedded server has ended; restarting it")
+            try:
+                self._attach()
+            except Exception as error:
+                self.forget()
+                if not self._released.is_set():
+                    _logger.error("the embedded server did not start: %s", error)
+
+    def _attach(self) -> Any:
+        for _ in range(_START_TRIES):
+            if not self._released.is_set() and (located := self._launch()):
+                self._request["directory"] = located["directory"]
+                self._socket = socket.socket(socket.AF_UNIX)
+                self._socket.settimeout(None)  # The application may have set a default.
+                if self._socket.connect_ex(located["hold"]) == 0:
+                    self._leave_if_released()
+                    if ready := _read_answer(self._socket.recv):
+                        return ready
+                self.forget()
+        problem = "the embedded server ended during its start; see standard error for the reason"
+        raise BatonError("connection_failed", problem)
+
+    def _launch(self) -> Any:
+        request = json.dumps(self._request, default=os.fspath).encode()
+        process: Any = self._spawn()
+        Thread(target=process.wait, name="baton-reaper", daemon=True).start()
+        with suppress(BrokenPipeError), process.stdin:
+            process.stdin.write(request)
+        with process.stdout:
+            return _read_answer(process.stdout.readline)
+
+
+def _read_answer(read: Callable[[int], bytes]) -> Any:
+    """None if the stream ends first. It has no deadline, because a migration can take long."""
+    line = b""
+    with suppress(OSError):
+        while not line.endswith(b"\n") and (data := read(65_536)):
+            line += data
+    answer = json.loads(line) if line.endswith(b"\n") else None
+    if answer and "error" in answer:
+        raise BatonError(answer["error"]["code"], answer["error"]["message"])
+    return answer

@@ -1,0 +1,71 @@
+import os
+import signal
+
+from batonq import Client
+
+from .program import until
+
+TASKS = """
+import os
+from batonq import current_job, task
+
+@task
+def version(waits: bool = False) -> int:
+    while waits and not os.path.exists("go"):
+        open("began", "w").close()
+        current_job().sleep(0.05)
+    return %s
+"""
+
+
+def save(file, text):
+    """As editors do, by a rename. All versions have the same time, which fools cached bytecode."""
+    (draft := file.with_suffix(".tmp")).write_text(text)
+    os.utime(draft, (1e9, 1e9))
+    draft.replace(file)
+
+
+def test_a_watched_worker_reloads_drains_and_survives_syntax_errors(baton, start, tmp_path):
+    save(file := tmp_path / "tasks.py", TASKS % "(")
+    worker = start("-m", "batonq", "worker", "tasks", "--watch")
+    worker.expect("SyntaxError")
+    save(file, TASKS % 1)
+    worker.expect("is ready")
+    running = baton.client.enqueue("version", {"waits": True})
+    until((tmp_path / "began").exists)
+
+    save(file, TASKS % 2)
+    worker.expect("Reloaded")
+    assert [baton.client.enqueue("version", {}).result() for _ in range(5)] == [2] * 5
+    save(file, TASKS % "(")
+    worker.expect("Jobs wait")
+    waiting = baton.client.enqueue("version", {})
+    save(file, TASKS % 3)
+    assert waiting.result() == 3
+
+    os.killpg(worker.pid, signal.SIGINT)
+    worker.expect("Reloaded")
+    worker.expect("shutting down")
+    (tmp_path / "go").touch()
+    worker.finish()
+    assert running.result() == 1
+
+
+def test_dev_runs_what_init_writes_and_leaves_nothing(database, start, monkeypatch):
+    monkeypatch.setenv("DATABASE_URL", database)
+    start("-m", "batonq", "init").finish()
+    dev = start("-m", "batonq", "dev", "--http-port=0", "--grpc-port=0")
+
+    with Client(url=dev.expect("is ready.* (http.*)/ui/")[1]) as client:
+        assert client.runs.start("welcome", {"name": "Ada"}).result() == "HELLO, ADA!"
+    dev.kill()
+    dev.stdout.read()
+
+
+def test_init_overwrites_nothing(start, tmp_path):
+    (own := tmp_path / "test_baton_tasks.py").write_text("mine")
+
+    start("-m", "batonq", "init").expect("already exists")
+
+    assert [*tmp_path.iterdir()] == [own]
+    assert own.read_text() == "mine"
