@@ -3,7 +3,7 @@
  * the tarballs and from a git URL.
  * `npm run release -- --pack-only`: only packs and checks them.
  * `npm run release`: runs `.ci/run --all` and the dry run, then publishes exactly what was tested. Only from a clean tree whose
- * tag is the version.
+ * tag is the version. It also builds the Python wheels of this platform into dist/wheels.
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -15,6 +15,7 @@ import { PACKAGES } from "./build/root-package.ts";
 import { mustRun } from "./gates/run-tool.ts";
 import { publishProblem } from "./release/publish-problem.ts";
 import { tryGitUrl, tryTarballs } from "./release/try-installs.ts";
+import { buildWheels } from "./release/wheels.ts";
 import { ensureSite } from "./site/ensure-site.ts";
 import { copyWorkingTree } from "./working-copy.ts";
 
@@ -47,6 +48,7 @@ try {
     await tryGitUrl(folder, copy);
   }
   if (!isDryRun) {
+    await buildWheels(root, join(root, "dist/wheels"));
     for (const tarball of tarballs) {
       await run(["npm", "publish", tarball, "--access=public"], root);
       console.log(`published ${tarball}`);

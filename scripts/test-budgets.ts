@@ -5,7 +5,8 @@ const USUAL_SECONDS = { fast: 12, slow: 45 };
 
 /** Files that need more. They also start first, so that no core is idle at the end of a run. */
 export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
-  "test/python/pytest.slow.test.ts": 650,
+  "test/python/pytest.slow.test.ts": 750,
+  "test/python/wheels/wheels.slow.test.ts": 300,
   "test/deploy/image.slow.test.ts": 500,
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,
   "scripts/gates.slow.test.ts": 400,

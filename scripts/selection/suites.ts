@@ -229,8 +229,21 @@ export const SUITES: readonly Suite[] = [
       "python/**",
       "pyproject.toml",
       "{examples,test}/python*/**",
+      "examples/django/**",
+      `${SERVER}/embed/*.ts`,
       "proto/**",
       `${SERVER}/api/rest/**`,
+    ],
+  },
+  {
+    name: "Python wheels",
+    tests: ["test/python/wheels/*.slow.test.ts"],
+    inputs: [
+      ...PACKAGING,
+      "{pyproject.toml,python/wheels/**,docs/python-embedding.md}",
+      "packages/{sdk,tasks,server}/package.json",
+      "packages/tasks/src/require-library.ts",
+      "scripts/release/wheels.ts",
     ],
   },
   {

@@ -58,7 +58,7 @@ describe("pip install", { skip: lacksPython() }, () => {
     assert.match(await run("env", baton, `${bin}/pytest`, "test_user.py"), /1 passed/);
   });
 
-  it("of a git URL gives the command and all public names", async () => {
+  it("of a git URL gives the command, all public names, and extras from the same commit", async () => {
     // A repository of its own has the uncommitted changes too.
     const repository = path.join(directory, "repository");
     for (const name of ["pyproject.toml", "LICENSE", ".gitignore", "python", "docs"])
@@ -71,5 +71,10 @@ describe("pip install", { skip: lacksPython() }, () => {
 
     assert.equal(await run(`${bin}/batonq`, "--version"), manifest.version);
     await run(`${bin}/python`, "-c", "from batonq import *; Client()");
+    const code = "from importlib.metadata import requires; print(requires('batonq'))";
+    assert.match(
+      await run(`${bin}/python`, "-c", code),
+      /batonq-server ?@ git\+file:\S+\/repository@\w{40}#subdirectory=/,
+    );
   });
 });

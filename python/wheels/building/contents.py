@@ -22,6 +22,8 @@ _WORKSPACES = ("packages/sdk", "packages/tasks", "packages/server")
 _LARGE_LIBRARIES = ("node_modules/@duckdb/node-api", "node_modules/sharp")
 _UNUSED = re.compile(
     r"\.(map|d\.[cm]?ts)$"
+    # Builds for other runtimes and for bundlers.
+    r"|\.bare$|/jq-wasm/dist/inline\."
     # Its install script has made this copy of @esbuild's program.
     r"|/esbuild/bin/"
     # What C programs link to, and extensions that need libraries of the system.

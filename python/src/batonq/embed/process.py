@@ -28,7 +28,7 @@ def is_gunicorn_master() -> bool:
     return caller("gunicorn.arbiter", "setup") is not None
 
 
-def after_gunicorn_boot(callback: Callable[[], None]) -> None:
+def after_gunicorn_boot(callback: Callable[[], object]) -> None:
     """If this new fork is a worker of Gunicorn: when it has its user and its signal handlers."""
     if frame := caller("gunicorn.arbiter", "spawn_worker"):
         config = frame.f_locals["self"].cfg

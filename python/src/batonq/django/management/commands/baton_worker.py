@@ -69,7 +69,8 @@ class Command(BaseCommand):
             options = _options_of(flags)
             needs_relay = outbox.has_outbox()
             if embed_options() is not None:
-                options["address"], options["url"], _ = embedded.embedding().place
+                place = embedded.embedding().place
+                options.update(address=place.address, url=place.url)
                 needs_relay = embedded.needs_relay()
             connections.close_all()  # Those of the checks would stay idle.
             log_by_default()

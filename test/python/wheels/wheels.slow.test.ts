@@ -1,0 +1,97 @@
+/** `pip install` is enough: the wheels are built once from a git URL, and used with an empty PATH. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { after, before, describe, it } from "node:test";
+
+import { mustRun } from "../../../scripts/gates/run-tool.ts";
+import { buildWheels } from "../../../scripts/release/wheels.ts";
+import { BUILT_SITE, ensureSite } from "../../../scripts/site/ensure-site.ts";
+import { lacksPython, pythonEnvironment } from "../../python-environment.ts";
+import { until } from "../../until.ts";
+
+const ROOT = path.join(import.meta.dirname, "../../..");
+const PIXEL = "R0lGODlhAQABAIAAAAAAAP///yH5BAEAAAAALAAAAAABAAEAAAIBRAA7";
+const LARGE_TASKS = {
+  image_processing: { operation: "metadata", source: { base64: PIXEL } },
+  data_analysis: { source: { file: "numbers.csv" } },
+};
+const skip = process.platform === "linux" ? lacksPython() : "needs Linux";
+
+describe("batonq[server] without Node", { skip }, () => {
+  let directory: string;
+  const run = (...command: [string, ...string[]]) => mustRun(ROOT, command, { directory });
+  const bare = () => ["-i", `HOME=${directory}`, `PATH=${directory}/.venv/bin`];
+  const use = (...command: string[]) => run("env", ...bare(), ...command);
+  const install = (...wanted: string[]) =>
+    run(
+      pythonEnvironment(),
+      ..."-m pip --python=.venv install --no-compile --find-links=wheels".split(" "),
+      `--constraint=${ROOT}/python/requirements-dev.txt`,
+      ...wanted,
+    );
+
+  before(async () => {
+    directory = mkdtempSync(path.join(tmpdir(), "baton-wheels-"));
+    // With the uncommitted changes, and with the site, which takes longest to build.
+    await ensureSite();
+    const repository = path.join(directory, ".repository");
+    await run("git", "init", "--bare", repository);
+    const flags = ["-C", ROOT, `--git-dir=${repository}`, "--work-tree=."];
+    const author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+    for (const command of ["add .", `add --force ${BUILT_SITE}`, "commit --no-gpg-sign -m test"])
+      await run("git", ...flags, ...author, ...command.split(" "));
+    await buildWheels(repository, path.join(directory, "wheels"));
+    await run(pythonEnvironment(), "-m", "venv", "--without-pip", ".venv");
+    const [sdk] = globSync(`${directory}/wheels/batonq-*.whl`);
+    await install(`${sdk}[server]`, "psycopg[binary]", "pytest");
+  });
+  after(() => rmSync(directory, { recursive: true, force: true }));
+
+  it("runs the guide's 15 lines, which enqueue in their own transaction", async () => {
+    const guide = readFileSync(path.join(ROOT, "docs/python-embedding.md"), "utf8");
+    const program = /```python check\n(.*?)\n```/s.exec(guide)?.[1] ?? "";
+    writeFileSync(path.join(directory, "app.py"), program);
+
+    assert.ok(program.split("\n").length <= 15);
+    assert.match(await use("python", "app.py"), /^Hello, Ada!$/m);
+  });
+
+  it("passes the test that batonq init writes", async () => {
+    await use("batonq", "init");
+
+    assert.match(await use("pytest"), /1 passed/);
+  });
+
+  it("runs baton dev, whose large tasks work after the install that they name", async (t) => {
+    writeFileSync(path.join(directory, "numbers.csv"), "n\n1\n");
+    const words = "baton dev --http-port=0 --grpc-port=0 --metrics-port=off".split(" ");
+    const dev = spawn("env", [...bare(), `BATON_TASKS_FILES_DIRECTORY=${directory}`, ...words], {
+      cwd: directory,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    const exited = once(dev, "exit");
+    t.after(() => dev.kill() && exited);
+    let screen = "";
+    dev.stderr.on("data", (text) => (screen += String(text)));
+    const address = await until("baton dev", 120_000, () => /gRPC +(\S+:\d+)\n/.exec(screen)?.[1]);
+    const submit = ([task, input]: [string, object]) =>
+      use("baton", "submit", task, JSON.stringify(input), "--wait", `--address=${address}`);
+    const page = await fetch(/http:\S+\/ui\//.exec(screen)?.[0] ?? "");
+    assert.match(await page.text(), /<script/);
+
+    const named = new Set<string>();
+    for (const job of Object.entries(LARGE_TASKS)) {
+      const refusal = await submit(job).then(() => "", String);
+      const wanted = /pip install .*"(batonq-tasks[^"\\]+)/.exec(refusal)?.[1];
+      assert.ok(wanted !== undefined, refusal);
+      named.add(wanted);
+    }
+    await install("--no-index", ...named);
+
+    for (const job of Object.entries(LARGE_TASKS)) await submit(job);
+  });
+});
