@@ -20,6 +20,26 @@ if (role === "postgres") {
   const postgres = await startTestPostgres();
   await serve(postgres.connection);
   await postgres.stop();
+} else if (role === "server") {
+  const { readConfig } = await import("../../packages/server/src/config/config.ts");
+  const { startServer } = await import("../../packages/server/src/main.ts");
+  const { pino } = await import("pino");
+  const config = readConfig({
+    DATABASE_URL: connectionString,
+    BATON_HTTP_PORT: "0",
+    BATON_GRPC_PORT: "0",
+  });
+  const server = await startServer({ config, logger: pino({ level: "silent" }) });
+  const charge = task({ name: "charge", run: () => ({ amount: "1.5", day: "2027-01-02" }) });
+  const worker = createWorker({
+    address: `127.0.0.1:${server.grpcPort}`,
+    tasks: [charge],
+    queues: ["payments"],
+  });
+  await worker.start();
+  await serve(`http://127.0.0.1:${server.httpPort}`);
+  await worker.stop();
+  await server.stop();
 } else if (role === "worker") {
   const wrap = task({ name: "wrap", run: (input: unknown) => ({ input }) });
   const worker = createWorker({ tasks: [wrap] });

@@ -1,10 +1,12 @@
 import asyncio
+import pickle
 import random
 from datetime import datetime, timezone
+from decimal import Decimal
 
 import pytest
 
-from batonq import BatonError, Key, configure, default_client
+from batonq import BatonError, Client, Key, configure, default_client, workflow
 from batonq.client.http.driver import block
 from batonq.client.jobs import define_tasks
 from batonq.client.runs import define_workflow
@@ -12,7 +14,7 @@ from batonq.outbox import OUTBOX_SQL, AsyncOutbox, Outbox, Relay
 from batonq.outbox.postgres import PostgresStore, connector_of
 
 from .peers import KEYS, listed, typescript, until
-from .samples import account, divide, echo
+from .samples import account, charge, divide, echo
 
 psycopg = pytest.importorskip("psycopg")
 sqlalchemy = pytest.importorskip("sqlalchemy")
@@ -62,6 +64,48 @@ def test_only_committed_entries_of_each_driver_become_jobs(baton, db, database):
     engine.dispose()
 
     assert [job["input"] for job in listed(baton)] == ["%s :a \0"] * 5
+
+
+def test_handles_give_results_where_baton_shares_the_database(database):
+    call = charge.prepare(Decimal(1))
+
+    async def in_asyncio():
+        async with await psycopg.AsyncConnection.connect(database) as tx:
+            [job] = await AsyncOutbox(tx, client).enqueue_many([call])
+        return await job.result()
+
+    with typescript("server", database) as url, psycopg.connect(database) as tx:
+        client = Client(url=url)
+        tx.execute(OUTBOX_SQL)
+        job = Outbox(tx, client).enqueue(call)
+        early = Outbox(tx, client).start("undefined")
+        tx.commit()
+        undone = Outbox(tx, client).enqueue(call)
+        tx.rollback()
+
+        assert job.result().amount == asyncio.run(in_asyncio()).amount == Decimal("1.5")
+        assert client.job(job.id).get().id == job == pickle.loads(pickle.dumps(job))
+        assert tx.execute("select %s::uuid::text", [job]).fetchone() == (job.id,)
+        with pytest.raises(BatonError, match="rolled back"):
+            undone.result()
+        with pytest.raises(BatonError, match="has not ended within"):
+            early.result("300ms")
+
+
+@pytest.mark.filterwarnings("error::UserWarning", "error::RuntimeWarning")
+def test_a_handle_is_a_string_in_inputs_and_results(baton, db):
+    with db.transaction():
+        entry = Outbox(db).enqueue(echo)
+
+    def typed() -> str | int:
+        return entry
+
+    @workflow
+    async def passes(ctx, id: str):
+        return [id, await ctx.step("a", typed), await ctx.step("b", lambda: {entry: entry})]
+
+    baton.worker([passes])
+    assert passes.start(entry).result(60) == [entry, entry, {entry: entry}]
 
 
 def test_what_is_no_transaction_is_refused(db, database):

@@ -12,12 +12,11 @@ from .entries import NewEntry
 # Both statements see one id only inside a transaction, whatever the driver and its settings.
 _TRANSACTION_ID = "select cast(pg_current_xact_id() as text)"
 _INSERT = """
-    insert into baton_outbox.entry (id, namespace, kind, name, input, options)
-    select id, namespace, kind, name, input, options
+    select string_agg(
+             cast(baton_outbox.enqueue(kind, name, input, options, namespace) as text), ',')
       from json_to_recordset(cast(cast(%(entries)s as text) as json))
-           as entry(id uuid, namespace text, kind text, name text, input text, options jsonb)
-     where cast(pg_current_xact_id() as text) = %(transaction)s
-    returning 1"""
+           as entry(namespace text, kind text, name text, input text, options jsonb)
+     where cast(pg_current_xact_id() as text) = %(transaction)s"""
 
 
 class Transaction:
@@ -38,15 +37,17 @@ class Transaction:
         self._is_async = is_async
 
     async def insert(self, entries: Sequence[NewEntry]) -> list[str]:
-        """Returns their ids."""
+        """Returns their ids, which the database makes."""
         if not entries:
             return []
         text = json.dumps([entry._asdict() for entry in entries])
         row = await self.first_row(_TRANSACTION_ID, {})
         [transaction] = row.values() if isinstance(row, Mapping) else row
-        if await self.first_row(_INSERT, {"entries": text, "transaction": transaction}) is None:
+        row = await self.first_row(_INSERT, {"entries": text, "transaction": transaction})
+        [ids] = row.values() if isinstance(row, Mapping) else row
+        if ids is None:
             refuse("the outbox needs an open transaction, got a connection in autocommit mode")
-        return [entry.id for entry in entries]
+        return str(ids).split(",")
 
     async def first_row(self, sql: str, values: dict[str, str]) -> Any:
         if self._is_sqlalchemy:

@@ -54,6 +54,11 @@ class Wait:
 
     async def recover(self, transport: Transport, error: BatonError) -> None:
         """Pauses before the next try, or raises if there is none."""
+        if error.code == "outbox_pending" and error.details.get("isExpected"):
+            self.note_contact()
+            self.check(error)
+            await transport.driver.sleep(min(0.25, self.poll_seconds()))
+            return
         if self._failures == 0:
             self._lost_at = time.monotonic()
         self._failures += 1
