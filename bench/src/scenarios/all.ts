@@ -18,6 +18,7 @@ import { LIMIT } from "./limit.ts";
 import { MANY_LANES } from "./many-lanes.ts";
 import { MEMORY_OF_SERVER } from "./memory.ts";
 import { OPEN_TRANSACTION } from "./open-transaction.ts";
+import { OUTBOX } from "./outbox.ts";
 import { PAYLOAD } from "./payload.ts";
 import { PROFILE } from "./profile.ts";
 import { PYTHON } from "./python.ts";
@@ -54,6 +55,7 @@ export const SCENARIOS: readonly Scenario[] = [
   FIRST_SCREEN,
   IDLE,
   LATENCY,
+  OUTBOX,
   PAYLOAD,
   PROFILE,
   SIZING,
