@@ -22,6 +22,8 @@ export interface CheckOptions {
 
 /** A transaction that is open for longer keeps too many dead rows of a busy queue. */
 const TRANSACTION_SECONDS_MAX = 600;
+/** One that has written also delays all events and notifications. */
+const WRITER_SECONDS_MAX = 30;
 /** Write-ahead log that a replication slot may keep: the default of `max_wal_size`. */
 const SLOT_BYTES_MAX = 1024 ** 3;
 /** Transactions by which a slot or a standby may hold vacuum back. */
@@ -187,11 +189,10 @@ function checkStandbys(facts: Facts): readonly Finding[] {
 }
 
 function checkOldSnapshots(facts: Facts): readonly Finding[] {
-  const minutes = TRANSACTION_SECONDS_MAX / 60;
   return [
-    ...warning(facts.old_pids.length > 0, {
+    ...warning(facts.old_transactions.length > 0, {
       check: "old_snapshot",
-      message: `Transactions older than ${minutes} minutes hold back vacuum, and events if they have written: process ${facts.old_pids.join(", ")}.`,
+      message: `Long transactions hold back vacuum, and events and notifications if they have written: ${facts.old_transactions.join("; ")}.`,
       remedy: "End them, for example with pg_terminate_backend.",
     }),
     ...warning(facts.old_prepared.length > 0, {
@@ -236,7 +237,7 @@ interface Facts {
   readonly standby_names: string;
   /** Those whose state the role may not see count as synchronous. Infinite when it may see none. */
   readonly standby_count: number;
-  readonly old_pids: readonly number[];
+  readonly old_transactions: readonly string[];
   readonly old_prepared: readonly string[];
   readonly stale_slots: readonly string[];
 }
@@ -275,12 +276,16 @@ async function factsOf(db: Db): Promise<Facts> {
            current_setting('synchronous_commit') as synchronous_commit,
            current_setting('synchronous_standby_names') as standby_names,
            -- A transaction that has written holds back events from any database of the server.
-           array(select pid from pg_stat_activity
+           array(select format('process %s (user %s, application %L, database %s, %s s, %s, %s)', pid, usename, application_name, datname,
+                               floor(extract(epoch from now() - xact_start)), state,
+                               case when backend_xid is null then 'only a snapshot' else 'has written' end)
+                   from pg_stat_activity
                   where backend_type = 'client backend'
                     and (backend_xid is not null or (backend_xmin is not null and datname = current_database()))
-                    and xact_start < now() - ${TRANSACTION_SECONDS_MAX}::integer * interval '1 second'
+                    and xact_start < now() - interval '1 second'
+                          * case when backend_xid is null then ${TRANSACTION_SECONDS_MAX}::integer else ${WRITER_SECONDS_MAX}::integer end
                   order by xact_start
-                  limit 10) as old_pids`);
+                  limit 10) as old_transactions`);
   assert(facts !== undefined, "a select without a table has a row");
   const standbys = await namesIfAllowed(
     db,
@@ -291,7 +296,8 @@ async function factsOf(db: Db): Promise<Facts> {
   const prepared = await namesIfAllowed(
     db,
     sql`
-    select gid as name from pg_prepared_xacts where prepared < now() - interval '1 second' order by prepared limit 10`,
+    select format('%s (user %s, database %s, %s s)', gid, owner, database, floor(extract(epoch from now() - prepared))) as name
+      from pg_prepared_xacts where prepared < now() - interval '1 second' order by prepared limit 10`,
   );
   const slots = (isFarBehind: Statement): Statement => sql`
     select slot_name::text as name from pg_replication_slots

@@ -84,13 +84,14 @@ export class Watchers {
     jobId: string,
     signal: AbortSignal,
   ): AsyncGenerator<JobView> {
-    const { db, holds, pollMs } = this.#options;
-    const { hint, end } = this.#listen(jobId);
+    const { db, holds } = this.#options;
+    const { wait, end } = this.#listen(jobId);
     this.#jobWatchedAtMs = performance.now();
     try {
       let shown = "";
       let waiting: JobView | undefined;
       let shownHolds = "";
+      let isEarly = false;
       while (!signal.aborted && !this.#isStopped) {
         // A watch that has begun outlasts a failover.
         const retry = shown === "" ? withRetry : withPatientRetry;
@@ -104,7 +105,7 @@ export class Watchers {
           yield job;
           if (isFinal(job.state)) return;
           waiting = isWaiting(job) ? { ...job, input: undefined } : undefined;
-        } else if (waiting !== undefined) {
+        } else if (waiting !== undefined && !isEarly) {
           // Nothing has happened for a while: say why, and again when the reason changes.
           const explained = await holds.explainOne(namespaceId, waiting);
           const text = holdsText(explained.holds);
@@ -116,7 +117,7 @@ export class Watchers {
             }
           }
         }
-        await hint.wait(pollMs, signal);
+        isEarly = await wait(signal);
       }
       if (this.#isStopped) throw shuttingDown();
     } finally {
@@ -135,7 +136,7 @@ export class Watchers {
     look: () => Promise<{ readonly view: View; readonly isLast: boolean }>,
     signal: AbortSignal,
   ): AsyncGenerator<View> {
-    const { hint, end } = this.#listen(id);
+    const { wait, end } = this.#listen(id);
     try {
       let shown: string | undefined;
       while (!signal.aborted && !this.#isStopped) {
@@ -149,7 +150,7 @@ export class Watchers {
           // Many steps may end at once: a watcher needs no view of each.
           await new Hint().wait(WATCH_PAUSE_MS, signal);
         }
-        await hint.wait(this.#options.pollMs, signal);
+        await wait(signal);
       }
       if (this.#isStopped) throw shuttingDown();
     } finally {
@@ -229,8 +230,11 @@ export class Watchers {
     await this.#tail;
   }
 
-  /** Hints that something changed, until `end` is called. */
-  #listen(id: string): { readonly hint: Hint; readonly end: () => void } {
+  /** Hints that something changed, until `end` is called. `wait` tells whether it polled early. */
+  #listen(id: string): {
+    readonly wait: (signal: AbortSignal) => Promise<boolean>;
+    readonly end: () => void;
+  } {
     this.#enter();
     const hint = new Hint();
     this.#listeners.add(id, hint);
@@ -239,7 +243,15 @@ export class Watchers {
       this.#listeners.remove(id, hint);
       this.#leave();
     };
-    return { hint, end };
+    const { pollMs, hasOthers } = this.#options;
+    const startMs = performance.now();
+    const wait = async (signal: AbortSignal): Promise<boolean> => {
+      const ageMs = performance.now() - startMs;
+      const isEarly = ageMs < pollMs && this.#count <= EARLY.watchersMax && hasOthers();
+      await hint.wait(isEarly ? Math.max(EARLY.pollMsMin, ageMs / 2) : pollMs, signal);
+      return isEarly;
+    };
+    return { wait, end };
   }
 
   #enter(): void {
@@ -387,6 +399,9 @@ function resumable(events: readonly JobEventView[]): readonly JobEventView[] {
       : event,
   );
 }
+
+/** A new watch polls more often: hints of other servers are events, which any open write transaction holds back. */
+const EARLY = { pollMsMin: 25, watchersMax: 50 };
 
 /** Behind the hints of other servers. */
 const TAIL_POLL_MS = 500;
