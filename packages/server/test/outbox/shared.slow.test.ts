@@ -4,7 +4,9 @@ import { before, describe, it } from "node:test";
 
 import { aesCodec, createClient, OUTBOX_SQL } from "@baton/sdk";
 
+import { aPool } from "../a-pool.ts";
 import { aServer } from "../cli.ts";
+import { aDebianPostgres, lacksDebianPostgres } from "../debian-postgres.ts";
 import { suiteCleanup, testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aSharedOutbox, echo } from "./a-shared-outbox.ts";
@@ -144,3 +146,36 @@ it("leaves entries to relays under access control, until a server turns it on fo
   await client.roles.put({ name: "intake", permissions: ["jobs:submit"] });
   assert.equal(await taken.result(), "b");
 });
+
+it(
+  "takes a prepared transaction's entry, once the server's role may",
+  { skip: lacksDebianPostgres() },
+  async (t) => {
+    const cleanup = testCleanup(t);
+    const postgres = await aDebianPostgres(cleanup);
+    const app = aPool(cleanup, { connectionString: postgres.url });
+    await app.query(`create user own; create schema baton authorization own; ${OUTBOX_SQL}`);
+    const { address } = await aServer(cleanup, {
+      DATABASE_URL: `postgres://own@127.0.0.1:${postgres.port}/postgres`,
+    });
+    const client = createClient({ address });
+    cleanup.after(() => client.close());
+    await client.enqueue(echo, "plain");
+    await client.diagnose();
+
+    await app.query(
+      "grant usage on schema baton_outbox to own; grant all on all tables in schema baton_outbox to own",
+    );
+    const tx = await app.connect();
+    cleanup.after(() => tx.release());
+    await tx.query("begin");
+    const { id } = await client.enqueue(echo, "a", { tx });
+    await tx.query("prepare transaction 'order'");
+    await assert.rejects(client.getJob(id), { message: /not committed/ });
+    assert.match(JSON.stringify(await client.diagnose()), /order \(user postgres/);
+    await tx.query("commit prepared 'order'");
+
+    await until(async () => (await app.query("table baton_outbox.entry")).rowCount === 0);
+    assert.equal((await client.getJob(id)).input, "a");
+  },
+);

@@ -20,12 +20,17 @@ import { outboxClaim, poolOf, type TakenEntry } from "../store/outbox.ts";
 /** How long a killed server hides entries. A slower delivery may be repeated, without a second effect. */
 const CLAIM_MS = 3_000;
 
+export interface OwnRoute extends Route<TakenEntry> {
+  /** Whether its claim may have left due entries. A needless one would compete with the start of the handler. */
+  mayHaveMore(): boolean;
+}
+
 /** For one claim. */
 export function routeOf(
   { db, logger, onError, payloadBytesMax }: Core,
   namespace: string,
   enter: () => Operations | Promise<Operations>,
-): Route<TakenEntry> {
+): OwnRoute {
   let entered: ReturnType<typeof enter> | undefined;
   const call = async <Answer>(
     work: (operations: Operations) => Promise<Answer>,
@@ -54,11 +59,14 @@ export function routeOf(
   );
   values.keepsEncoded = true;
   const pool = poolOf(db);
+  let claimed: readonly TakenEntry[] = [];
   return {
     pool,
     values,
     logger: sdkLogger(logger),
-    claim: () => outboxClaim(db, namespace, CLAIM_MS),
+    claim: async () => (claimed = await outboxClaim(db, namespace, CLAIM_MS)),
+    mayHaveMore: () =>
+      claimed.length > 1 || claimed.some(({ options }) => options.includes('"debounce"')),
     send: (request, entry) =>
       call((operations) => send(operations, request, entry, payloadBytesMax)),
     recover: ({ kind, requestId }) => {
@@ -68,8 +76,11 @@ export function routeOf(
           : operations.runStartRecover(requestId),
       );
     },
-    // New receipts have deleted their entries. This is for those that were accepted without a new one.
-    finish: (ids) => entryDelete(pool, ids),
+    // New receipts have deleted their entries. A repeated entry or signal can be accepted without a new one.
+    finish: async (ids) => {
+      if (claimed.some(({ kind, attempts }) => kind === "signal" || attempts > 1))
+        await entryDelete(pool, ids);
+    },
   };
 }
 

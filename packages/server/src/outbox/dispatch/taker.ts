@@ -1,8 +1,9 @@
 /** Decides when to deliver the entries of which namespace. */
-import { loadOutboxDelivery, type Route } from "@baton/sdk/internal";
+import { loadOutboxDelivery } from "@baton/sdk/internal";
 
 import { Hint } from "../../engine/dispatch/hint-listeners.ts";
-import type { Look, TakenEntry } from "../store/outbox.ts";
+import type { Look } from "../store/outbox.ts";
+import type { OwnRoute } from "./route.ts";
 
 /** While there is work, and where producers send no wake-ups. */
 const POLL_MS_MIN = 100;
@@ -12,7 +13,7 @@ const WOKEN_MAX = 1_000;
 
 interface TakerOptions {
   readonly look: () => Promise<Look | undefined>;
-  readonly routeOf: (namespace: string, role: string | null) => Route<TakenEntry>;
+  readonly routeOf: (namespace: string, role: string | null) => OwnRoute;
   readonly signal: AbortSignal;
 }
 
@@ -60,7 +61,9 @@ export class Taker {
       if (signal.aborted) return;
       // For retries, and for the claims of a server that dies.
       this.#lookWithin(POLL_MS_MIN);
-      if (await this.#deliverDue(routeOf(name, this.#look.role))) this.#due.add(name);
+      const route = routeOf(name, this.#look.role);
+      await this.#deliverDue(route);
+      if (route.mayHaveMore()) this.#due.add(name);
     }
   }
 
