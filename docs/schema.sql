@@ -113,6 +113,168 @@ CREATE OR REPLACE FUNCTION baton.origin_id()
  STABLE
 AS $function$select id from baton.origin where xmin = written_by::xid and tableoid = table_oid$function$;
 
+CREATE OR REPLACE FUNCTION baton.outbox_allows(table_name text, privilege text)
+ RETURNS boolean
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+declare
+  own oid;
+begin
+  if has_schema_privilege(to_regnamespace('baton_outbox')::oid, 'usage') is not true then return false; end if;
+  own := to_regclass('baton_outbox.' || table_name);
+  return (has_table_privilege(own, privilege) and not row_security_active(own)) is true;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_delete_entry()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  taken record;
+begin
+  if new.ids = '{}' or not baton.outbox_is_usable() then return new; end if;
+  for taken in
+    delete from baton_outbox.entry
+     where request_id = new.request_id and namespace = (select name from baton.namespace where id = new.namespace_id)
+    returning id, kind
+  loop
+    -- Nobody will release it. RECEIPT_KEPT_MS outlasts the attempts that are under way.
+    new.expires_at := baton.clock() + interval '15 minutes';
+    if taken.kind <> 'signal' and taken.id <> new.ids[1] and baton.outbox_id_time(taken.id) is not null then
+      insert into baton.outbox_alias values (taken.id, new.ids[1], new.namespace_id) on conflict do nothing;
+    end if;
+  end loop;
+  return new;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_free_id(request uuid, namespace_name text)
+ RETURNS uuid
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+begin
+  if not baton.outbox_is_usable() then return null; end if;
+  return (select baton.outbox_id_if_free(id) from baton_outbox.entry where request_id = request and namespace = namespace_name limit 1);
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_id_if_free(wanted uuid)
+ RETURNS uuid
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+declare
+  made_at timestamptz := baton.outbox_id_time(wanted);
+  since timestamptz := made_at - interval '1 hour';
+begin
+  if made_at between now() - interval '23 hours' and now() + interval '1 minute'
+     and not exists (select from baton.job where id = wanted)
+     and not exists (select from baton.run where id = wanted)
+     and not exists (select from baton.job_finished where id = wanted and finished_at >= since)
+     and not exists (select from baton.run_finished where id = wanted and finished_at >= since) then
+    return wanted;
+  end if;
+  return null;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_id_time(id uuid)
+ RETURNS timestamp with time zone
+ LANGUAGE sql
+ IMMUTABLE
+AS $function$
+  select case when substr(id::text, 15, 4) = '8000'
+              then to_timestamp(('x' || left(replace(id::text, '-', ''), 12))::bit(48)::bigint / 1000::float8) end
+$function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_is_usable()
+ RETURNS boolean
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+begin
+  if not baton.outbox_allows('entry', 'select') then return false; end if;
+  return to_regclass('baton_outbox.entry_request') is not null
+     and baton.outbox_allows('entry', 'update') and baton.outbox_allows('entry', 'delete');
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_locate(wanted uuid, in_namespace integer, tasks text[], OUT state text, OUT detail text)
+ RETURNS record
+ LANGUAGE plpgsql
+AS $function$
+declare
+  bits bigint := ('x' || substr(wanted::text, 25, 4))::bit(16)::bigint;
+  is_usable boolean := baton.outbox_is_usable();
+  is_open boolean;
+begin
+  if is_usable then
+    is_open := exists (select from pg_stat_activity where datname = current_database() and backend_xid::text::bigint % 65536 = bits);
+    if not is_open and current_setting('max_prepared_transactions') <> '0' then
+      is_open := exists (select from pg_prepared_xacts where transaction::text::bigint % 65536 = bits);
+    end if;
+    select case when due_at is null then 'set_aside' else 'pending' end, error_code into state, detail
+      from baton_outbox.entry
+     where id = wanted and namespace = (select name from baton.namespace where id = in_namespace)
+       and (tasks is null or (kind = 'job' and name = any(tasks)));
+    if found then return; end if;
+  end if;
+  select id into detail from baton.outbox_alias where entry_id = wanted and namespace_id = in_namespace;
+  state := case when found then 'alias' when is_open then 'uncommitted' when is_usable then 'gone' else 'unseen' end;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_look(own_is_on boolean, default_is_on boolean)
+ RETURNS TABLE(role text, is_notified boolean, namespaces text[], due_in_ms double precision)
+ LANGUAGE plpgsql
+AS $function$
+declare
+  watched_until timestamptz;
+begin
+  select setting.role into role from baton.outbox_setting as setting where coalesce(own_is_on, is_on, default_is_on);
+  if not found or not baton.outbox_is_usable() then return; end if;
+  if current_setting('max_prepared_transactions') = '0'
+     and baton.outbox_allows('watch', 'select') and baton.outbox_allows('watch', 'update')
+     and exists (select from pg_trigger where tgrelid = to_regclass('baton_outbox.entry') and tgname = 'wake' and tgenabled <> 'D') then
+    select until into watched_until from baton_outbox.watch;
+    if watched_until < now() + interval '5 minutes' then
+      update baton_outbox.watch set until = now() + interval '10 minutes' where is_only;
+    end if;
+  end if;
+  is_notified := (watched_until > now()) is true;
+  -- Skips through the index, however many entries wait.
+  with recursive used(name) as (
+    select min(namespace) from baton_outbox.entry where due_at is not null
+     union all
+    select (select min(namespace) from baton_outbox.entry where due_at is not null and namespace > used.name)
+      from used where used.name is not null
+  ), due as materialized (
+    select used.name,
+           least((select min(due_at) from baton_outbox.entry where namespace = used.name and (attempts > 0) = false),
+                 (select min(due_at) from baton_outbox.entry where namespace = used.name and (attempts > 0) = true)) as at
+      from used
+  )
+  select array(select name from due where at <= now() order by at limit 1000),
+         (select (extract(epoch from min(at)) - extract(epoch from now())) * 1000 from due)
+    into namespaces, due_in_ms;
+  return next;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_risks(most integer)
+ RETURNS TABLE(risk text, subject text, at timestamp with time zone)
+ LANGUAGE plpgsql
+ SET lock_timeout TO '100ms'
+AS $function$
+begin
+  if not baton.outbox_allows('entry', 'select') then return; end if;
+  return query
+    select line.kind, format('%s (%s, namespace %s)', id, coalesce(error_code, 'not taken'), left(namespace, 200)), created_at
+      from (values ('outbox_set_aside', true), ('outbox_waiting', false)) as line(kind, is_aside)
+     cross join lateral (
+             select id, error_code, namespace, created_at from baton_outbox.entry
+              where (due_at is null) = is_aside and (is_aside or created_at < now() - interval '5 minutes')
+              limit most) as entry;
+exception when lock_not_available then
+  return;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.partition_drop(parent text, days_kept integer)
  RETURNS SETOF text
  LANGUAGE plpgsql
@@ -339,6 +501,15 @@ create table baton.door_record (
   updated_by text not null,
   value json not null,
   constraint door_record_pkey PRIMARY KEY (namespace_id, kind, name, version)
+);
+
+create table baton.embedded_peer (
+  public_key text not null,
+  created_at timestamp with time zone default now() not null,
+  backend_pid integer,
+  host text,
+  port integer,
+  constraint embedded_peer_pkey PRIMARY KEY (public_key)
 );
 
 create table baton.event (
@@ -798,6 +969,21 @@ create table baton.origin (
   table_oid oid not null
 );
 alter table baton.origin replica identity full;
+
+create table baton.outbox_alias (
+  entry_id uuid not null,
+  id uuid not null,
+  namespace_id integer not null,
+  constraint outbox_alias_pkey PRIMARY KEY (entry_id)
+);
+
+create table baton.outbox_setting (
+  is_only boolean default true not null,
+  is_on boolean,
+  role text,
+  constraint outbox_setting_pkey PRIMARY KEY (is_only),
+  constraint outbox_setting_is_only_check CHECK (is_only)
+);
 
 create table baton.overdue_attempt (
   job_id uuid not null,
@@ -1558,3 +1744,5 @@ alter table baton.workflow add constraint workflow_program_id_fkey FOREIGN KEY (
 CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR EACH ROW EXECUTE FUNCTION baton.audit_refuse_change();
 
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
+
+CREATE TRIGGER delete_entry BEFORE INSERT ON baton.receipt FOR EACH ROW WHEN ((new.request_id >= 'ffffffff-0000-0000-0000-000000000000'::uuid)) EXECUTE FUNCTION baton.outbox_delete_entry();
