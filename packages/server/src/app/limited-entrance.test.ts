@@ -40,6 +40,20 @@ describe("limitedEntrance", () => {
     }
   });
 
+  it("counts a group that its address has no room for as one call of its identity", async () => {
+    const limits = { identity: LIMIT, address: { ...LIMIT, burst: 2 } };
+    const entrance = limitedEntrance(
+      entranceTo(fakeOperations()),
+      () => limits,
+      () => 0,
+    );
+    const enter = async (calls: number) =>
+      entrance.enter({ namespace: undefined, from: { address: "10.0.0.1" }, calls });
+
+    await assert.rejects(enter(3), /This address/);
+    await assert.doesNotReject(enter(2));
+  });
+
   it("leaves the other keys at an address their rate, up to the rate of the address", async () => {
     const limits = { identity: LIMIT, address: { ...LIMIT, burst: 7 } };
     const entrance = limitedEntrance(

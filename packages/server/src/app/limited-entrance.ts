@@ -20,7 +20,7 @@ export function limitedEntrance(
   const callers = new TokenBuckets(CALLERS_COUNTED_MAX);
   const refused = new TokenBuckets(CALLERS_COUNTED_MAX);
 
-  const count = (whose: keyof CallLimits, key: string, address: string, calls = 1): void => {
+  const count = (whose: keyof CallLimits, key: string, address: string, calls: number): void => {
     const limit = limitsOf()[whose];
     if (limit === undefined || (!limit.includesLoopback && isOnThisMachine(address))) return;
     if (callers.take(`${whose} ${key}`, limit, now(), calls)) return;
@@ -45,13 +45,16 @@ export function limitedEntrance(
     enter: (request) => {
       const { address = "", authorization, certificate } = request.from ?? {};
       // In this order, so that the refused calls of one identity take nothing from the others at its address.
-      count(
-        "identity",
-        authorization ?? certificate?.name ?? `\n${address}`,
-        address,
-        request.calls,
-      );
-      count("address", address, address, request.calls);
+      const identity = authorization ?? certificate?.name ?? `\n${address}`;
+      const { calls = 1 } = request;
+      count("identity", identity, address, calls);
+      try {
+        count("address", address, address, calls);
+      } catch (error) {
+        // The calls of a refused group come again alone, and count then.
+        count("identity", identity, address, 1 - calls);
+        throw error;
+      }
       try {
         const entered = entrance.enter(request);
         if (!(entered instanceof Promise)) return entered;

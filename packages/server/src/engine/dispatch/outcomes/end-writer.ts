@@ -221,7 +221,6 @@ export class EndWriter {
 /** Ends that failed alone, with their later writes. */
 type Aside = Map<AttemptEnd, Promise<readonly AttemptRef[]>>;
 
-/** `concat` is several times faster than `flatMap`. */
 const NO_ENDS: readonly AttemptEnd[] = [];
 const NONE: readonly AttemptRef[] = [];
 

@@ -14,7 +14,7 @@ import { isDelayed, type CheckedJob, type SubmitCall } from "./submit-check.ts";
 export const PACED_JOBS_MIN = 100;
 /** A batch of bulks waits for so long at most, all its parts together. */
 export const PACE_MS_MAX = 150;
-/** The same for a group, whose callers each wait for one job. */
+/** The same for a group of submits, whose callers each wait for one job. */
 const GROUP_PACE_MS_MAX = 20;
 
 /** Ends in a moment, from 3,000 to 6,000 a second: with fewer the database has time for jobs that are written thrice. */
