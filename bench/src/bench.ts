@@ -42,7 +42,7 @@ async function bench(): Promise<void> {
   const say = (line: string): void => console.error(line);
   await using house = await openHouse({
     // Alone, because it slows everybody a little.
-    hasStatements: settings.scenarios.every(({ name }) => name === "profile"),
+    hasStatements: settings.scenarios.every(({ name }) => ["profile", "embedded"].includes(name)),
   });
   let isInterrupted = false;
   const interrupt = (): void => {

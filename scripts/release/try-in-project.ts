@@ -94,6 +94,18 @@ export async function tryDev(
   await run(project, "rm", "-r", ".baton");
 }
 
+/** The first example of the guide to embedding, and the parts of the bundled server that it does not reach. */
+export async function tryEmbedding(project: Project): Promise<void> {
+  const { fences } = readMarkdown(readFileSync(join(ROOT, "docs/embedding.md"), "utf8"));
+  writeFileSync(
+    join(project.cwd, "embedded.ts"),
+    new Map(namedBlocks(fences)).get("embedded.ts") ?? "",
+  );
+  assert.equal(await run(project, "node", "--import=tsx", "embedded.ts"), "Hello, Ada!");
+  await run(project, "node", "embedded-parts.mjs");
+  await run(project, "rm", "-r", ".baton", "embedded.ts");
+}
+
 /** A client and a worker of the SDK. */
 export async function trySdk(connected: Project, program = "worker.mjs"): Promise<void> {
   assert.match(await run(connected, "node", program), /^ADA$/m);

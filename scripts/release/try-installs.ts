@@ -12,6 +12,7 @@ import {
   loadVendored,
   tryBundles,
   tryDev,
+  tryEmbedding,
   trySdk,
 } from "./try-in-project.ts";
 import { tryPlugin } from "./try-plugin.ts";
@@ -62,6 +63,8 @@ export async function tryTarballs(folder: string, tarballs: readonly string[]): 
     "greet.suite.test.ts",
   );
   console.log(`tarballs: Jest on Node ${SDK_NODE}, node:test on ${SERVER_NODE}`);
+  await tryEmbedding(project);
+  console.log("tarballs: embedBaton");
   await tryPlugin(project);
   console.log("tarballs: the example plugin");
 }
@@ -99,7 +102,8 @@ export async function tryGitUrl(folder: string, sources: string): Promise<void> 
   checkInstalled(project);
   await addExamples(project);
   await tryDev(project);
-  console.log(`git URL: baton dev on Node ${SDK_NODE} as a normal user`);
+  await tryEmbedding(project);
+  console.log(`git URL: baton dev and embedBaton on Node ${SDK_NODE} as a normal user`);
   await tryDev(own);
   console.log(
     `git URL: baton dev on Node ${process.versions.node}${isRoot ? " as root" : "; skipped as root"}`,

@@ -40,7 +40,7 @@ export const INSTALL_SUITE: Suite = {
     "{packages,scripts/bundled}/*/package.json",
     "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",
     "examples/baton-plugin-ntfy/**",
-    "docs/testing.md",
+    "docs/{embedding,testing}.md",
     `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
     `${SERVER}/cli/run/{compile-cache,node-version,relaunch,supported-node}.ts`,
     "packages/tasks/src/{import-file,find-tsconfig,is-native-module}.ts",

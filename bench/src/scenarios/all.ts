@@ -1,4 +1,5 @@
 import { AGENT, CHAT, ASK, LARGE_VALUES, STREAMS } from "../live/scenarios.ts";
+import { EMBEDDED } from "../embedded/scenario.ts";
 import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
 import { BURN_DOWN } from "./burn-down.ts";
@@ -52,6 +53,7 @@ export const SCENARIOS: readonly Scenario[] = [
   THREE_SERVERS,
   ACCESS,
   START,
+  EMBEDDED,
   FIRST_SCREEN,
   IDLE,
   LATENCY,

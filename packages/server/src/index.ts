@@ -51,7 +51,7 @@ export interface EmbeddedBaton extends Client, AsyncDisposable {
   readonly address: string;
   /** With its password; also of the embedded PostgreSQL. Absent with a separate server, unless the option was given. */
   readonly databaseUrl: string | undefined;
-  /** Absent without tasks and durable functions. */
+  /** Absent without tasks and workflows. */
   readonly worker: Worker | undefined;
   /** A handler for `node:http`, Express and NestJS. Mount it before body parsers. @throws BatonError invalid_argument */
   dashboard<Request extends IncomingMessage = IncomingMessage>(
@@ -122,10 +122,9 @@ async function connect(
   try {
     const client = createClient(partOf(options, "client"));
     stops.push(client.close.bind(client));
-    const hasHandlers = tasks.length !== 0 || workflows.some((one) => one.function !== undefined);
+    const hasHandlers = tasks.length !== 0 || workflows.length !== 0;
     const worker = hasHandlers ? createWorker({ ...partOf(options, "worker"), tasks }) : undefined;
-    if (worker === undefined) for (const graph of workflows) await client.workflows.put(graph);
-    else {
+    if (worker !== undefined) {
       const replaced: (() => Promise<void>)[] = [];
       stops.push(() => Promise.all([worker.drain(), ...replaced.map((stopOne) => stopOne())]));
       await worker.start();

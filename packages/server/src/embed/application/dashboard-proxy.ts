@@ -104,6 +104,12 @@ async function forward(
     body.on("error", (error) => request.destroy(error)).pipe(request);
   });
   const answered = without(/^set-cookie$/, response.headers);
+  // A separate server adds the prefix only for proxies that it trusts.
+  for (const name of ["location", "link"]) {
+    const value = answered[name];
+    if (value?.includes(`${prefix}/api/`) === false)
+      answered[name] = value.replace(/^(<?)\/api\//, `$1${prefix}/api/`);
+  }
   // The application's compression would hold events back.
   if (answered["content-type"]?.startsWith("text/event-stream"))
     answered["cache-control"] = "no-store, no-transform";
