@@ -29,7 +29,9 @@ export const OUTBOX: Scenario = {
     let started = Promise.withResolvers<number>();
     const worker = await turn.system.openWorker(
       target,
-      () => void started.resolve(performance.now()),
+      (): undefined => {
+        started.resolve(performance.now());
+      },
       { slots: 10 },
     );
     stack.defer(() => worker.stop());
