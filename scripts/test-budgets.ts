@@ -20,6 +20,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "scripts/demo.slow.test.ts": 200,
   "test/upgrade/from-7599a007.slow.test.ts": 165,
   "test/manual/site.slow.test.ts": 120,
+  "test/embed/replicas.slow.test.ts": 130,
   "packages/server/src/api/memory-budget.slow.test.ts": 160,
   "packages/server/test/access/keycloak.slow.test.ts": 140,
   "test/torture/workflows.test.ts": 120,

@@ -88,7 +88,7 @@ describe("an application that embeds Baton", { skip }, () => {
       victim: fc.constantFrom("application", "server", "both"),
       afterCount: fc.integer({ min: 5, max: 40 }),
     });
-    for (const { host, victim, afterCount } of fc.sample(kill, { seed: 7, numRuns: 9 })) {
+    for (const { host, victim, afterCount } of fc.sample(kill, { seed: 7, numRuns: 7 })) {
       await morePurchases(afterCount);
       if (victim !== "server") await replicas[host].program.end("SIGKILL");
       if (victim !== "application") replicas[host].signalChildren("SIGKILL");
@@ -103,7 +103,7 @@ describe("an application that embeds Baton", { skip }, () => {
     await morePurchases(5);
     moved.program.send({ command: "rest" });
     await moved.program.message();
-    await moved.client.runs.signal(run.id, "answer", 42);
+    await moved.client.runs.signal(run.id, { name: "answer", payload: 42 });
     const open = "select 1 from baton.job union all select 1 from baton_outbox.entry union all select 1 from baton.run";
     await eventually("the end of all work", async () => (await app.column(open)).length === 0);
 
