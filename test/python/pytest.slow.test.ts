@@ -8,7 +8,10 @@ import { lacksLastPython, lacksPython, pythonEnvironment } from "../python-envir
 
 const ROOT = path.join(import.meta.dirname, "../..");
 /** One Python is enough for the tests that spend their time starting Node. */
-const SELECTED = { last: "", oldest: "not (test_fixture or either_relay or typescript or test_web_servers or test_dev_)" };
+const SELECTED = {
+  last: "",
+  oldest: "not (test_fixture or either_relay or typescript or test_web_servers or test_dev_)",
+};
 
 describe("pytest", { skip: lacksPython(), concurrency: true }, () => {
   for (const version of ["last", "oldest"] as const) {

@@ -66,32 +66,44 @@ describe("batonq[server] without Node", { skip }, () => {
     assert.match(await use("pytest"), /1 passed/);
   });
 
-  it("runs baton dev, whose large tasks work after the install that they name", async (t) => {
+  it("runs baton dev, whose large tasks work after the install that they name", async () => {
     writeFileSync(path.join(directory, "numbers.csv"), "n\n1\n");
+
+    const refusals = await submitLargeTasks();
+    const named = refusals.flatMap((text) => /pip install .*"(.+)"/.exec(text)?.[1] ?? []);
+    assert.equal(named.length, 2, refusals.join());
+    await install("--no-index", ...named);
+
+    assert.deepEqual(await submitLargeTasks(), []);
+  });
+
+  /** To a new `baton dev`. @returns the errors */
+  async function submitLargeTasks(): Promise<string[]> {
     const words = "baton dev --http-port=0 --grpc-port=0 --metrics-port=off".split(" ");
     const dev = spawn("env", [...bare(), `BATON_TASKS_FILES_DIRECTORY=${directory}`, ...words], {
       cwd: directory,
       stdio: ["ignore", "ignore", "pipe"],
     });
     const exited = once(dev, "exit");
-    t.after(() => dev.kill() && exited);
     let screen = "";
     dev.stderr.on("data", (text) => (screen += String(text)));
-    const address = await until("baton dev", 120_000, () => /gRPC +(\S+:\d+)\n/.exec(screen)?.[1]);
-    const submit = ([task, input]: [string, object]) =>
-      use("baton", "submit", task, JSON.stringify(input), "--wait", `--address=${address}`);
-    const page = await fetch(/http:\S+\/ui\//.exec(screen)?.[0] ?? "");
-    assert.match(await page.text(), /<script/);
-
-    const named = new Set<string>();
-    for (const job of Object.entries(LARGE_TASKS)) {
-      const refusal = await submit(job).then(() => "", String);
-      const wanted = /pip install .*"(batonq-tasks[^"\\]+)/.exec(refusal)?.[1];
-      assert.ok(wanted !== undefined, refusal);
-      named.add(wanted);
+    try {
+      const address = await until(
+        "baton dev",
+        120_000,
+        () => /gRPC +(\S+:\d+)\n/.exec(screen)?.[1],
+      );
+      const page = await fetch(/http:\S+\/ui\//.exec(screen)?.[0] ?? "");
+      assert.match(await page.text(), /<script/);
+      const ends = await Promise.allSettled(
+        Object.entries(LARGE_TASKS).map(([task, input]) =>
+          use("baton", "submit", task, JSON.stringify(input), "--wait", `--address=${address}`),
+        ),
+      );
+      return ends.flatMap((end) => (end.status === "rejected" ? String(end.reason) : []));
+    } finally {
+      dev.kill();
+      await exited;
     }
-    await install("--no-index", ...named);
-
-    for (const job of Object.entries(LARGE_TASKS)) await submit(job);
-  });
+  }
 });
