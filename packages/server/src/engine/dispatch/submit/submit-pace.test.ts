@@ -61,6 +61,13 @@ describe("SubmitPace", () => {
     assert.equal(await Promise.race([waiting, Promise.resolve("none").then(String)]), "room");
   });
 
+  it("does not delay a group that is too large for workers which have run out of jobs", () => {
+    const { pace, aBulk, end } = aPace({ capacity: 10 });
+    end(MANY);
+
+    assert.equal(pace.roomFor(aBulk(64).jobs), undefined);
+  });
+
   it("lets everything through at once where many jobs are queued", async () => {
     const { pace, aBulk, lane, hold, end } = aPace({ capacity: 200 });
     hold(200);

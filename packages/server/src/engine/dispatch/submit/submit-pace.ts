@@ -15,10 +15,12 @@ export const PACED_JOBS_MIN = 100;
 /** A batch of bulks waits for so long at most, all its parts together. */
 export const PACE_MS_MAX = 150;
 /** The same for a group of submits, whose callers each wait for one job. */
-const GROUP_PACE_MS_MAX = 20;
+const GROUP_PACE_MS_MAX = 40;
 
 /** Ends in a moment, from 3,000 to 6,000 a second: with fewer the database has time for jobs that are written thrice. */
 const ENDED_LATELY_MIN = 1_500;
+/** From 1,200 to 2,400 a second. Smaller statements reach the limit of the database sooner. */
+const GROUP_ENDED_LATELY_MIN = 600;
 /** From 150 to 300 a second. */
 const LOOP_ENDED_LATELY_MIN = 75;
 /** With more ready jobs than this, waiting gains nothing. */
@@ -68,11 +70,15 @@ export class SubmitPace {
   roomFor(jobs: readonly CheckedJob[]): Promise<void> | undefined {
     const [first] = jobs;
     const group = this.#groupOf(first);
-    if (!first || !group || !canPrefetch(first.lane) || !isFast(group, this.#options.now()))
+    if (
+      !first ||
+      !group ||
+      !canPrefetch(first.lane) ||
+      !isFast(group, this.#options.now(), GROUP_ENDED_LATELY_MIN)
+    )
       return undefined;
     const enough = group.endedCount + jobs.length * ENDED_PER_JOB;
-    const isOver = (): boolean =>
-      group.endedCount >= enough || group.hasRoom(jobs.length) || group.hasRoomAhead(jobs.length);
+    const isOver = (): boolean => group.endedCount >= enough || group.hasRoomAhead(jobs.length);
     return isOver() ? undefined : group.until(isOver, GROUP_PACE_MS_MAX);
   }
 
@@ -90,8 +96,8 @@ export class SubmitPace {
   }
 }
 
-function isFast(group: WorkerGroup, nowMs: number): boolean {
-  return group.endedLately(nowMs) >= ENDED_LATELY_MIN && group.readyCount <= BACKLOG_MAX;
+function isFast(group: WorkerGroup, nowMs: number, endedMin = ENDED_LATELY_MIN): boolean {
+  return group.endedLately(nowMs) >= endedMin && group.readyCount <= BACKLOG_MAX;
 }
 
 /** As many of these calls as find free slots, at least one. */

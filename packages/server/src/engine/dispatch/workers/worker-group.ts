@@ -211,12 +211,14 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return this.#backlogCount === 0 && this.#freeCount >= slots;
   }
 
-  /** The same for prefetched jobs, in the first half of the buffers: the second half is the margin before they are recalled. */
+  /** The same for prefetched jobs, in buffers that are running low. With a free slot it is true, because waiting would idle a worker. */
   hasRoomAhead(jobCount: number): boolean {
     if (this.#backlogCount > 0) return false;
-    let room = this.#freeCount;
+    if (this.#freeCount > 0) return true;
+    let room = 0;
     for (const { prefetched } of this.#prefetching) {
-      room += prefetched === undefined ? 0 : prefetched.window / 2 - prefetched.count;
+      const { window = 0, count = 0 } = prefetched ?? {};
+      if (count <= window / 3) room += window - count;
       if (room >= jobCount) return true;
     }
     return false;
