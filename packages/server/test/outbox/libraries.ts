@@ -1,7 +1,7 @@
 /** The drivers and ORMs that applications use. They are large, so only the slow tier installs them, outside the repository. */
 import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import os from "node:os";
 import path from "node:path";
@@ -30,16 +30,19 @@ model Order {
   id Int @id
 }
 `;
-const cwd = path.join(
+const home = path.join(
   os.homedir(),
   ".cache",
-  `baton-libraries-${hash("sha256", MANIFEST + SCHEMA).slice(0, 12)}`,
+  `baton-orms-${hash("sha256", MANIFEST + SCHEMA).slice(0, 12)}`,
 );
-const load = createRequire(path.join(cwd, "index.js"));
+const load = createRequire(path.join(home, "index.js"));
 
 /** Installs them where that is possible. @returns why tests are skipped, or false */
 export function lacksLibraries(): string | false {
-  if (existsSync(path.join(cwd, "node_modules/.prisma/client/index.js"))) return false;
+  if (existsSync(home)) return false;
+  // Several test files may install at once.
+  const cwd = `${home}-${process.pid}`;
+  using _ = { [Symbol.dispose]: () => rmSync(cwd, { recursive: true, force: true }) };
   mkdirSync(cwd, { recursive: true });
   writeFileSync(path.join(cwd, "package.json"), MANIFEST);
   writeFileSync(path.join(cwd, "schema.prisma"), SCHEMA);
@@ -59,6 +62,7 @@ export function lacksLibraries(): string | false {
     env,
     stdio: "pipe",
   });
+  if (!existsSync(home)) renameSync(cwd, home);
   return false;
 }
 
