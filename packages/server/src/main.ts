@@ -106,12 +106,12 @@ export async function startModules(options: ModuleOptions): Promise<App> {
 
 /** Before the server has a lease, which it could not renew while they load. */
 async function importNetworkApis() {
-  const [listener, compat] = await Promise.all([
+  const [{ listenDuringStartup }, { COMPATIBILITY_APIS }] = await Promise.all([
     import("./api/http/startup-listener.ts"),
     import("./compat/apis.ts"),
     import("./api/http/http.ts"),
   ]);
-  return { ...listener, ...compat };
+  return { listenDuringStartup, COMPATIBILITY_APIS };
 }
 
 /** Starts PostgreSQL if it is the embedded one, then the modules, then the APIs. @throws AppError */

@@ -58,8 +58,8 @@ export async function acceptGuests(
   const serve = async (socket: Socket): Promise<void> => {
     const guest = guestOf.get(socket) ?? "";
     await once(socket, "readable", { signal: AbortSignal.timeout(SILENCE_MS_MAX) });
-    const first: Buffer | null = socket.read(1);
-    const channel = CHANNELS[first?.[0] ?? -1];
+    const first: unknown = socket.read(1);
+    const channel = first instanceof Buffer ? CHANNELS[first.readUInt8()] : undefined;
     if (channel === "control" && (await redeem(guest))) {
       controlOf.set(guest, socket);
       await sendHeartbeats(socket);

@@ -70,9 +70,11 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
 
 async function installOutbox(url: string): Promise<void> {
   const pool = openPlainPool(url);
-  await createOutbox(pool)
-    .install()
-    .finally(() => pool.close());
+  try {
+    await createOutbox(pool).install();
+  } finally {
+    await pool.close();
+  }
 }
 
 async function startPostgres(config: Config, logger: Logger): Promise<ServerDatabase["postgres"]> {

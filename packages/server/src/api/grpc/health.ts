@@ -41,6 +41,7 @@ export function addHealth(server: Server, serviceNames: readonly string[]): Heal
   let status: ServingStatus = "NOT_SERVING";
   let isClosed = false;
 
+  // oxlint-disable-next-line typescript/no-unsafe-assignment -- loaded only where it is used
   const library: { service: typeof healthService } = require("grpc-health-check");
   server.addService(strict(library.service), {
     check(

@@ -20,6 +20,7 @@ export function addReflection(server: Server): void {
 function reflectionServices(): readonly Service[] {
   const made: Service[] = [];
   const files = Object.values(DESCRIPTORS).map((text) => Buffer.from(text, "base64"));
+  // oxlint-disable-next-line typescript/no-unsafe-assignment -- loaded only where it is used
   const library: { ReflectionService: typeof ReflectionService } = require("@grpc/reflection");
   new library.ReflectionService({
     // The library takes the files of any entry together; name and kind of the entry mean nothing to it.

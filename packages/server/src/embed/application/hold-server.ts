@@ -138,6 +138,7 @@ async function answerOn<Answer extends object>(stream: Readable): Promise<Answer
     });
   });
   if (line === undefined) return undefined;
+  // oxlint-disable-next-line typescript/no-unsafe-assignment -- the same package has written it
   const answer: Answer & Partial<Refusal> = JSON.parse(line);
   if (answer.error !== undefined) throw new BatonError(answer.error.code, answer.error.message);
   return answer;
