@@ -207,7 +207,17 @@ function placeOf({ stack = "" }: { readonly stack?: string }): string | undefine
 
 /** Node keeps the place of a syntax error in JavaScript to itself, until it prints it. */
 async function placeOfSyntaxError(file: string): Promise<string | undefined> {
-  const check = promisify(execFile)(process.execPath, ["--check", file], { timeout: CHECK_MS_MAX });
+  // `--check` reads one file. Linking reads its imports too, and the exit comes before any of them runs.
+  const link = `import "data:text/javascript,process.exit()"; import ${JSON.stringify(pathToFileURL(file).href)}`;
+  const conditions = process.execArgv.filter((argument) => argument.startsWith("--conditions="));
+  return (
+    (await placePrintedBy(["--check", file])) ??
+    placePrintedBy([...conditions, "--input-type=module", "--eval", link])
+  );
+}
+
+async function placePrintedBy(nodeArguments: readonly string[]): Promise<string | undefined> {
+  const check = promisify(execFile)(process.execPath, nodeArguments, { timeout: CHECK_MS_MAX });
   const stderr = await check.then(
     () => "",
     (error: unknown) =>
@@ -215,7 +225,7 @@ async function placeOfSyntaxError(file: string): Promise<string | undefined> {
         ? error.stderr
         : "",
   );
-  return placeOf({ stack: stderr });
+  return stderr.includes("SyntaxError") ? placeOf({ stack: stderr }) : undefined;
 }
 
 function exportedTasks(path: string, exports: Exports): readonly Task[] {

@@ -321,9 +321,8 @@ class StreamWorker implements Worker {
     this.#registered ??= sent;
     void sent.then(() => sendSchedules(this.#settings));
     if (this.#phase !== "running") this.#session?.drain();
-    // Its caller may start a function by its name next.
-    if (this.#settings.workflows.some((one) => one.function !== undefined))
-      void sent.then(this.#started.resolve);
+    // Its caller may start a workflow by its name next.
+    if (this.#settings.workflows.length > 0) void sent.then(this.#started.resolve);
     else this.#started.resolve();
     this.#attempts.pump();
     this.#planFlush();

@@ -16,6 +16,7 @@ type Commands = Readonly<Record<string, () => Promise<CommandModule>>>;
 
 /** The group "Run" of the help. */
 const RUN_COMMANDS: Commands = {
+  init: () => import("./commands/init.ts"),
   dev: () => import("./commands/dev.ts"),
   server: () => import("./commands/server.ts"),
   worker: () => import("./commands/worker.ts"),

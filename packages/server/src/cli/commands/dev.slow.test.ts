@@ -198,6 +198,7 @@ describe("baton dev", () => {
     assert.equal(exitCode, 1);
     assert.match(stderr, /BATON_TASKS_ALLOW_PRIVATE_ADDRESSES must be true or false/);
     assert.match(stderr, /Baton cannot continue: the worker ended with exit code 2/);
+    assert.doesNotMatch(stderr, /is ready/);
   });
 });
 

@@ -1,5 +1,6 @@
 import { Command } from "commander";
 
+import { usageError } from "../failure.ts";
 import { parseInteger, parseOneMore } from "../input/option-values.ts";
 import {
   configOf,
@@ -11,6 +12,7 @@ import { runDev } from "../run/run-dev.ts";
 
 interface Flags {
   readonly tasks?: readonly string[];
+  readonly watch?: boolean;
   readonly slots?: number;
 }
 
@@ -27,16 +29,19 @@ export function createCommand(): Command {
       "a file with your own tasks for the worker; can be given several times",
       parseOneMore,
     )
+    .option("--watch", "reload the task files when they or their imports change")
     .option(
       "--slots <n>",
       "number of concurrent jobs on the worker (default: 10)",
       parseInteger(1, SLOTS_MAX),
     );
   return withSettingOptions(command).action(async (flags: Flags & SettingFlags) => {
+    if (flags.watch && flags.tasks === undefined) throw usageError("--watch requires --tasks.");
     process.exitCode = await runDev({
       config: configOf(flags, "all"),
       settings: settingsGiven(flags),
       taskFiles: flags.tasks ?? [],
+      isWatching: flags.watch === true,
       slots: flags.slots,
     });
   });

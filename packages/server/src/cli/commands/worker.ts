@@ -2,6 +2,7 @@ import { Command, Option } from "commander";
 
 import { isServiceVariable } from "../../config/config.ts";
 import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../client.ts";
+import { usageError } from "../failure.ts";
 import {
   parseDuration,
   parseInteger,
@@ -11,11 +12,14 @@ import {
 } from "../input/option-values.ts";
 import { runWorker } from "../run/run-worker.ts";
 import { LOG_LEVELS, readWorkerSettings, SLOTS_MAX, workerLabels } from "../run/worker-settings.ts";
+import { runWatcher } from "../watch/run-watcher.ts";
+import { openWatcherLink } from "../watch/watcher-link.ts";
 
 const METRICS_PORT = "BATON_WORKER_METRICS_PORT";
 
 interface Flags extends ConnectionFlags {
   readonly tasks?: readonly string[];
+  readonly watch?: boolean;
   readonly builtIn: boolean;
   readonly queues?: readonly string[];
   readonly slots?: number;
@@ -42,6 +46,7 @@ export function createCommand(): Command {
       "a module that exports tasks, TypeScript or JavaScript; can be given several times",
       parseOneMore,
     )
+    .option("--watch", "reload the task files when they or their imports change")
     .option("--built-in", "run the built-in tasks", true)
     .option("--no-built-in", "run only your own tasks")
     .option(
@@ -105,6 +110,9 @@ export function createCommand(): Command {
         "\nYou can also set slots, drain timeout and log level in a configuration file; SIGHUP reloads it.",
     );
   return withConnectionOptions(command).action(async (flags: Flags) => {
+    if (flags.watch && flags.tasks === undefined) throw usageError("--watch requires --tasks.");
+    const watcher = openWatcherLink();
+    if (flags.watch && watcher === undefined) process.exit(await runWatcher(flags.tasks ?? []));
     const { address, namespace, queues, prefetch, name, leaseMs, source } = flags;
     const exitCode = await runWorker({
       worker: {
@@ -116,11 +124,16 @@ export function createCommand(): Command {
       taskFiles: flags.tasks ?? [],
       withBuiltIn: flags.builtIn,
       metrics: {
-        port: flags.metricsPort,
+        // The processes of a reload overlap, and cannot share a port.
+        port: watcher ? "off" : flags.metricsPort,
         host: flags.metricsHost,
         prefix: flags.metricsPrefix,
       },
       readSettings: () => readWorkerSettings(flags),
+      watcher,
+    }).catch((error: unknown) => {
+      if (watcher === undefined) throw error;
+      return watcher.fail(error);
     });
     // A handler that was given up may still be at work and would keep the process.
     process.exit(exitCode);

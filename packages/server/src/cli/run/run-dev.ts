@@ -12,6 +12,7 @@ import { explainingDatabaseErrors } from "../database-error.ts";
 import { EXIT, type ExitCode } from "../exit-codes.ts";
 import { note } from "../output/output.ts";
 import { forTerminal } from "../output/terminal.ts";
+import { ReloadingWorker } from "../watch/reloading-worker.ts";
 import { boundHeap } from "./bound-heap.ts";
 import { openSteps, welcomeText, type Steps } from "./dev-screen.ts";
 import { firstKeyText } from "./first-key-text.ts";
@@ -27,6 +28,7 @@ export interface RunDevOptions {
   /** Settings given as options, by the names of their variables; the worker gets them, too. */
   readonly settings: Readonly<Record<string, string>>;
   readonly taskFiles: readonly string[];
+  readonly isWatching: boolean;
   readonly slots: number | undefined;
 }
 
@@ -67,7 +69,7 @@ export async function runDev(given: RunDevOptions): Promise<ExitCode> {
   }
   running.server = server;
   steps.begin("starting the worker");
-  const { ready, worker } = startWorker(options, server, logger);
+  const { ready, worker } = startWorker(options, server, { logger, steps });
   running.worker = worker;
   if (config.hasSystemWorker) running.systemWorker = startSystemWorker(server, logger);
   const end = Promise.race([
@@ -78,12 +80,12 @@ export async function runDev(given: RunDevOptions): Promise<ExitCode> {
     })),
     worker.failed.then((how) => ({ reason: `the worker ended ${how}`, exitCode: EXIT.failed })),
   ]);
-  await Promise.race([ready, end]);
+  const isReady = await Promise.race([ready.then(() => true), end.then(() => false)]);
   steps.end();
-  if (!lifetime.stopping.aborted) {
+  if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
+  if (isReady && !lifetime.stopping.aborted) {
     const startMs = performance.now() - startedAtMs;
     const filesDirectory = filesDirectoryOf();
-    if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
     process.stderr.write(
       forTerminal(welcomeText({ ...config, ...server, version: VERSION, filesDirectory, startMs })),
     );
@@ -138,7 +140,7 @@ async function startQuietly(
 function startWorker(
   options: RunDevOptions,
   server: RunningServer,
-  logger: Logger,
+  { logger, steps }: { readonly logger: Logger; readonly steps: Steps },
 ): { readonly ready: Promise<void>; readonly worker: SupervisedWorker } {
   const { config, taskFiles, slots } = options;
   // Certificates rather name the host than its addresses.
@@ -153,7 +155,7 @@ function startWorker(
   const logLevel = config.logLevel === "info" ? "warn" : config.logLevel;
   const program = process.argv[1];
   if (program === undefined) throw new Error("This process was not started from a file.");
-  const worker = superviseWorker({
+  const command = {
     program,
     arguments: [
       "worker",
@@ -168,6 +170,17 @@ function startWorker(
       ...options.settings,
       ...(filesDirectory !== undefined && { BATON_TASKS_FILES_DIRECTORY: filesDirectory }),
     },
+  };
+  if (options.isWatching) {
+    const onNote = (text: string) => {
+      steps.end();
+      note(text);
+    };
+    const watched = { ...command, taskFiles, onReady: ready.resolve, onNote };
+    return { ready: ready.promise, worker: new ReloadingWorker(watched) };
+  }
+  const worker = superviseWorker({
+    ...command,
     onReady: (pid) => {
       if (isReady) logger.info({ workerPid: pid }, "the worker is back");
       isReady = true;

@@ -19,6 +19,8 @@ import { EXIT, type ExitCode } from "../exit-codes.ts";
 import { CliError, usageError } from "../failure.ts";
 import { withCommandName } from "../output/terminal.ts";
 import { apiKeyFor } from "../saved-keys.ts";
+import { replaceDefinitions } from "../watch/replace-definitions.ts";
+import type { WatcherLink } from "../watch/watcher-link.ts";
 import { endsWithin, openLifetime, PARENT_GONE } from "./lifetime.ts";
 import { createLogger } from "./log.ts";
 import { watchStrayErrors } from "./stray-errors.ts";
@@ -38,6 +40,8 @@ export interface RunWorkerOptions {
   };
   /** Called for each SIGHUP, too. @throws AppError invalid_config */
   readonly readSettings: () => WorkerSettings;
+  /** Present under `--watch`. */
+  readonly watcher?: WatcherLink | undefined;
 }
 
 const METRICS_PORT_DEFAULT = 9_091;
@@ -69,6 +73,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   });
   const { taskPlugin } = await import("@baton/tasks");
   const own = options.withBuiltIn ? [taskPlugin] : [];
+  await options.watcher?.awaitTurn();
   const plugins = await startPlugins(own, readWorkerPlugins(process.env), logger);
   const extensions = plugins.all.map((plugin) => plugin.extensions);
   const tasks = await tasksOf(
@@ -77,11 +82,14 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     logger,
   );
   entryFiles.splice(0, Infinity, ...options.taskFiles);
+  const { address, namespace, tls } = options.worker;
+  const apiKey = await apiKeyFor(address);
+  const workflows = await workflowsOf(options.taskFiles);
   const worker = createWorker({
     ...options.worker,
-    apiKey: await apiKeyFor(options.worker.address),
+    apiKey,
     tasks,
-    workflows: await workflowsOf(options.taskFiles),
+    workflows,
     slots: settings.slots,
     // Servers apply the enqueue middleware of plugins, also to the jobs of handlers.
     middleware: extensions.flatMap((one) => one.middleware ?? []).map(({ run }) => ({ run })),
@@ -102,11 +110,14 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     void drain(worker, logger, settings, STRAY_EXCEPTION);
   });
   void lifetime.stopRequested.then((reason) => drain(worker, logger, settings, reason));
+  options.watcher?.onReplaced(() => void worker.drain());
   logger.info({ tasks: tasks.map(({ name }) => name).join(",") }, "starting");
   await worker.start().catch((error: unknown) => {
     // A stop before the first contact is no failure.
     if (!lifetime.stopping.aborted && !isBroken) throw error;
   });
+  if (options.watcher !== undefined && !lifetime.stopping.aborted)
+    await replaceDefinitions({ address, namespace, tls, apiKey }, workflows);
   if (!lifetime.stopping.aborted && !isBroken) process.send?.({ kind: "ready" });
   await worker.closed;
   await plugins.close();

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT } from "../exit-codes.ts";
 import { endsWithin } from "./lifetime.ts";
 
-export interface SupervisedWorkerOptions {
+export interface WorkerProgram {
   /** The file of the `baton` command. */
   readonly program: string;
   /** Of `baton`, for example `["worker", "--slots", "4"]`. */
@@ -14,6 +14,9 @@ export interface SupervisedWorkerOptions {
   readonly environment: NodeJS.ProcessEnv;
   /** File descriptor for what it prints. @default this process's own standard output and error */
   readonly output?: number | undefined;
+}
+
+export interface SupervisedWorkerOptions extends WorkerProgram {
   /** Called with each process that is started. */
   readonly onStarted?: ((child: ChildProcess) => void) | undefined;
   /** Called with the worker's process id each time that a server has taken it. */
@@ -62,16 +65,9 @@ export function superviseWorker(options: SupervisedWorkerOptions): SupervisedWor
 
   return {
     failed: failed.promise,
-    stop: async (drainMs) => {
+    stop: (drainMs) => {
       stopping.abort();
-      // Windows has no SIGTERM, and would end the worker at once. A worker also drains when its channel closes.
-      if (process.platform === "win32" && child?.connected === true) child.disconnect();
-      else child?.kill("SIGTERM");
-      if (await endsWithin(drainMs, supervision)) return true;
-      child?.kill("SIGTERM");
-      if (!(await endsWithin(GOODBYE_MS, supervision))) child?.kill("SIGKILL");
-      await supervision;
-      return false;
+      return stopWorker(child, supervision, drainMs);
     },
     kill: () => {
       stopping.abort();
@@ -80,21 +76,43 @@ export function superviseWorker(options: SupervisedWorkerOptions): SupervisedWor
   };
 }
 
+/** Lets a worker drain for `drainMs`, then ends it. @returns whether it has drained */
+export async function stopWorker(
+  child: ChildProcess | undefined,
+  ended: Promise<unknown>,
+  drainMs: number,
+): Promise<boolean> {
+  // Windows has no SIGTERM, and would end the worker at once. A worker also drains when its channel closes.
+  if (process.platform === "win32" && child?.connected === true) child.disconnect();
+  else child?.kill("SIGTERM");
+  if (await endsWithin(drainMs, ended)) return true;
+  child?.kill("SIGTERM");
+  if (!(await endsWithin(GOODBYE_MS, ended))) child?.kill("SIGKILL");
+  await ended;
+  return false;
+}
+
 /** In a session of its own, so that Ctrl-C reaches the parent only, which then stops it in the right order. */
-function startWorker(options: SupervisedWorkerOptions): ChildProcess {
+export function forkWorker(options: WorkerProgram): ChildProcess {
   const output = options.output ?? "inherit";
-  const child = fork(options.program, [...options.arguments], {
+  return fork(options.program, [...options.arguments], {
     env: options.environment,
     detached: true,
     stdio: ["ignore", output, output, "ipc"],
   });
-  child.on("message", () => {
-    if (child.pid !== undefined) options.onReady(child.pid);
+}
+
+function startWorker(options: SupervisedWorkerOptions): ChildProcess {
+  const child = forkWorker(options);
+  // Task files and their libraries can send messages too.
+  child.on("message", (message: { readonly kind?: unknown } | null) => {
+    if (message?.kind === "ready" && child.pid !== undefined) options.onReady(child.pid);
   });
   return child;
 }
 
-async function endOf(child: ChildProcess): Promise<string> {
+/** Resolves with how a process has ended, such as "by SIGKILL". */
+export async function endOf(child: ChildProcess): Promise<string> {
   await once(child, "exit");
   return child.signalCode === null
     ? `with exit code ${child.exitCode ?? "unknown"}`
