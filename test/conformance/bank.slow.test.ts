@@ -11,11 +11,12 @@ import { startCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
+import { lacksRuntime, runtimeCommand } from "./other-runtime.ts";
 
 const CONCURRENCY = 20;
 /** A worker is killed when this many runs have ended since its start. */
 const RUNS_PER_WORKER = 20;
-const KILLS = sized({ usual: 2, full: 6 });
+const KILLS = sized({ usual: 3, full: 6 });
 /** Several times what all runs take on a busy machine. */
 const STUCK_MS = 120_000 * KILLS;
 
@@ -36,13 +37,17 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
       "--metrics-port",
       "off",
     ];
-    const start = (number: number): ChildProcess =>
-      number % 2 === 0
-        ? spawn(python, ["-B", file("bank_worker.py"), address], {
-            env,
-            stdio: ["pipe", "ignore", "inherit"],
-          })
-        : startCli(t, ["worker", "--tasks", file("bank-program.ts"), ...flags], { env }).child;
+    const commands = [
+      [python, "-B", file("bank_worker.py")],
+      ...(lacksRuntime() ? [] : [runtimeCommand(file("bank-worker-program.ts"))]),
+    ];
+    const start = (number: number): ChildProcess => {
+      // The last turn of each round is that of `baton worker`.
+      const [command, ...words] = commands[number % (commands.length + 1)] ?? [];
+      return command === undefined
+        ? startCli(t, ["worker", "--tasks", file("bank-program.ts"), ...flags], { env }).child
+        : spawn(command, [...words, address], { env, stdio: ["pipe", "ignore", "inherit"] });
+    };
     let [worker, killCount] = [start(0), 0];
     t.after(() => worker.kill("SIGKILL"));
 

@@ -8,9 +8,11 @@ import { createInterface } from "node:readline";
 
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import type { Stage } from "../stage.ts";
+import { lacksRuntime, RUNTIME, runtimeCommand } from "./other-runtime.ts";
 
 export const WORKERS = [
   { name: "TypeScript", style: "", skip: false },
+  { name: `TypeScript on ${RUNTIME}`, style: RUNTIME, skip: lacksRuntime() },
   ...["def", "async", "isolated"].map((style) => ({
     name: `Python, ${style}`,
     style,
@@ -20,6 +22,12 @@ export const WORKERS = [
 
 let python: string | undefined;
 
+function commandOf(style: string): readonly string[] {
+  if (style === "") return [process.execPath, "--conditions=source", "tasks-program.ts"];
+  if (style === RUNTIME) return runtimeCommand("tasks-program.ts");
+  return [(python ??= pythonEnvironment()), "tasks_worker.py"];
+}
+
 export function aDirectory(stage: Stage): string {
   const directory = mkdtempSync(path.join(os.tmpdir(), "baton-conformance-"));
   stage.after(() => rmSync(directory, { recursive: true, maxRetries: 5 }));
@@ -27,9 +35,7 @@ export function aDirectory(stage: Stage): string {
 }
 
 export function aTasksWorker(stage: Stage, style: string, directory: string, options: object) {
-  const [command = "", ...program] = style
-    ? [(python ??= pythonEnvironment()), "tasks_worker.py"]
-    : [process.execPath, "--conditions=source", "tasks-program.ts"];
+  const [command = "", ...program] = commandOf(style);
   const child = spawn(command, [...program, directory, JSON.stringify(options), style], {
     cwd: import.meta.dirname,
     detached: true,

@@ -14,6 +14,7 @@ import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
 
 const WAIT_MS_MAX = 180_000;
 const CODEC = `k:${Buffer.alloc(32, 7).toString("base64")}`;
+const STYLES = WORKERS.filter(({ skip }) => !skip).map(({ style }) => style);
 const NOTES = ["é😀", '{"$baton":"encoded:k::AAAA"}', "", "x".repeat(1_500_000)];
 
 for (const codec of [undefined, CODEC])
@@ -44,7 +45,7 @@ for (const codec of [undefined, CODEC])
       const orders: Awaited<ReturnType<typeof enqueue>>[] = [];
       await client.tasks.put({ name: "pay", maxAttempts: 5 });
 
-      for (const { style } of WORKERS) {
+      for (const style of STYLES) {
         for (let count = 0; count < 24; count += 1) orders.push(await enqueue(orders.length));
         const [first, second] = [start(style), start(style)];
         await until("payments", WAIT_MS_MAX, () => first.starts[3] ?? second.starts[3]);
@@ -56,7 +57,7 @@ for (const codec of [undefined, CODEC])
         await until("further payments", WAIT_MS_MAX, () => other.starts[seen + 5]);
         other.signalGroup("SIGKILL");
       }
-      for (const { style } of WORKERS) start(style);
+      for (const style of STYLES) start(style);
 
       for (const { order, note, job } of orders) {
         const result = await within(WAIT_MS_MAX, order, job.result());
