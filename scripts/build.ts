@@ -1,7 +1,7 @@
 /**
  * `npm run build`: compiles the packages into their `dist`, each after those that it imports. `npm run build -- sdk`
  * compiles that package and what it imports; `npm run build -- dashboard` builds the dashboard alone, and `-- site` the manual;
- * `npm run build -- root` also assembles the package that an install from git gets.
+ * `npm run build -- root` also assembles the package that an install from git gets. `server --no-site` leaves out the manual.
  */
 import { cp, glob, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -40,7 +40,7 @@ if (["server", "dashboard", "root"].includes(wanted)) {
   await buildDashboard(root);
   console.log("packages/server/ui/dist is built");
 }
-if (["server", "site", "root"].includes(wanted)) {
+if (["server", "site", "root"].includes(wanted) && !process.argv.includes("--no-site")) {
   // Imported late: the first `npm start` builds the dashboard with this file.
   const { BUILT_SITE, ensureSite } = await import("./site/ensure-site.ts");
   await ensureSite();

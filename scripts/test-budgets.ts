@@ -18,6 +18,7 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "packages/dashboard/test/runs.slow.test.ts": 205,
   "test/upgrade/from-3ab34cf7.slow.test.ts": 205,
   "scripts/demo.slow.test.ts": 200,
+  "test/frameworks/examples.slow.test.ts": 180,
   "test/upgrade/from-7599a007.slow.test.ts": 165,
   "test/manual/site.slow.test.ts": 120,
   "test/embed/replicas.slow.test.ts": 130,

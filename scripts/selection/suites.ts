@@ -348,6 +348,11 @@ export const SUITES: readonly Suite[] = [
     debianPackages: ["chromium-headless-shell"],
   },
   {
+    name: "Next.js and NestJS",
+    tests: ["test/frameworks/*.slow.test.ts"],
+    inputs: [...PACKAGING, "examples/{nestjs,nextjs}/**", `${SERVER}/embed/**`],
+  },
+  {
     name: "example agent",
     tests: ["test/agent/*.slow.test.ts"],
     inputs: [

@@ -1,0 +1,42 @@
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import path from "node:path";
+
+import { PACKAGES } from "../../scripts/build/root-package.ts";
+import { publishedManifest } from "../../scripts/pack-manifest.mjs";
+import { emptyProject, run, type Project } from "../../scripts/release/project.ts";
+import { copyWorkingTree } from "../../scripts/working-copy.ts";
+
+const ROOT = path.resolve(import.meta.dirname, "../..");
+const GENERATED = new Set(["node_modules", ".next", "dist", "package-lock.json"]);
+
+/** Installs examples with the built packages below `folder`. As workspaces of one project, they take one install. */
+export async function installExamples(folder: string, names: readonly string[]): Promise<Project> {
+  const project = emptyProject(folder, "examples");
+  for (const name of names) {
+    cpSync(path.join(ROOT, "examples", name), path.join(project.cwd, name), {
+      recursive: true,
+      filter: (file) => !GENERATED.has(path.basename(file)),
+    });
+  }
+  const manifest = JSON.stringify({ private: true, workspaces: names });
+  writeFileSync(path.join(project.cwd, "package.json"), manifest);
+  await run(project, "npm", "install", ...(await packInto(project)));
+  return project;
+}
+
+/** @returns the paths of the tarballs */
+async function packInto(project: Project): Promise<readonly string[]> {
+  const copy = copyWorkingTree(ROOT);
+  try {
+    const build = ["--conditions=source", "scripts/build.ts", "server", "--no-site"];
+    await run({ ...project, cwd: copy }, process.execPath, ...build);
+    const folders = PACKAGES.map((name) => path.join(copy, "packages", name));
+    // Without their scripts, packing does not build them again.
+    for (const file of folders.map((folder) => path.join(folder, "package.json")))
+      writeFileSync(file, publishedManifest(readFileSync(file, "utf8")));
+    const packed = await run(project, "npm", "pack", "--loglevel=error", ...folders);
+    return packed.split("\n").map((name) => path.join(project.cwd, name));
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
