@@ -155,7 +155,8 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
       freeHttpPort,
     });
 
-    logger.info({ ...ports, server: config.serverName }, "ready");
+    const state = options.isStarting?.() === true ? "listening" : "ready";
+    logger.info({ ...ports, server: config.serverName }, state);
     return {
       ...ports,
       dataDirectory: postgres?.dataDirectory,

@@ -9,7 +9,8 @@ export interface Worker {
   /** Resolves when the worker has stopped, however that came. */
   readonly closed: Promise<void>;
   /**
-   * Connects, and reconnects from then on whenever contact is lost. Resolves when a server has welcomed the worker.
+   * Connects, and reconnects from then on whenever contact is lost. Resolves when a server has welcomed the worker, and has
+   * stored or refused its workflows.
    *
    * @throws BatonError what the server says when it refuses the worker; connection_failed when the worker is stopped
    *   before it was welcomed; invalid_argument when it was started before

@@ -47,7 +47,7 @@ interface ApiParts {
 
 /** Starts metrics, gRPC and HTTP, and tells the cluster their addresses. @throws AppError address_in_use */
 export async function startApis(
-  { config, logger, shutdown, tls, tracing, sockets }: Startup & Prepared,
+  { config, logger, shutdown, tls, tracing, sockets, isStarting }: Startup & Prepared,
   { engine, database, compat, callLimit, freeHttpPort }: ApiParts,
 ): Promise<Ports> {
   const limited = limitedEntrance(engine.entrance, callLimit);
@@ -101,6 +101,7 @@ export async function startApis(
       server,
       allowedHosts: config.allowedHosts,
       proxies,
+      isStarting,
       publicUrl: config.publicUrl,
       singleSignOn:
         config.access?.singleSignOn &&

@@ -10,6 +10,8 @@ export interface StartOptions {
   readonly logger: Logger;
   /** Called for each step of a start that takes its time. */
   readonly onStep?: ((step: string) => void) | undefined;
+  /** While it returns true, requests are served but `/ready` fails. */
+  readonly isStarting?: (() => boolean) | undefined;
   /** Makes the start fail if it has not migrated yet. The migration under way is rolled back. */
   readonly signal?: AbortSignal | undefined;
   /** Of an embedded server, which listens only there, has no compatibility APIs, and installs the outbox. */

@@ -7,8 +7,9 @@ import type { HttpApp } from "./app.ts";
 export const PLAIN_TEXT = "text/plain; charset=utf-8";
 
 /** `/health` and `/ready` for load balancers and probes, with the answers that clients of `proto.MasterService` expect. */
-export function healthDoor(app: HttpApp, entrance: Entrance): void {
+export function healthDoor(app: HttpApp, entrance: Entrance, isStarting?: () => boolean): void {
   const isServerReady = async ({ log }: FastifyRequest): Promise<boolean> => {
+    if (isStarting?.() === true) return false;
     const operations = await entrance.enterAs(LOCAL_ADMINISTRATOR);
     return operations.isReady().catch((error: unknown) => {
       log.warn({ err: error }, "readiness is unknown");

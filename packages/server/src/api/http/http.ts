@@ -80,6 +80,8 @@ import { webhookReceiver } from "./webhook-receiver.ts";
 
 export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly entrance: Entrance;
+  /** While it returns true, requests are served but `/ready` fails. */
+  readonly isStarting?: (() => boolean) | undefined;
   /** @default none */
   readonly compat?: CompatibilityApis | undefined;
   readonly compatSettings?: CompatibilitySettings | undefined;
@@ -201,7 +203,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   chargeRequests(app, options.memory ?? PROCESS_BUDGET, { payloadBytesMax, valueBytesMax });
   serveOpenApi(app, options.version);
   addPart(app, (scope) => frontPage(scope, options.version));
-  addPart(app, (scope) => healthDoor(scope, options.entrance));
+  addPart(app, (scope) => healthDoor(scope, options.entrance, options.isStarting));
   addPart(app, dashboard);
   addPart(app, (scope) => manual(scope, options.proxies));
   addPart(app, (scope) => approvalPage(scope, options.entrance));

@@ -61,7 +61,9 @@ export async function runDev(given: RunDevOptions): Promise<ExitCode> {
     running.systemWorker?.kill();
     void endHard(running.server?.dataDirectory);
   });
-  const server = await startQuietly(config, logger, steps, lifetime.stopping);
+  let isReady = false;
+  const start = { config, logger, signal: lifetime.stopping, isStarting: () => !isReady };
+  const server = await startQuietly(start, steps);
   if (server === undefined) {
     note(`\nStopping: ${await lifetime.stopRequested}.`);
     lifetime.release();
@@ -80,10 +82,13 @@ export async function runDev(given: RunDevOptions): Promise<ExitCode> {
     })),
     worker.failed.then((how) => ({ reason: `the worker ended ${how}`, exitCode: EXIT.failed })),
   ]);
-  const isReady = await Promise.race([ready.then(() => true), end.then(() => false)]);
+  isReady = await Promise.race([ready.then(() => true), end.then(() => false)]);
   steps.end();
   if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
   if (isReady && !lifetime.stopping.aborted) {
+    const { httpPort, grpcPort, metricsPort } = server;
+    if (!process.stdout.isTTY)
+      logger.info({ httpPort, grpcPort, metricsPort, server: config.serverName }, "ready");
     const startMs = performance.now() - startedAtMs;
     const filesDirectory = filesDirectoryOf();
     process.stderr.write(
@@ -113,10 +118,8 @@ function withWorkerKey(options: RunDevOptions): RunDevOptions {
 
 /** On a terminal the steps say enough; troubles are told in any case. @returns undefined when `signal` has ended the start */
 async function startQuietly(
-  config: Config,
-  logger: Logger,
+  { config, logger, signal, isStarting }: Parameters<typeof startServer>[0],
   steps: Steps,
-  signal: AbortSignal,
 ): Promise<RunningServer | undefined> {
   if (process.stdout.isTTY && config.logLevel === "info") logger.level = "warn";
   try {
@@ -126,10 +129,11 @@ async function startQuietly(
         logger,
         onStep: (step) => steps.begin(step),
         signal,
+        isStarting,
       }),
     );
   } catch (error) {
-    if (signal.aborted) return undefined;
+    if (signal?.aborted === true) return undefined;
     throw error;
   } finally {
     steps.end();

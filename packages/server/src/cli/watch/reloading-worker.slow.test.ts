@@ -67,12 +67,16 @@ for (const [type, extension] of [
     it("survives a syntax error at the start, and is ready once it is fixed", async () => {
       await line(`syntax error.*word.${extension}:2`);
       await line("No worker is running");
+      const { httpPort } = JSON.parse(await line('"httpPort".*"msg":"listening"'));
+      const readiness = async () => (await fetch(`http://127.0.0.1:${httpPort}/ready`)).status;
+      assert.equal(await readiness(), 503);
 
       write("word", exporting("one"));
 
       await loaded();
       client = createClient({ address: (await line("^ +gRPC ")).split(" ").at(-1) });
       cleanup.after(() => client.close());
+      assert.equal(await readiness(), 200);
       assert.deepEqual([await graphResult(), await jobResult()], ["one", "one"]);
     });
 
