@@ -1,6 +1,14 @@
 import { performance } from "node:perf_hooks";
 
 const LAP_MS = 250;
+/** Bun and Deno always report zero. CPU time stands in there, which misses a blocking system call. */
+const HAS_UTILIZATION = !("bun" in process.versions || "deno" in process.versions);
+
+function activeMs(): number {
+  if (HAS_UTILIZATION) return performance.eventLoopUtilization().active;
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
 
 /** Measures how long the event loop was blocked. A process that is suspended while it waits for events is not blocked. */
 export class BlockWatch {
@@ -15,14 +23,14 @@ export class BlockWatch {
 
   /** How long the event loop has been busy since the last lap, in milliseconds. */
   get blockedMs(): number {
-    return performance.eventLoopUtilization().active - this.#activeMs;
+    return activeMs() - this.#activeMs;
   }
 
   /** Cheap to call often. */
   start(): void {
     if (this.#isWatching) return;
     this.#isWatching = true;
-    this.#activeMs = performance.eventLoopUtilization().active;
+    this.#activeMs = activeMs();
     setTimeout(() => {
       const goesOn = this.#onLap();
       this.#isWatching = false;

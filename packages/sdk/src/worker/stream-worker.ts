@@ -482,7 +482,8 @@ class StreamWorker implements Worker {
       this.#settings.logger.warn(message, { outcomeCount: this.#outgoing.outcomes.count });
     }
     const message = "the worker was stopped before it was connected";
-    this.#started.reject(new BatonError("connection_failed", message));
+    if (this.#wasEverWelcomed) this.#started.resolve();
+    else this.#started.reject(new BatonError("connection_failed", message));
     this.#cancelReconnect?.();
     this.#cancelLeaseTimer?.();
     this.#cancelProgressTimer?.();
