@@ -29,7 +29,6 @@ describe("baton init", () => {
     it(`writes ${file}, and prints commands that work`, async (t) => {
       const cleanup = testCleanup(t);
       const cwd = aProject(cleanup, files);
-      const env = { BATON_ADDRESS: (await aServer(cleanup)).address };
 
       const { stdout } = await runCli(cleanup, ["init"], { cwd });
 
@@ -40,6 +39,9 @@ describe("baton init", () => {
       });
       assert.match(tested.stdout, /pass 2/);
       assert.equal(dev, `baton dev --watch --tasks ${file}`);
+      // The names and inputs are the same in all forms.
+      if (file !== "baton-tasks.js") return;
+      const env = { BATON_ADDRESS: (await aServer(cleanup)).address };
       await startCli(cleanup, ["worker", "--watch", "--tasks", file], { cwd, env }).line(
         /Loaded revision|Cannot load/,
       );

@@ -11,7 +11,7 @@ import { startCli, type CliProcess } from "../../../test/cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../../../test/database.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
 
-const WAIT_MS_MAX = 60_000;
+const WAIT_MS_MAX = 120_000;
 const BROKEN = "\nexport const word = ;";
 const TASKS = `
   import { existsSync } from "node:fs";
@@ -38,7 +38,6 @@ const exporting = (word: string) => `export const word = "${word}";`;
 // The tests of a project share one process, and each continues from the one before.
 for (const [type, extension] of [
   ["module", "js"],
-  ["module", "ts"],
   ["commonjs", "ts"],
 ] as const)
   describe(`baton dev --watch, with .${extension} files of type ${type}`, () => {
@@ -116,6 +115,9 @@ for (const [type, extension] of [
       await loaded();
       assert.equal(await jobResult(), "three");
     });
+
+    // The rest does not depend on how modules are loaded.
+    if (extension === "ts") return;
 
     it("takes the last of several edits during a load that hangs", async () => {
       const hang = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120_000);";

@@ -26,8 +26,8 @@ const POLL_MS = 100;
 const RESTART_PAUSE_MS = 1_000;
 /** Each reload during a long job leaves a process behind. */
 const PROCESSES_MAX = 10;
-/** They decide how imports resolve. */
-const PROJECT_FILES = ["package.json", "tsconfig.json"];
+/** They decide how imports resolve. npm writes the last after each install. */
+const PROJECT_FILES = ["package.json", "tsconfig.json", "node_modules/.package-lock.json"];
 
 export class ReloadingWorker implements SupervisedWorker {
   readonly failed: Promise<string>;

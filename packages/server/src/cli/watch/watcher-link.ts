@@ -24,9 +24,11 @@ export function openWatcherLink(): WatcherLink | undefined {
   if (process.env[WATCHED_VARIABLE] === undefined) return undefined;
   delete process.env[WATCHED_VARIABLE];
   // Until there is a worker, there is nothing to drain.
-  const outliveParent = onParentExit(() => process.exit(EXIT.ok));
+  let retire = (): void => process.exit(EXIT.ok);
+  const outliveParent = onParentExit(retire);
   process.channel?.ref();
-  const [turn, replaced] = [received("load"), received("drain")];
+  const turn = received("load");
+  void received("drain").then(() => retire());
   let sent = Promise.resolve();
   const send = (message: ToWatcher) => {
     // With a callback, a closed channel raises no error event.
@@ -39,10 +41,10 @@ export function openWatcherLink(): WatcherLink | undefined {
     },
     onReplaced: (drain) => {
       outliveParent();
-      void replaced.then(() => {
+      retire = () => {
         drain();
         send({ kind: "draining" });
-      });
+      };
     },
     fail: async (error) => {
       const failure = describeFailure(error, "worker");
