@@ -1,11 +1,11 @@
 /** The bank's worker without the `baton` command, which needs Node. */
 import { createWorker } from "@baton/sdk";
 
-import { order, strictOrder, transfer } from "./bank-program.ts";
+import { orderFunction, transferTask } from "../../packages/server/src/torture/effects/bank-files.ts";
 
-const [address] = process.argv.slice(2);
-const workflows = [order, strictOrder];
+const [address, directory = ""] = process.argv.slice(2);
+const workflows = [orderFunction(directory, "durable")];
 
 // The pipe closes when the test's process is gone.
 process.stdin.on("end", () => process.exit()).resume();
-await createWorker({ address, tasks: [transfer], workflows, slots: 100 }).run();
+await createWorker({ address, tasks: [transferTask(directory)], workflows, slots: 100 }).run();

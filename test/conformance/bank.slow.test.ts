@@ -2,21 +2,21 @@
 import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import path from "node:path";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 
-import { driveOrders } from "../../packages/server/src/torture/effects/order-runs.ts";
+import { driveOrders, type OrderOptions } from "../../packages/server/src/torture/effects/order-runs.ts";
 import { Failures } from "../../packages/server/src/torture/failures.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { startCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
-import { lacksRuntime, runtimeCommand } from "./other-runtime.ts";
+import { lacksRuntime, RUNTIME, runtimeCommand } from "./other-runtime.ts";
 
 const CONCURRENCY = 20;
 /** A worker is killed when this many runs have ended since its start. */
 const RUNS_PER_WORKER = 20;
-const KILLS = sized({ usual: 3, full: 6 });
+const KILLS = sized({ usual: 2, full: 6 });
 /** Several times what all runs take on a busy machine. */
 const STUCK_MS = 120_000 * KILLS;
 
@@ -37,22 +37,36 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
       "--metrics-port",
       "off",
     ];
-    const commands = [
-      [python, "-B", file("bank_worker.py")],
-      ...(lacksRuntime() ? [] : [runtimeCommand(file("bank-worker-program.ts"))]),
-    ];
-    const start = (number: number): ChildProcess => {
-      // The last turn of each round is that of `baton worker`.
-      const [command, ...words] = commands[number % (commands.length + 1)] ?? [];
-      return command === undefined
-        ? startCli(t, ["worker", "--tasks", file("bank-program.ts"), ...flags], { env }).child
-        : spawn(command, [...words, address], { env, stdio: ["pipe", "ignore", "inherit"] });
-    };
+    const start = (number: number): ChildProcess =>
+      number % 2 === 0
+        ? spawn(python, ["-B", file("bank_worker.py"), address], {
+            env,
+            stdio: ["pipe", "ignore", "inherit"],
+          })
+        : startCli(t, ["worker", "--tasks", file("bank-program.ts"), ...flags], { env }).child;
+
+    await checkBooks(t, start, { directory, tag: "both" });
+  });
+
+  const options = { timeout: 2 * STUCK_MS, skip: lacksRuntime() };
+  it(`keep them right with durable on ${RUNTIME}`, options, async (t) => {
+    const directory = aDirectory(t);
+    const [command, ...words] = runtimeCommand("bank-worker-program.ts");
+    const start = () =>
+      spawn(command, [...words, baton.server.address, directory], {
+        cwd: import.meta.dirname,
+        stdio: ["pipe", "ignore", "inherit"],
+      });
+
+    await checkBooks(t, start, { directory, tag: RUNTIME, hasDurable: "only" });
+  });
+
+  async function checkBooks(t: TestContext, start: (number: number) => ChildProcess, orders: Pick<OrderOptions, "directory" | "tag" | "hasDurable">): Promise<void> {
     let [worker, killCount] = [start(0), 0];
     t.after(() => worker.kill("SIGKILL"));
 
     const { violations } = await driveOrders({
-      ...{ client: baton.client, failures: new Failures(), directory, seed: SEED, tag: "both" },
+      ...{ client: baton.client, failures: new Failures(), seed: SEED, ...orders },
       ...{ concurrency: CONCURRENCY, signal: AbortSignal.timeout(STUCK_MS) },
       hasMore(number) {
         if (number === CONCURRENCY + RUNS_PER_WORKER * (killCount + 1)) {
@@ -64,5 +78,5 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
     });
 
     assert.deepEqual({ violations, killCount }, { violations: [], killCount: KILLS });
-  });
+  }
 });

@@ -16,7 +16,7 @@ const RUNTIMES = {
     npmPackage: `@deno/linux-${process.arch}-glibc`,
     version: "2.9.6",
     binary: "deno",
-    flags: ["run", "--allow-all", "--no-lock", "--node-modules-dir=manual"],
+    flags: ["--allow-all", "--no-check", "--no-lock", "--node-modules-dir=manual"],
   },
 };
 const CACHE = path.join(homedir(), ".cache", "baton-test", "runtimes");
@@ -37,7 +37,7 @@ export function lacksRuntime(): string | false {
 }
 
 /** Installs the runtime if it is missing. @returns the command that runs a file with the SDK's sources */
-export function runtimeCommand(file: string): readonly [string, ...string[]] {
+export function runtimeCommand(file: string, verb: "run" | "test" = "run"): readonly [string, ...string[]] {
   assert(RUNTIME === "bun" || RUNTIME === "deno", "BATON_TEST_RUNTIME must be bun or deno");
   const { npmPackage, version, binary, flags } = RUNTIMES[RUNTIME];
   const prefix = path.join(CACHE, `${RUNTIME}-${version}`);
@@ -47,5 +47,5 @@ export function runtimeCommand(file: string): readonly [string, ...string[]] {
     const words = [CACHE, "sh", "-c", INSTALL, "sh", prefix, `${npmPackage}@${version}`, program];
     execFileSync("flock", words, { stdio: "pipe", timeout: INSTALL_MS_MAX });
   }
-  return ["env", ...OFFLINE, program, ...flags, "--conditions=source", file];
+  return ["env", ...OFFLINE, program, verb, ...flags, "--conditions=source", file];
 }

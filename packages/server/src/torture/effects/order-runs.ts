@@ -19,8 +19,8 @@ const BELIEFS = z.object({
 });
 
 export interface OrderOptions extends ModelRunsOptions {
-  /** The workers have the function made with `durable`, and half of the orders use it. */
-  readonly hasDurable?: boolean;
+  /** The workers have the function made with `durable`, and half of the orders use it, or all for "only". */
+  readonly hasDurable?: boolean | "only";
 }
 
 export async function driveOrders(
@@ -59,7 +59,7 @@ class Order {
     const random = randomOf(options.seed, number, 2);
     this.#options = options;
     this.#hasMessages = number % 2 === 1;
-    this.#isDurable = options.hasDurable === true && number % 4 >= 2;
+    this.#isDurable = options.hasDurable === "only" || (options.hasDurable === true && number % 4 >= 2);
     this.#name = `${options.tag}-order-${number}`;
     this.#draw = (count) => Math.floor(random() * count);
   }

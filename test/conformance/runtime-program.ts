@@ -1,0 +1,33 @@
+/** Checks the parts of Baton that depend most on the runtime. */
+import assert from "node:assert/strict";
+
+import { createWorker, durable, workflow } from "@baton/sdk";
+import { embedBaton } from "@baton/server";
+
+import { BlockWatch } from "../../packages/sdk/src/worker/block-watch.ts";
+import { isolated } from "./runtime-tasks.ts";
+
+const echo = durable({
+  name: "echo",
+  run: (text: string, ctx) => ctx.call("isolated", isolated, text),
+});
+const databaseUrl = process.env["DATABASE_URL"];
+const baton = await embedBaton({ databaseUrl, tasks: [isolated], workflows: [echo] });
+
+const run = await baton.runs.start(echo, "é😀");
+assert.deepEqual(await run.result(), { text: "é😀", parent: process.pid });
+
+const dashboard = baton.fetchDashboard({ path: "/admin", authorize: () => true });
+const response = await dashboard(new Request("http://localhost/admin/api/v1/jobs"));
+assert.match(await response.text(), /"isolated"/);
+await baton.stop();
+
+if ("bun" in process.versions) {
+  const workflows = [workflow({ name: "older", run: async () => null })];
+  assert.throws(() => createWorker({ workflows }), /cannot run "older".*use durable/);
+}
+
+const watch = new BlockWatch(() => false);
+watch.start();
+while (watch.blockedMs < 10);
+process.stdout.write("done");

@@ -1,0 +1,8 @@
+import { task } from "@baton/sdk";
+
+export const isolated = task({
+  name: "isolated",
+  isolate: import.meta.url,
+  maxAttempts: 1,
+  run: (text: string) => ({ text, parent: process.ppid }),
+});
