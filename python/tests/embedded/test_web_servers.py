@@ -137,6 +137,9 @@ def test_the_django_example(database, start, tmp_path, monkeypatch):
     jobs = json.load(http(port, "/admin/baton/api/v1/jobs", cookie=log_in(port)))["items"]
     assert [job["state"] for job in jobs] == ["succeeded"]
     assert not processes(tmp_path, "relay")
+    enqueue = f"DjangoOutbox().enqueue({jobs[0]['task']!r}, {{'order_id': Order.objects.get().id}})"
+    code = f"from batonq.django import DjangoOutbox; print({enqueue}.result())"
+    start("manage.py", "shell", "-c", code).expect("Receipt for tea")
 
     tasks = tmp_path / "shop/tasks.py"
     tasks.write_text(tasks.read_text().replace("Receipt", "Bill"))

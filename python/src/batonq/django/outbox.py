@@ -38,7 +38,18 @@ class DjangoOutbox(Outbox):
         self._settings = default_client()._api.settings
 
     def _insert(self, entries: Sequence[NewEntry]) -> list[str]:
-        return [insert(entry) for entry in entries]
+        connection = connections[outbox_database()]
+        if connection.vendor != "postgresql":
+            return [insert(entry) for entry in entries]
+        # Only the function's ids become those of the jobs.
+        sql = "select baton_outbox.enqueue(%s, %s, %s::text, %s::jsonb, %s)::text"
+        ids = []
+        with connection.cursor() as cursor:
+            for one in entries:
+                options = json.dumps(one.options)
+                cursor.execute(sql, [one.kind, one.name, one.input, options, one.namespace])
+                ids.append(cursor.fetchone()[0])
+        return ids
 
 
 class Undelivered(NamedTuple):
