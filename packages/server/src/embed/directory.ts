@@ -14,7 +14,7 @@ const PARENT_BYTES_MAX = 77;
 /** In the order of preference. Containers with a read-only root still have /dev/shm. */
 function parents(): readonly string[] {
   return [...new Set([tmpdir(), "/tmp", "/dev/shm"])]
-    .map((folder) => path.resolve(folder, `baton-${process.getuid?.()}`))
+    .map((folder) => path.resolve(folder, `baton-embed-${process.getuid?.()}`))
     .filter((parent) => Buffer.byteLength(parent) <= PARENT_BYTES_MAX);
 }
 
