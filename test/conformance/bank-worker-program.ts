@@ -5,7 +5,9 @@ import { orderFunction, transferTask } from "../../packages/server/src/torture/e
 
 const [address, directory = ""] = process.argv.slice(2);
 const workflows = [orderFunction(directory, "durable")];
+// Most orders fail on purpose.
+const logger = { debug() {}, info() {}, warn() {}, error() {} };
 
 // The pipe closes when the test's process is gone.
 process.stdin.on("end", () => process.exit()).resume();
-await createWorker({ address, tasks: [transferTask(directory)], workflows, slots: 100 }).run();
+await createWorker({ address, tasks: [transferTask(directory)], workflows, logger, slots: 100 }).run();

@@ -47,5 +47,6 @@ export function runtimeCommand(file: string, verb: "run" | "test" = "run"): read
     const words = [CACHE, "sh", "-c", INSTALL, "sh", prefix, `${npmPackage}@${version}`, program];
     execFileSync("flock", words, { stdio: "pipe", timeout: INSTALL_MS_MAX });
   }
-  return ["env", ...OFFLINE, program, verb, ...flags, "--conditions=source", file];
+  // Deno does not pass its flags on to a fork.
+  return ["env", ...OFFLINE, "DENO_CONDITIONS=source", program, verb, ...flags, "--conditions=source", file];
 }
