@@ -17,7 +17,7 @@ const PASSWORD = "password of the test";
 /** Runs a script of an installed example on a database of its own. */
 export async function aShop(stage: Stage, project: Project, script: "start" | "dev") {
   const connection = await aDatabaseConnection(stage);
-  const db = new pg.Client(connection);
+  const db = new pg.Client(databaseUrl(connection));
   await db.connect();
   stage.after(() => db.end());
   const { scripts } = JSON.parse(readFileSync(path.join(project.cwd, "package.json"), "utf8"));

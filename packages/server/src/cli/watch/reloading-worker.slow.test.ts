@@ -55,7 +55,7 @@ for (const [type, extension] of [
     const graphResult = async () => (await client.runs.start("graph", null)).result();
 
     before(async () => {
-      cwd = aProject(cleanup, { "package.json": JSON.stringify({ type }) });
+      cwd = aProject(cleanup, { "package.json": JSON.stringify({ type }), "tsconfig.json": '{ "compilerOptions": { "paths": { "@/*": ["./*"] } } }' });
       write("tasks", TASKS);
       write("word", BROKEN);
       const env = { DATABASE_URL: databaseUrl(await aDatabaseConnection(cleanup)) };
@@ -107,7 +107,7 @@ for (const [type, extension] of [
 
     it("waits for an import that does not exist yet", async () => {
       mkdirSync(path.join(cwd, "later"));
-      write("word", 'export { word } from "./later/word.js";');
+      write("word", `export { word } from "${extension === "ts" ? "@" : "."}/later/word.js";`);
       await refused();
 
       write("later/word", exporting("three"));

@@ -1,8 +1,12 @@
+import { globSync } from "node:fs";
 import { registerHooks } from "node:module";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { stampOf } from "./stamp.ts";
+
+/** Each is listed ten times a second. */
+const FOLDERS_MAX = 500;
 
 export interface Source {
   /** A `folder` is a place where a missing module may appear. */
@@ -37,4 +41,16 @@ export function traceImports(report: (source: Source) => void): void {
       }
     },
   });
+}
+
+/** The working directory and the folders below it, nearest first. An alias can name a missing module in any of them. */
+export function projectFolders(): readonly Source[] {
+  const folders = [process.cwd()];
+  for (const cwd of folders) {
+    const below = globSync("*", { cwd, withFileTypes: true })
+      .filter((entry) => entry.isDirectory() && entry.name !== "node_modules")
+      .slice(0, FOLDERS_MAX - folders.length);
+    folders.push(...below.map(({ name }) => path.join(cwd, name)));
+  }
+  return folders.map((folder) => ({ kind: "folder", path: folder, stamp: stampOf(folder) }));
 }

@@ -30,8 +30,9 @@ export class WatchedProcess {
     this.#child.on("message", (message: ToWatcher | null) => {
       if (message?.kind === "ready") this.hasConnected = true;
       if (message?.kind === "draining") this.#draining.resolve();
-      if (message?.kind === "file" || message?.kind === "folder")
-        this.#stamps[message.kind].set(message.path, message.stamp);
+      if (message?.kind !== "file" && message?.kind !== "folder") return;
+      const stamps = this.#stamps[message.kind];
+      if (!stamps.has(message.path)) stamps.set(message.path, message.stamp);
     });
   }
 

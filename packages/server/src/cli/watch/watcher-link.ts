@@ -2,7 +2,7 @@
 import { EXIT, type ExitCode } from "../exit-codes.ts";
 import { describeFailure, failureText } from "../failure.ts";
 import { onParentExit } from "../run/parent.ts";
-import { traceImports, type Source } from "./trace-imports.ts";
+import { projectFolders, traceImports, type Source } from "./trace-imports.ts";
 
 /** Marks a watched process. It is not a setting, so it lacks their prefix. */
 export const WATCHED_VARIABLE = "_BATON_WATCHED";
@@ -47,6 +47,7 @@ export function openWatcherLink(): WatcherLink | undefined {
       };
     },
     fail: async (error) => {
+      for (const folder of projectFolders()) send(folder);
       const failure = describeFailure(error, "worker");
       process.stderr.write(`${failureText(failure)}\n`);
       await sent;
