@@ -59,7 +59,8 @@ export function fetchHandler<Given extends Request>(
     const found = await proxy(request, {
       method: request.method,
       url,
-      headers: { host: url.host, ...Object.fromEntries(request.headers) },
+      // Next.js drops Content-Encoding from a response, and leaves its body compressed.
+      headers: { host: url.host, ...Object.fromEntries(request.headers), "accept-encoding": "identity" },
       body: Readable.from(request.body ?? [], { objectMode: false }),
       signal: request.signal,
     });
