@@ -350,7 +350,11 @@ export const SUITES: readonly Suite[] = [
   {
     name: "Next.js and NestJS",
     tests: ["test/frameworks/*.slow.test.ts"],
-    inputs: ["examples/{nestjs,nextjs}/**", "scripts/build/embedded-bundle.ts", `${SERVER}/embed/**`],
+    inputs: [
+      "examples/{nestjs,nextjs}/**",
+      "scripts/build/embedded-bundle.ts",
+      `${SERVER}/embed/**`,
+    ],
   },
   {
     name: "example agent",

@@ -1,7 +1,10 @@
 /** The bank's worker without the `baton` command, which needs Node. */
 import { createWorker } from "@baton/sdk";
 
-import { orderFunction, transferTask } from "../../packages/server/src/torture/effects/bank-files.ts";
+import {
+  orderFunction,
+  transferTask,
+} from "../../packages/server/src/torture/effects/bank-files.ts";
 
 const [address, directory = ""] = process.argv.slice(2);
 const workflows = [orderFunction(directory, "durable")];
@@ -10,4 +13,10 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} };
 
 // The pipe closes when the test's process is gone.
 process.stdin.on("end", () => process.exit()).resume();
-await createWorker({ address, tasks: [transferTask(directory)], workflows, logger, slots: 100 }).run();
+await createWorker({
+  address,
+  tasks: [transferTask(directory)],
+  workflows,
+  logger,
+  slots: 100,
+}).run();

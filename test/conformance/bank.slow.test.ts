@@ -4,7 +4,10 @@ import { spawn, type ChildProcess } from "node:child_process";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
-import { driveOrders, type OrderOptions } from "../../packages/server/src/torture/effects/order-runs.ts";
+import {
+  driveOrders,
+  type OrderOptions,
+} from "../../packages/server/src/torture/effects/order-runs.ts";
 import { Failures } from "../../packages/server/src/torture/failures.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { startCli } from "../../packages/server/test/cli.ts";
@@ -61,7 +64,11 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
     await checkBooks(t, start, { directory, tag: RUNTIME, hasDurable: "only" });
   });
 
-  async function checkBooks(t: TestContext, start: (number: number) => ChildProcess, orders: Pick<OrderOptions, "directory" | "tag" | "hasDurable">): Promise<void> {
+  async function checkBooks(
+    t: TestContext,
+    start: (number: number) => ChildProcess,
+    orders: Pick<OrderOptions, "directory" | "tag" | "hasDurable">,
+  ): Promise<void> {
     let [worker, killCount] = [start(0), 0];
     t.after(() => worker.kill("SIGKILL"));
 

@@ -37,7 +37,10 @@ export function lacksRuntime(): string | false {
 }
 
 /** Installs the runtime if it is missing. @returns the command that runs a file with the SDK's sources */
-export function runtimeCommand(file: string, verb: "run" | "test" = "run"): readonly [string, ...string[]] {
+export function runtimeCommand(
+  file: string,
+  verb: "run" | "test" = "run",
+): readonly [string, ...string[]] {
   assert(RUNTIME === "bun" || RUNTIME === "deno", "BATON_TEST_RUNTIME must be bun or deno");
   const { npmPackage, version, binary, flags } = RUNTIMES[RUNTIME];
   const prefix = path.join(CACHE, `${RUNTIME}-${version}`);
@@ -48,5 +51,14 @@ export function runtimeCommand(file: string, verb: "run" | "test" = "run"): read
     execFileSync("flock", words, { stdio: "pipe", timeout: INSTALL_MS_MAX });
   }
   // Deno does not pass its flags on to a fork.
-  return ["env", ...OFFLINE, "DENO_CONDITIONS=source", program, verb, ...flags, "--conditions=source", file];
+  return [
+    "env",
+    ...OFFLINE,
+    "DENO_CONDITIONS=source",
+    program,
+    verb,
+    ...flags,
+    "--conditions=source",
+    file,
+  ];
 }

@@ -17,7 +17,8 @@ const PROJECTS: Record<string, Record<string, string>> = {
     "src/app.ts": "",
   },
   "baton-tasks.ts": {
-    "package.json": '{ "type": "commonjs", "devDependencies": { "typescript": "5", "jest": "30" } }',
+    "package.json":
+      '{ "type": "commonjs", "devDependencies": { "typescript": "5", "jest": "30" } }',
   },
   "baton-tasks.mts": { "package.json": "\uFEFF{\r\n}\r\n", "tsconfig.json": "{}" },
   "baton-tasks.js": { "package.json": "{}" },
@@ -59,7 +60,10 @@ describe("baton init", () => {
 
     const { stdout } = await runCli(t, ["init"], { cwd });
 
-    assert.equal(stdout, first.stdout.replaceAll(/Created (.+)\./g, "Kept $1, which already exists."));
+    assert.equal(
+      stdout,
+      first.stdout.replaceAll(/Created (.+)\./g, "Kept $1, which already exists."),
+    );
   });
 
   for (const [file, text, exitCode, message] of [

@@ -55,7 +55,10 @@ for (const [type, extension] of [
     const graphResult = async () => (await client.runs.start("graph", null)).result();
 
     before(async () => {
-      cwd = aProject(cleanup, { "package.json": JSON.stringify({ type }), "tsconfig.json": '{ "compilerOptions": { "paths": { "@/*": ["./*"] } } }' });
+      cwd = aProject(cleanup, {
+        "package.json": JSON.stringify({ type }),
+        "tsconfig.json": '{ "compilerOptions": { "paths": { "@/*": ["./*"] } } }',
+      });
       write("tasks", TASKS);
       write("word", BROKEN);
       const env = { DATABASE_URL: databaseUrl(await aDatabaseConnection(cleanup)) };

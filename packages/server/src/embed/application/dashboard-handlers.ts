@@ -60,7 +60,11 @@ export function fetchHandler<Given extends Request>(
       method: request.method,
       url,
       // Next.js drops Content-Encoding from a response, and leaves its body compressed.
-      headers: { host: url.host, ...Object.fromEntries(request.headers), "accept-encoding": "identity" },
+      headers: {
+        host: url.host,
+        ...Object.fromEntries(request.headers),
+        "accept-encoding": "identity",
+      },
       body: Readable.from(request.body ?? [], { objectMode: false }),
       signal: request.signal,
     });

@@ -59,7 +59,8 @@ class Order {
     const random = randomOf(options.seed, number, 2);
     this.#options = options;
     this.#hasMessages = number % 2 === 1;
-    this.#isDurable = options.hasDurable === "only" || (options.hasDurable === true && number % 4 >= 2);
+    this.#isDurable =
+      options.hasDurable === "only" || (options.hasDurable === true && number % 4 >= 2);
     this.#name = `${options.tag}-order-${number}`;
     this.#draw = (count) => Math.floor(random() * count);
   }
