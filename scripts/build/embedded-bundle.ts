@@ -11,7 +11,7 @@ import { BANNER, licensesOf } from "./vendor.ts";
 
 /** They have many modules, and no state that another copy needs. Drivers and cryptography stay dependencies, which users can update. */
 const BUNDLED =
-  /^(?:@baton\/\w+|@bufbuild\/protobuf|@fastify\/type-provider-typebox|ajv|ajv-formats|cronstrue|typebox|yaml|zod)(?:\/|$)/;
+  /^(?:@baton\/(?:sdk|tasks\/network)|@bufbuild\/protobuf|@fastify\/type-provider-typebox|ajv|ajv-formats|cronstrue|typebox|yaml|zod)(?:\/|$)/;
 
 export async function bundleEmbeddedServer(root: string, dist: string): Promise<void> {
   const entry = join(dist, "cli/run/run-embedded.js");
@@ -53,10 +53,12 @@ function keepPlaces(dist: string, outdir: string): Plugin {
           : undefined,
       );
       bundler.onLoad({ filter: /\.js$/ }, async ({ path }) => {
-        if (!path.startsWith(dist)) return undefined;
+        // A library that is compiled into another package has the same banner.
+        const text = (await readFile(path, "utf8")).replace(BANNER, "");
+        if (!path.startsWith(dist)) return { contents: text };
         const at = (file: string): string =>
           `process.getBuiltinModule("path").join(__dirname, ${JSON.stringify(relative(outdir, file))})`;
-        const contents = (await readFile(path, "utf8"))
+        const contents = text
           .replaceAll("import.meta.dirname", at(dirname(path)))
           .replaceAll("import.meta.filename", at(path))
           .replaceAll(

@@ -10,7 +10,11 @@ import { embedBaton } from "@baton/server";
 import pg from "pg";
 
 import { temporaryDataDirectory } from "../../packages/server/src/db/embedded/temporary-directory.ts";
-import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
+import {
+  aDatabaseConnection,
+  anEmptyDatabaseConnection,
+  databaseUrl,
+} from "../../packages/server/test/database.ts";
 import { aServer } from "../server-process.ts";
 import { aStage } from "../stage.ts";
 
@@ -56,13 +60,41 @@ describe("embedBaton", () => {
     assert.equal((await latest.servers()).length, 1);
   });
 
+  it("starts with a role that owns its two schemas, and may create no other", async (t) => {
+    const stage = aStage(t);
+    const connection = await anEmptyDatabaseConnection(stage);
+    const user = `embedder_${process.pid}`;
+    const admin = new pg.Client(connection);
+    await admin.connect();
+    stage.after(() => admin.end());
+    await admin.query(
+      `create user ${user} password 'own'; create schema baton authorization ${user}`,
+    );
+    const options = {
+      databaseUrl: databaseUrl({ ...connection, user, password: "own" }),
+      tasks: [greet],
+    };
+
+    await assert.rejects(embedBaton(options), /own the schema baton_outbox/);
+    await admin.query(`create schema baton_outbox authorization ${user}`);
+    await using baton = await embedBaton(options);
+
+    assert.equal(await (await baton.enqueue(greet, "Ada")).result(), "Hello, Ada!");
+  });
+
   it("names what is wrong with its options", async (t) => {
     const url = databaseUrl({ ...(await aDatabaseConnection(t)), database: "absent" });
     const cases: [object, RegExp][] = [
       [{ connectionString: url }, /unknown option "connectionString"/],
-      [{ databaseUrl: "", serversMax: 0, peerAddress: "0.0.0.0" }, /databaseUrl: is empty.*serversMax.*peerAddress/],
+      [
+        { databaseUrl: "", serversMax: 0, peerAddress: "0.0.0.0" },
+        /databaseUrl: is empty.*serversMax.*peerAddress/,
+      ],
       [{ settings: { BATON_LOG_LEVL: "info" } }, /did you mean BATON_LOG_LEVEL/],
-      [{ settings: { BATON_PROFILE: "production", BATON_ACCESS: "off" } }, /databaseUrl is missing/],
+      [
+        { settings: { BATON_PROFILE: "production", BATON_ACCESS: "off" } },
+        /databaseUrl is missing/,
+      ],
       [{ databaseUrl: url }, /database "absent" does not exist/],
     ];
     for (const [options, message] of cases) await assert.rejects(embedBaton(options), message);
@@ -73,26 +105,51 @@ describe("embedBaton", () => {
     const url = databaseUrl(await aDatabaseConnection(stage));
     const apiKey = "a".repeat(64);
     await using embedded = await embedBaton({ databaseUrl: url, tasks: [greet] });
-    const server = await aServer(stage, url, { environment: { BATON_ACCESS: "on", BATON_ADMIN_KEY: apiKey } });
-    await using separate = await embedBaton({ address: server.address, url: server.origin, apiKey });
+    const server = await aServer(stage, url, {
+      environment: { BATON_ACCESS: "on", BATON_ADMIN_KEY: apiKey },
+    });
+    await using separate = await embedBaton({
+      address: server.address,
+      url: server.origin,
+      apiKey,
+    });
 
     for (const baton of [embedded, separate]) {
       const path = "/admin/baton";
       const cookie = "user=admin";
-      const site = createServer(baton.dashboard({ path, authorize: ({ headers }) => headers.cookie === cookie }));
+      const site = createServer(
+        baton.dashboard({ path, authorize: ({ headers }) => headers.cookie === cookie }),
+      );
       await once(site.listen(0, "127.0.0.1"), "listening");
       stage.after(() => site.close().closeAllConnections());
       const origin = `http://127.0.0.1:${Object(site.address()).port}`;
-      const handler = baton.fetchDashboard({ path, authorize: ({ headers }) => headers.get("cookie") === cookie });
+      const handler = baton.fetchDashboard({
+        path,
+        authorize: ({ headers }) => headers.get("cookie") === cookie,
+      });
 
       for (const send of [fetch, handler]) {
         const ask = (rest: string, headers = {}, more = {}) =>
-          send(new Request(origin + path + rest, { headers: { cookie, ...headers }, redirect: "manual", ...more }));
+          send(
+            new Request(origin + path + rest, {
+              headers: { cookie, ...headers },
+              redirect: "manual",
+              ...more,
+            }),
+          );
         const submit = (headers: object) =>
-          ask("/api/v1/jobs", { ...JSON_TYPE, ...headers }, { method: "POST", body: '{"task":"greet","input":"Zoë"}' });
+          ask(
+            "/api/v1/jobs",
+            { ...JSON_TYPE, ...headers },
+            { method: "POST", body: '{"task":"greet","input":"Zoë"}' },
+          );
         const before = await baton.countJobs({});
 
-        const refused = [{ cookie: "" }, { origin: "http://other.example" }, { "sec-fetch-site": "same-site" }];
+        const refused = [
+          { cookie: "" },
+          { origin: "http://other.example" },
+          { "sec-fetch-site": "same-site" },
+        ];
         for (const headers of refused) assert.equal((await submit(headers)).status, 403);
         assert.deepEqual(await baton.countJobs({}), before);
         assert.equal((await ask("-other")).status, 404);

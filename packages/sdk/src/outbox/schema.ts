@@ -3,7 +3,13 @@
  *
  * @see docs/outbox.md
  */
-export const OUTBOX_SQL: string = `create schema if not exists baton_outbox;
+export const OUTBOX_SQL: string = `-- "if not exists" would need the right to create schemas.
+do $$
+begin
+  if to_regnamespace('baton_outbox') is null then
+    create schema baton_outbox;
+  end if;
+end $$;
 
 create table if not exists baton_outbox.entry (
   id          uuid        primary key,

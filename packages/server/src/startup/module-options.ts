@@ -41,7 +41,7 @@ export async function readRoles(file: string | undefined): Promise<LiveSettings[
 }
 
 export async function moduleOptions(
-  { config, logger, tracing }: Startup & Prepared,
+  { config, logger, tracing, sockets }: Startup & Prepared,
   { pools, budget, postgres }: ServerDatabase,
   plugins: Plugins,
   live: () => LiveSettings,
@@ -61,7 +61,7 @@ export async function moduleOptions(
     ...pools,
     connectionCount: () => budget.count,
     logger,
-    servesHttp: true,
+    servesHttp: sockets === undefined,
     ...moduleOptionsOf(plugins.all),
     heartbeat:
       config.heartbeatUrl === undefined

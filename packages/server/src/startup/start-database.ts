@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { createOutbox } from "@baton/sdk";
 import type { Logger } from "pino";
 
+import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import { requireUsableDatabase } from "../db/check-database.ts";
@@ -14,6 +15,7 @@ import { defaultDataDirectory } from "../db/embedded/data-directory.ts";
 import { socketUrlOf } from "../db/embedded/answering.ts";
 import { superviseEmbeddedPostgres, type SupervisedPostgres } from "../db/embedded/supervise.ts";
 import { temporaryDataDirectory } from "../db/embedded/temporary-directory.ts";
+import { isWithheld } from "../db/errors.ts";
 import { migrate } from "../db/migrate.ts";
 import { OutageLog } from "../db/outage-log.ts";
 import { openPlainPool } from "../db/plain-pool.ts";
@@ -72,6 +74,12 @@ async function installOutbox(url: string): Promise<void> {
   const pool = openPlainPool(url);
   try {
     await createOutbox(pool).install();
+  } catch (cause) {
+    if (!isWithheld(cause)) throw cause;
+    throw new AppError(
+      "invalid_config",
+      `Cannot install the outbox: ${reasonOf(cause)}. Let this role own the schema baton_outbox, or run \`baton outbox install\` as its owner.`,
+    );
   } finally {
     await pool.close();
   }

@@ -37,7 +37,8 @@ class Hold:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             cwd=os.getcwd(),
-            env=dict(os.environ),
+            # NODE_OPTIONS are meant for other programs. More arenas of glibc only cost memory.
+            env={"MALLOC_ARENA_MAX": "1", **os.environ, "NODE_OPTIONS": ""},
             # It must still take the worker's outcomes after Ctrl-C.
             start_new_session=True,
         )

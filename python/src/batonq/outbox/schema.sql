@@ -1,4 +1,10 @@
-create schema if not exists baton_outbox;
+-- "if not exists" would need the right to create schemas.
+do $$
+begin
+  if to_regnamespace('baton_outbox') is null then
+    create schema baton_outbox;
+  end if;
+end $$;
 
 create table if not exists baton_outbox.entry (
   id          uuid        primary key,

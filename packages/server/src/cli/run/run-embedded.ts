@@ -65,7 +65,7 @@ export async function runEmbedded(): Promise<ExitCode> {
   } catch (error) {
     if (stopping.signal.aborted) return EXIT.ok;
     const { code, message } = describeFailure(error);
-    refuse({ error: { code, message } });
+    refuse({ error: { code, message: message.replaceAll("DATABASE_URL", "the database URL") } });
     return EXIT.failed;
   }
 }
