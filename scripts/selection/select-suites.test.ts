@@ -37,8 +37,10 @@ describe("the selection of suites", () => {
     "packages/server/test/kafka.slow.test.ts": ["Kafka"],
     "packages/server/test/access/a-keycloak.ts": ["Keycloak"],
     "test/conda-program.ts": [
+      "install",
       "upgrades of Python and agents",
       "Python",
+      "Python wheels",
       "conformance of SDKs",
       "image",
       "containers",
@@ -47,7 +49,7 @@ describe("the selection of suites", () => {
     ],
     "deploy/helm/baton/.helmignore": ["image"],
     "package.json": ["install"],
-    "scripts/prepare-root.mjs": ["install", "image"],
+    "scripts/prepare-root.mjs": ["install", "Python wheels", "image"],
     "node_modules/openid-client": ["Keycloak"],
     "scripts/runtime/package.json": ALL,
   };

@@ -38,14 +38,17 @@ export function nodeHandler<Request extends IncomingMessage>(
       response.writeHead(status, headers).flushHeaders();
       pipeline(body, response, () => undefined);
     };
-    answer(request, gone.signal).then(
-      (found) => (found === undefined && next !== undefined ? next() : send(found ?? notFound())),
-      (error: unknown) => {
+    const serve = async (): Promise<void> => {
+      try {
+        const found = await answer(request, gone.signal);
+        return found === undefined && next !== undefined ? next() : send(found ?? notFound());
+      } catch (error) {
         if (next !== undefined) return next(error);
         logger.error("authorize of the dashboard has thrown", { error: reasonOf(error) });
         send(problem(500, "internal", "The application could not check your login."));
-      },
-    );
+      }
+    };
+    void serve();
   };
 }
 
