@@ -52,7 +52,7 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
   });
 
   const options = { timeout: 2 * STUCK_MS, skip: lacksRuntime() };
-  it(`keep them right with durable on ${RUNTIME}`, options, async (t) => {
+  it(`keep them right in each form on ${RUNTIME}`, options, async (t) => {
     const directory = aDirectory(t);
     const [command, ...words] = runtimeCommand("bank-worker-program.ts");
     const start = () =>
@@ -61,7 +61,7 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
         stdio: ["pipe", "ignore", "inherit"],
       });
 
-    await checkBooks(t, start, { directory, tag: RUNTIME, hasDurable: "only" });
+    await checkBooks(t, start, { directory, tag: RUNTIME, hasDurable: true });
   });
 
   async function checkBooks(

@@ -58,6 +58,7 @@ export function runtimeCommand(
     program,
     verb,
     ...flags,
+    ...(RUNTIME === "bun" && verb === "test" ? ["--timeout=100000"] : []),
     "--conditions=source",
     file,
   ];

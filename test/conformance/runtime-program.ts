@@ -1,7 +1,7 @@
 /** Checks the parts of Baton that depend most on the runtime. */
 import assert from "node:assert/strict";
 
-import { createWorker, durable, workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 import { embedBaton } from "@baton/server";
 
 import { BlockWatch } from "../../packages/sdk/src/worker/block-watch.ts";
@@ -21,11 +21,6 @@ const dashboard = baton.fetchDashboard({ path: "/admin", authorize: () => true }
 const response = await dashboard(new Request("http://localhost/admin/api/v1/jobs"));
 assert.match(await response.text(), /"isolated"/);
 await baton.stop();
-
-if ("bun" in process.versions) {
-  const workflows = [workflow({ name: "older", run: async () => null })];
-  assert.throws(() => createWorker({ workflows }), /cannot run "older".*use durable/);
-}
 
 const watch = new BlockWatch(() => false);
 watch.start();

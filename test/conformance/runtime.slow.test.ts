@@ -14,11 +14,12 @@ const run = ([command, ...words]: readonly [string, ...string[]], env: object = 
   });
 
 describe(`the SDK on ${RUNTIME}`, { skip: lacksRuntime() }, () => {
-  it("passes the core cases", async () => {
-    const { stdout, stderr } = await run(runtimeCommand("./core.test.ts", "test"));
+  for (const file of ["./core.test.ts", "./histories.slow.test.ts"])
+    it(`passes ${file}`, async () => {
+      const { stdout, stderr } = await run(runtimeCommand(file, "test"));
 
-    assert.match(stdout + stderr, /[1-9]\d* pass/);
-  });
+      assert.match(stdout + stderr, /[1-9]\d* pass/);
+    });
 
   it("embeds a server, isolates a task, notices a blocked event loop, and exits", async (t) => {
     const env = { DATABASE_URL: databaseUrl(await aDatabaseConnection(t)) };

@@ -11,7 +11,6 @@ import { History } from "./core/history.ts";
 import type { Replay } from "./core/replay.ts";
 import { isReceive, isWait } from "./core/step.ts";
 import { Execution, type ExecutionHost } from "./execution.ts";
-import { OLDER_FORM_REFUSAL } from "./older-form.ts";
 import {
   openProgram,
   type DurableFunction,
@@ -78,10 +77,6 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const { rules, replay } = execution.program;
     if (rules === "durable" && activation.supports?.("durable") === false)
       return { kind: "mismatch", value: OLD_SERVER };
-    if (rules !== "durable" && OLDER_FORM_REFUSAL !== undefined) {
-      const value = `The run began in the older form, and ${OLDER_FORM_REFUSAL}. Finish it on Node.`;
-      return { kind: "mismatch", value };
-    }
     const end = await (given.isProbe === true
       ? execution.probe()
       : execution.activate(earlier !== undefined));

@@ -12,8 +12,6 @@ import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
 import { optionNames } from "../base/option-names.ts";
 import { checkSecretsInText } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
-import { codeOf } from "../functions/function-task.ts";
-import { OLDER_FORM_REFUSAL } from "../functions/older-form.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isCollectingTasks, isTask, type Task } from "../jobs/task.ts";
@@ -218,7 +216,6 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
       `workflows[${other}] must be made by workflow(), got ${shown(workflows[other])}`,
     );
   }
-  for (const one of workflows) requireRunnable(one);
   checkMessage({ queues, name });
   checkText("source", source);
   checkText("version", version);
@@ -257,13 +254,6 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     onError: onError ?? (() => undefined),
     logger: logger ?? stderrLogger,
   };
-}
-
-function requireRunnable(workflow: Workflow): void {
-  const { rules = "durable" } = codeOf(extrasOf(workflow).function?.task) ?? {};
-  if (rules === "durable" || OLDER_FORM_REFUSAL === undefined) return;
-  const message = `cannot run "${workflow.name}": ${OLDER_FORM_REFUSAL}; use durable(), or run this worker on Node`;
-  throw new BatonError("invalid_argument", message, { option: "workflows" });
 }
 
 /** Slots that a user has counted may stand for things, such as the pages of a browser. */

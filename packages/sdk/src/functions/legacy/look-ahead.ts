@@ -7,6 +7,7 @@ import v8 from "node:v8";
 import type { LegacyReplay } from "./replay.ts";
 import type { LegacyStep } from "./step.ts";
 import { STRAY_MS } from "../check-function.ts";
+import { messageOf } from "../../worker/job-error.ts";
 import { within } from "../waiter.ts";
 
 /** Steps in sequence whose results are made up. */
@@ -78,8 +79,15 @@ export function awaitsOther({ ending, open }: LegacyReplay): boolean {
 const inFork = new AsyncLocalStorage<true>();
 const ignore = (): void => undefined;
 
-/** Code that gets made-up results can throw anywhere, so each of its promises gets a handler. Otherwise the application would hear of that. */
+/** Code that gets made-up results can throw anywhere, which must not end the application. */
 async function ignoringRejections(start: () => void, drive: () => Promise<void>): Promise<void> {
+  const stop = "bun" in process.versions ? warnOfRejections() : handleRejections();
+  inFork.run(true, start);
+  await drive().finally(stop);
+}
+
+/** Gives each promise of a fork a handler. */
+function handleRejections(): () => void {
   let isHandling = false;
   const stop = v8.promiseHooks.onInit((promise) => {
     if (isHandling || inFork.getStore() !== true) return;
@@ -87,8 +95,17 @@ async function ignoringRejections(start: () => void, drive: () => Promise<void>)
     void Promise.prototype.then.call(promise, undefined, ignore);
     isHandling = false;
   });
-  inFork.run(true, start);
-  await drive().finally(() => void Reflect.apply(stop, undefined, []));
+  return () => void Reflect.apply(stop, undefined, []);
+}
+
+/** Bun has no promise hooks, so the rejections of a fork cannot be told from those of the application. */
+function warnOfRejections(): () => void {
+  const warn = (reason: unknown): void =>
+    process.emitWarning(
+      `unhandled rejection during the replay of a function: ${messageOf(reason)}`,
+    );
+  process.on("unhandledRejection", warn);
+  return () => void process.off("unhandledRejection", warn);
 }
 
 /** A result that most code accepts: it is truthy, has every property and method, and no items. */
