@@ -12,7 +12,11 @@ pool.on("error", () => undefined);
 
 const note = async (id: string, by: string) =>
   void (await pool.query("insert into effect values ($1, $2)", [id, by]));
-const ship = task({ name: "ship", maxAttempts: 20, run: (id: string, ctx) => note(id, ctx.job.id) });
+const ship = task({
+  name: "ship",
+  maxAttempts: 20,
+  run: (id: string, ctx) => note(id, ctx.job.id),
+});
 const echo = task({ name: "echo", run: (text: string) => text });
 const trial = durable({
   name: "trial",
@@ -45,7 +49,8 @@ const commands: Record<string, () => unknown> = {
     process.send?.("rested");
   },
   rest: () => (isOrdering = false),
-  block: () => process.send?.("blocked", () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)),
+  block: () =>
+    process.send?.("blocked", () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)),
 };
 process.on("message", ({ command }: { command: string }) => void commands[command]?.());
 process.once("SIGTERM", () => void baton.stop().then(() => pool.end()));

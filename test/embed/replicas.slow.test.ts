@@ -31,7 +31,10 @@ describe("an application that embeds Baton", { skip }, () => {
     assert.deepEqual(await app.column("select count(*)::int from baton.server"), [2]);
 
     rmSync(directory, { recursive: true });
-    await eventually("a third start", async () => (await app.column("select id from baton.server")).length === 3);
+    await eventually(
+      "a third start",
+      async () => (await app.column("select id from baton.server")).length === 3,
+    );
     assert.equal(await second.echo("after a cleaner"), "after a cleaner");
 
     second.program.send({ command: "block" });
@@ -104,7 +107,8 @@ describe("an application that embeds Baton", { skip }, () => {
     moved.program.send({ command: "rest" });
     await moved.program.message();
     await moved.client.runs.signal(run.id, { name: "answer", payload: 42 });
-    const open = "select 1 from baton.job union all select 1 from baton_outbox.entry union all select 1 from baton.run";
+    const open =
+      "select 1 from baton.job union all select 1 from baton_outbox.entry union all select 1 from baton.run";
     await eventually("the end of all work", async () => (await app.column(open)).length === 0);
 
     assert.notEqual(shippedBefore.length, 0);
@@ -112,6 +116,9 @@ describe("an application that embeds Baton", { skip }, () => {
     // A job can run again after a kill. A second job for a purchase would have another id.
     const shipped = "select id from effect where id <> 'trial' group by id, by order by id";
     assert.deepEqual(await app.column(shipped), await purchases());
-    assert.deepEqual(await app.column("select by from effect where id = 'trial' order by by"), ["close", "open"]);
+    assert.deepEqual(await app.column("select by from effect where id = 'trial' order by by"), [
+      "close",
+      "open",
+    ]);
   });
 });

@@ -26,7 +26,11 @@ async function aTunnel(t: TestContext) {
   const api = createServer((socket) => socket.end(ANSWER));
   await once(api.listen({ path: server.sockets.http, signal: server.signal }), "listening");
   const host = "127.0.0.1";
-  const port = await acceptGuests(server, { host, port: 0 }, async (key) => key === guest.keys.publicKey);
+  const port = await acceptGuests(
+    server,
+    { host, port: 0 },
+    async (key) => key === guest.keys.publicKey,
+  );
   return { server, guest, peer: { host, port, publicKey: server.keys.publicKey } };
 }
 
