@@ -5,7 +5,13 @@ import { describe, it } from "node:test";
 
 import { chooseFiles, isSlow } from "../test-files.ts";
 import type { Changes } from "./changed-files.ts";
-import { readSuites, ROTATION_TURNS, selectSuites, type Selection } from "./select-suites.ts";
+import {
+  readSuites,
+  ROTATION_TURNS,
+  selectSuites,
+  withinBudget,
+  type Selection,
+} from "./select-suites.ts";
 import { filesToRun } from "./selection-flags.ts";
 import { COMMON_INPUTS, SUITES } from "./suites.ts";
 
@@ -58,6 +64,20 @@ describe("the selection of suites", () => {
       assert.deepEqual(namesOf(inTurn(0, file), /^Selected: .* has changed\)$/), names);
     });
   }
+
+  it("keeps a changed test within a budget, and names what it leaves out", () => {
+    const changed = ["packages/server/test/kafka.slow.test.ts", "deploy/helm/baton/.helmignore"];
+    const selections = inTurn(0, ...changed);
+
+    const bounded = withinBudget(selections, changed, 110);
+
+    assert.deepEqual(
+      bounded.flatMap(({ selected }) => selected),
+      changed.slice(0, 1),
+    );
+    assert.ok(namesOf(bounded, /^NOT RUN: .*over the budget/).includes("image"));
+    assert.deepEqual(withinBudget(selections, changed, Infinity), selections);
+  });
 
   it("runs all when the changes are unknown", () => {
     const selections = select({ kind: "unknown", reason: "the clone is shallow" });

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 
+import { budgetSecondsOf } from "../test-budgets.ts";
 import { chooseFiles, isSlow } from "../test-files.ts";
 import type { Changes } from "./changed-files.ts";
 import { splitFiles } from "./split-files.ts";
@@ -74,6 +75,44 @@ export function selectSuites(
   });
 }
 
+/**
+ * Leaves out files until the budgets of the rest fit. First go those with the fewest changed inputs for their budget; a file that has
+ * changed itself goes last.
+ */
+export function withinBudget(
+  selections: readonly Selection[],
+  changed: readonly string[],
+  secondsMax: number,
+): readonly Selection[] {
+  const ranked = selections.flatMap(({ suite, selected }) => {
+    const count = changed.filter((file) => suite.inputs.some((one) => isInput(file, one))).length;
+    return selected.map((file) => ({
+      file,
+      worth: changed.includes(file) ? changed.length : count / budgetSecondsOf(file),
+    }));
+  });
+  const over = new Set<string>();
+  let seconds = 0;
+  for (const { file } of ranked.toSorted((left, right) => right.worth - left.worth)) {
+    seconds += budgetSecondsOf(file);
+    if (seconds > secondsMax) over.add(file);
+  }
+  return selections.map(({ suite, selected, omitted, lines }) => {
+    const cut = selected.filter((file) => over.has(file));
+    const line = `NOT RUN: ${suite.name}: ${namesOf(cut)} (selected, but over the budget; --since runs them)`;
+    return {
+      suite,
+      selected: selected.filter((file) => !over.has(file)),
+      omitted: [...omitted, ...cut],
+      lines: cut.length === 0 ? lines : [...lines, line],
+    };
+  });
+}
+
+function namesOf(files: readonly string[]): string {
+  return files.map((file) => posix.basename(file).replace(/(\.slow)?\.test\.ts$/, "")).join(", ");
+}
+
 /** @param reasonOf why a file runs; undefined: it does not */
 function selectionOf(
   suite: Suite,
@@ -84,8 +123,7 @@ function selectionOf(
   const byReason = Map.groupBy(files, reasonOf);
   const omitted = byReason.get(undefined) ?? [];
   const lines = [...byReason].map(([reason, some]) => {
-    const names = some.map((file) => posix.basename(file).replace(/(\.slow)?\.test\.ts$/, ""));
-    const part = some.length === files.length ? suite.name : `${suite.name}: ${names.join(", ")}`;
+    const part = some.length === files.length ? suite.name : `${suite.name}: ${namesOf(some)}`;
     return reason === undefined
       ? `NOT RUN: ${part} (${unchanged})`
       : `Selected: ${part} (${reason})`;

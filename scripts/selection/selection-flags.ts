@@ -2,10 +2,12 @@
 import { InvalidArgumentError, type Command } from "commander";
 
 import { changedFiles } from "./changed-files.ts";
-import { readSuites, selectSuites, type Selection } from "./select-suites.ts";
+import { readSuites, selectSuites, withinBudget, type Selection } from "./select-suites.ts";
 import { splitFiles } from "./split-files.ts";
 
 const SHARDS_MAX = 1_000;
+/** Of the budgets of what `--changed` selects for one machine. With the core and the gates, two slow cores stay below 90 minutes. */
+const SELECTED_SECONDS_MAX = 7_000;
 
 interface Shard {
   /** From 1. */
@@ -52,8 +54,11 @@ export function filesToRun(
 /** The decision for each suite; none if the flags ask for no selection. */
 export async function selectionsOf(
   root: string,
-  { changed, since }: SelectionFlags,
+  { changed, since, shard }: SelectionFlags,
 ): Promise<readonly Selection[]> {
   if (changed !== true && since === undefined) return [];
-  return selectSuites(readSuites(root), await changedFiles(root, since));
+  const changes = await changedFiles(root, since);
+  const selections = selectSuites(readSuites(root), changes);
+  const isBounded = changes.kind === "known" && since === undefined && shard === undefined;
+  return isBounded ? withinBudget(selections, changes.files, SELECTED_SECONDS_MAX) : selections;
 }
