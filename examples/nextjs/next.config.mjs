@@ -5,4 +5,6 @@ export default {
   // The dashboard is at `ui/`. Next.js would redirect to `ui`, and Baton back again.
   skipTrailingSlashRedirect: true,
   agentRules: false,
+  // Fast Refresh can miss an edit that coincides with a request, and the worker would keep the old code.
+  experimental: { turbopackServerFastRefresh: false, agentUpgrade: false },
 };
