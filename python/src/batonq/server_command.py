@@ -26,5 +26,6 @@ def baton_command() -> list[str]:
     raise _NotInstalled(
         "invalid_config",
         "Cannot start a server: the command baton is not on the PATH or in node_modules. "
-        'Install it: pip install "batonq[server] @ git+URL_OF_BATON" (docs/install.md).',
+        'Install it: pip install "batonq[server] @ git+URL_OF_BATON" (docs/install.md), '
+        "or set BATON_TEST_COMMAND to its command.",
     )

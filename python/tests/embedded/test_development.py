@@ -42,9 +42,9 @@ def test_a_watched_worker_reloads_drains_and_survives_syntax_errors(baton, start
     waiting = baton.client.enqueue("version", {})
     save(file, TASKS % 3)
     assert waiting.result() == 3
+    worker.expect("Reloaded")
 
     os.killpg(worker.pid, signal.SIGINT)
-    worker.expect("Reloaded")
     worker.expect("shutting down")
     (tmp_path / "go").touch()
     worker.finish()

@@ -9,7 +9,6 @@ from importlib.util import cache_from_source
 from pathlib import Path
 
 from ..untidy import warn_once
-from ..worker.code_version import sources_in
 
 
 class Sources:
@@ -37,6 +36,9 @@ class Sources:
                     os.remove(bytecode)
 
     def _scan(self) -> dict[str, object]:
+        # Late: it creates the worker's logger, which a later `dictConfig` would disable.
+        from ..worker.code_version import sources_in
+
         files = set(self._added)
         try:
             files.update(map(str, sources_in(Path.cwd())))
