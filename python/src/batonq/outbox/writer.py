@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ..functions.workflow import RunCall
 
 
+# Handles are typed with `| Any`, so that a list of them still passes for a `list[str]`.
 class Outbox:
     """Writes in the transaction of a psycopg connection, or a SQLAlchemy Session or Connection.
 
@@ -41,7 +42,7 @@ class Outbox:
         task: Call[R] | Task[..., R] | str,
         input: Any = None,
         **options: Unpack[JobOptions],
-    ) -> OutboxHandle[R]:
+    ) -> OutboxHandle[R] | Any:
         """Submits `task.prepare(...)`, or a task with its JSON input."""
         [id] = self._insert([job_entry(self._settings, task, input, options)])
         return OutboxHandle._of(id, RemoteJob, _api_of(self._client, Client), task)
@@ -60,7 +61,7 @@ class Outbox:
         workflow: RunCall[R] | Workflow[..., R] | str,
         input: Any = None,
         **options: Unpack[RunOptions],
-    ) -> OutboxHandle[R]:
+    ) -> OutboxHandle[R] | Any:
         """Starts `workflow.prepare(...)`, or a workflow with its JSON input."""
         [id] = self._insert([run_entry(self._settings, workflow, input, options)])
         return OutboxHandle._of(id, RemoteRun, _api_of(self._client, Client), workflow)
@@ -90,7 +91,7 @@ class AsyncOutbox:
         task: Call[R] | Task[..., R] | str,
         input: Any = None,
         **options: Unpack[JobOptions],
-    ) -> AsyncOutboxHandle[R]:
+    ) -> AsyncOutboxHandle[R] | Any:
         """Submits `task.prepare(...)`, or a task with its JSON input."""
         entry = job_entry(self._settings, task, input, options)
         [id] = await self._transaction.insert([entry])
@@ -111,7 +112,7 @@ class AsyncOutbox:
         workflow: RunCall[R] | Workflow[..., R] | str,
         input: Any = None,
         **options: Unpack[RunOptions],
-    ) -> AsyncOutboxHandle[R]:
+    ) -> AsyncOutboxHandle[R] | Any:
         """Starts `workflow.prepare(...)`, or a workflow with its JSON input."""
         entry = run_entry(self._settings, workflow, input, options)
         [id] = await self._transaction.insert([entry])
