@@ -89,6 +89,8 @@ export const LIBRARIES: Record<
   },
   Drizzle: async (_, connection) => {
     const db = load("drizzle-orm/node-postgres").drizzle({ connection });
+    // As in a-pool.ts. The other libraries add this listener themselves.
+    db.$client.on("error", () => undefined);
     return { db, transact: (work) => db.transaction(work), close: () => db.$client.end() };
   },
   Prisma: async (_, connection, options) => {
