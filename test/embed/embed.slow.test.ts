@@ -60,6 +60,25 @@ describe("embedBaton", () => {
     assert.equal((await latest.servers()).length, 1);
   });
 
+  it("keeps the newest code when an earlier hot reload is slower, or fails", async (t) => {
+    const url = databaseUrl(await aDatabaseConnection(t));
+    await using host = await embedBaton({ databaseUrl: url });
+    const { address } = host;
+    const outdated = task({ name: "greet", run: () => "old" });
+
+    // Only the first call has to start a process to find the server.
+    const started = await Promise.all([
+      embedBaton({ databaseUrl: url, tasks: [outdated] }),
+      assert.rejects(embedBaton({ address, tasks: [outdated], slots: -1 }), /slots/),
+      embedBaton({ address, tasks: [greet] }),
+    ]);
+    await using old = started[0];
+    await using latest = started[2];
+
+    await Promise.any([old, latest].map(async ({ worker }) => worker?.closed));
+    assert.equal(await (await host.enqueue(greet, "Bo")).result(), "Hello, Bo!");
+  });
+
   it("starts with a role that owns its two schemas, and may create no other", async (t) => {
     const stage = aStage(t);
     const connection = await anEmptyDatabaseConnection(stage);

@@ -15,7 +15,7 @@ import { optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
 
 import { fetchHandler, nodeHandler } from "./embed/application/dashboard-handlers.ts";
 import { holdServer, type Hold } from "./embed/application/hold-server.ts";
-import { supersede } from "./embed/application/reloads.ts";
+import { startGeneration } from "./embed/application/reloads.ts";
 import { upstreamOf } from "./embed/application/upstream.ts";
 
 /** Besides these, all options of `createWorker` and `createClient`. */
@@ -95,16 +95,18 @@ const OPTION_NAMES = optionNames<EmbedOptions>(READERS);
  * @throws BatonError invalid_argument, invalid_config, database_unusable; unavailable: see `serversMax`
  */
 export async function embedBaton(given: EmbedOptions = {}): Promise<EmbeddedBaton> {
+  const calledAtMs = performance.now();
   const options = readOptions(given, OPTION_NAMES);
   const address = options.address || process.env["BATON_ADDRESS"];
-  if (address) return connect({ ...options, address });
+  if (address) return connect({ ...options, address }, calledAtMs);
   const hold = await holdServer(PROGRAM, partOf(options, "server"), options.logger ?? stderrLogger);
   const local = { address: hold.address, tls: false, credentials: undefined };
-  return connect({ ...options, ...local, databaseUrl: hold.databaseUrl }, hold);
+  return connect({ ...options, ...local, databaseUrl: hold.databaseUrl }, calledAtMs, hold);
 }
 
 async function connect(
   given: EmbedOptions & { readonly address: string },
+  calledAtMs: number,
   hold?: Hold,
 ): Promise<EmbeddedBaton> {
   // The text of an application's users must not name secrets, unless it says so.
@@ -127,11 +129,11 @@ async function connect(
     if (worker !== undefined) {
       const replaced: (() => Promise<void>)[] = [];
       stops.push(() => Promise.all([worker.drain(), ...replaced.map((stopOne) => stopOne())]));
-      await worker.start();
       const { namespace, queues, labels, name } = options;
       const place = JSON.stringify([address, namespace, queues, labels, name]);
       const names = [...tasks, ...workflows].map((one) => one.name);
-      replaced.push(...supersede({ place, names, worker, stop }, logger).map((one) => one.stop));
+      const earlier = await startGeneration({ place, names, calledAtMs, worker, stop }, logger);
+      replaced.push(...earlier.map((one) => one.stop));
     }
     const upstream = upstreamOf(client, options, options.url);
     const added: Omit<EmbeddedBaton, Exclude<keyof Client, "close">> = {

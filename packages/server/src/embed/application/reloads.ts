@@ -6,31 +6,60 @@ export interface Generation {
   readonly place: string;
   /** Of its tasks and workflows. */
   readonly names: readonly string[];
+  /** When `embedBaton` was called. Calls can find their server in another order. */
+  readonly calledAtMs: number;
   readonly worker: Worker;
   readonly stop: () => Promise<void>;
 }
 
 /** A bundler can load several copies of this module. */
 const GENERATIONS = Symbol.for("@baton/server embedded workers");
-const shared: typeof globalThis & { [GENERATIONS]?: Set<Generation> } = globalThis;
+/** Each with the end of its start. */
+const shared: typeof globalThis & { [GENERATIONS]?: Map<Generation, Promise<unknown>> } =
+  globalThis;
+const generations = (shared[GENERATIONS] ??= new Map<Generation, Promise<unknown>>());
 
-/** Drains the earlier workers of this process that have one of its tasks or workflows. @returns them */
-export function supersede(latest: Generation, logger: WorkerLogger): readonly Generation[] {
-  const running = (shared[GENERATIONS] ??= new Set());
-  const isKept = (name: string): boolean => latest.names.includes(name);
-  const earlier = [...running].filter(
-    (one) => one.place === latest.place && one.names.some(isKept),
+/**
+ * Starts the worker, and drains the earlier ones of this process that have one of its tasks or workflows. If a later one already runs,
+ * it does not start, since it would register outdated definitions.
+ *
+ * @returns those that it has replaced
+ */
+export function startGeneration(
+  own: Generation,
+  logger: WorkerLogger,
+): Promise<readonly Generation[]> {
+  const rivals = [...generations.keys()].filter(
+    (one) => one.place === own.place && one.names.some((name) => own.names.includes(name)),
   );
-  for (const one of earlier) {
-    running.delete(one);
-    void one.worker.drain();
-    const dropped = one.names.filter((name) => !isKept(name));
-    if (dropped.length > 0)
-      logger.warn("embedBaton replaced a worker that had more; to keep both, name them", {
-        dropped,
-      });
+  const started = replace(rivals, own, logger);
+  const forget = (): boolean => generations.delete(own);
+  generations.set(own, started.catch(forget));
+  void own.worker.closed.then(forget);
+  return started;
+}
+
+async function replace(
+  rivals: readonly Generation[],
+  own: Generation,
+  logger: WorkerLogger,
+): Promise<readonly Generation[]> {
+  for (const one of rivals) await generations.get(one);
+  const running = rivals.filter((one) => generations.has(one));
+  const later = running.find((one) => one.calledAtMs > own.calledAtMs);
+  if (later !== undefined) {
+    retire(own, later, logger);
+    return [];
   }
-  running.add(latest);
-  void latest.worker.closed.then(() => running.delete(latest));
-  return earlier;
+  await own.worker.start();
+  for (const one of running) retire(one, own, logger);
+  return running;
+}
+
+function retire(old: Generation, latest: Generation, logger: WorkerLogger): void {
+  generations.delete(old);
+  void old.worker.drain();
+  const dropped = old.names.filter((name) => !latest.names.includes(name));
+  if (dropped.length > 0)
+    logger.warn("embedBaton replaced a worker that had more; to keep both, name them", { dropped });
 }
