@@ -235,11 +235,11 @@ describe("multiplexed calls", () => {
     );
 
     // Ids begin with the time of acceptance.
-    // The first group goes while the stream opens.
-    const times = jobs.slice(5).map(({ id }) => id.slice(0, 13));
+    // The first call goes while the stream opens.
+    const times = jobs.slice(1).map(({ id }) => id.slice(0, 13));
     assert.deepEqual(times, times.toSorted());
     assert.equal(new Set(jobs.map(({ id }) => id)).size, 100);
-    assert.deepEqual([proxy.count("Submit"), proxy.count("Multiplex") >= 2], [0, true]);
+    assert.deepEqual([proxy.count("Submit"), proxy.count("Multiplex") >= 2], [1, true]);
   });
 
   const OBSTACLES: Record<string, (stream: http2.ServerHttp2Stream) => unknown> = {

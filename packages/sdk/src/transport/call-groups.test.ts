@@ -7,9 +7,10 @@ import { resolveConnection } from "./connection.ts";
 import { openServices } from "./services.ts";
 import { REPEATED } from "./unary.ts";
 
+const services = openServices(resolveConnection({ address: "127.0.0.1:1" }));
+services.close();
+
 async function behindAGroup(waitMsMax: number) {
-  const services = openServices(resolveConnection({ address: "127.0.0.1:1" }));
-  services.close();
   const sent: number[] = [];
   const answer = Promise.withResolvers<number[]>();
   const method = {
@@ -41,4 +42,29 @@ it("a group without a response holds later calls up only for a moment", async ()
   await later;
 
   assert.deepEqual(sent, [3]);
+});
+
+it("64 calls of any size are sent in order, without waiting for each other's responses", async () => {
+  for (let bytes = 100; bytes < 1_000_000; bytes = Math.ceil(bytes * 1.2)) {
+    const sent: number[] = [];
+    const answer = Promise.withResolvers<void>();
+    const method = {
+      sizeMin: 2,
+      bytesOf: () => bytes,
+      alone: (_: unknown, request: number) => Promise.resolve(sent.push(request)),
+      together: (_: unknown, requests: number[]) => {
+        sent.push(...requests);
+        return answer.promise.then(() => requests);
+      },
+    };
+    const { send } = new CallGroups<number, number>(services, method, REPEATED, 60_000);
+    const requests = Array.from({ length: 64 }, (_, index) => index);
+
+    const calls = requests.map(send);
+    await setImmediate();
+    answer.resolve();
+
+    assert.deepEqual(sent, requests, `${bytes} bytes`);
+    await Promise.all(calls);
+  }
 });

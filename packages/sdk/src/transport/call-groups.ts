@@ -15,6 +15,10 @@ import { UNCERTAIN_CODES, type CallLimits } from "./unary.ts";
 const COOLDOWN_MS = 1_000;
 /** Calls wait for the response to an earlier group, which they would overtake if it is declined. A slower one may wait for a lock. */
 const WAIT_MS_MAX = 250;
+/** As many runs as the server starts in one transaction. */
+const MEMBERS_MAX = 200;
+/** Larger calls go alone. Few of them fit into the one group in flight, and their bytes cost more than their calls. */
+const MEAN_BYTES_MAX = MESSAGE_BYTES / 64;
 
 export interface GroupedMethod<Request, Response> {
   /** Fewer calls go alone. */
@@ -74,7 +78,11 @@ export class CallGroups<Request, Response> {
       return this.#method.alone(this.#services, request, this.#limits);
     }
     let group = this.#waiting.at(-1);
-    if (group === undefined || group.bytes + bytes > MESSAGE_BYTES) {
+    if (
+      group === undefined ||
+      group.members.length === MEMBERS_MAX ||
+      group.bytes + bytes > MESSAGE_BYTES
+    ) {
       group = { members: [], sinceMs: performance.now(), bytes: 0 };
       if (this.#waiting.push(group) === 1) setImmediate(this.#flush);
     }
@@ -97,8 +105,8 @@ export class CallGroups<Request, Response> {
         return;
       }
       this.#waiting.shift();
-      if (group.members.length < this.#method.sizeMin || nowMs < this.#coolsUntilMs)
-        this.#sendAlone(group);
+      const sizeMin = Math.max(this.#method.sizeMin, group.bytes / MEAN_BYTES_MAX);
+      if (group.members.length < sizeMin || nowMs < this.#coolsUntilMs) this.#sendAlone(group);
       else void this.#sendTogether(group);
     }
   }

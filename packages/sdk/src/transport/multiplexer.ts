@@ -39,8 +39,10 @@ const OPEN_MS_MAX = 2_000;
 const FAILED_REST_MS = 1_000;
 const UNSUPPORTED_REST_MS = 60_000;
 /** Of a message. A larger request goes alone. */
-export const MESSAGE_BYTES = 64 * 1024;
-/** Around a request in its message. It also keeps a message below the server's 1,000 calls. */
+export const MESSAGE_BYTES = 256 * 1024;
+/** The server refuses more. */
+const MESSAGE_CALLS_MAX = 1_000;
+/** Around a request in its message. */
 const CALL_BYTES = 72;
 /** Further calls wait here, where the server would refuse them. */
 const SENT_CALLS_MAX = 5_000;
@@ -221,7 +223,7 @@ export class Multiplexer {
     const calls: Call[] = [];
     let bytes = 0;
     for (const call of this.#waiting) {
-      if (bytes + call.bytes > MESSAGE_BYTES) break;
+      if (bytes + call.bytes > MESSAGE_BYTES || calls.length === MESSAGE_CALLS_MAX) break;
       if (authorizationOf(call.metadata) !== this.#authorization) break;
       this.#waiting.delete(call);
       call.stream = stream;
