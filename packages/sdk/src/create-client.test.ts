@@ -671,6 +671,13 @@ describe("a call of a client", () => {
     });
   });
 
+  it("says that a token function must not be async", async (t) => {
+    const client = createClient(Object({ address: "127.0.0.1:1", token: async () => "secret" }));
+    t.after(() => client.close());
+
+    await assert.rejects(client.getJob(jobId(1)), { code: "invalid_argument", message: /async/ });
+  });
+
   for (const timeoutMs of [Number.NaN, -1, "soon", {}]) {
     it(`refuses the timeout ${inspect(timeoutMs)}`, () => {
       assert.throws(() => Reflect.apply(createClient, undefined, [{ timeoutMs }]), {

@@ -1,4 +1,6 @@
 /** Where the server is and how to talk to it. */
+import { isPromise } from "node:util/types";
+
 import { credentials as grpcCredentials, Metadata } from "@grpc/grpc-js";
 import type { ChannelCredentials, ClientOptions } from "@grpc/grpc-js";
 
@@ -69,6 +71,10 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   const credentialNow = (): string | undefined => {
     if (typeof token !== "function") return token ?? apiKey;
     const fresh = token();
+    if (isPromise(fresh)) {
+      const message = "the token function must return a string, so it cannot be async";
+      throw new BatonError("invalid_argument", message, { option: "token" });
+    }
     checkToken("token", fresh);
     return fresh;
   };

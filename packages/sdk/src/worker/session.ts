@@ -96,6 +96,7 @@ export class Session {
   ) {
     this.#clock = clock;
     this.#events = events;
+    const metadata = connection.metadata();
     this.#client = new WorkerServiceClient(connection.target, connection.credentials, {
       ...connection.channelOptions,
       ...(hello.leaseMs <= PINGLESS_LEASE_MS_MAX && { "grpc.keepalive_time_ms": -1 }),
@@ -109,7 +110,7 @@ export class Session {
       path,
       encoderOf(WorkerMessage),
       readServerMessage,
-      connection.metadata(),
+      metadata,
     );
     this.#call.on("data", (message: ServerMessage) => this.#receive(message));
     this.#call.on("drain", () => this.#events.onWritable());

@@ -308,6 +308,33 @@ describe("a worker that drains", () => {
     await drained;
   });
 
+  it("still delivers it when its token function fails during a reconnect", async (t) => {
+    const manual = new ManualTask();
+    const token = t.mock.fn(() => "valid");
+    token.mock.mockImplementationOnce(() => assert.fail("the token's file is missing"), 1);
+    const { server, worker, clock, log, reconnect } = await aWorker(t, {
+      tasks: [manual.task],
+      token,
+    });
+    void worker.start();
+    const first = await server.connection();
+    await first.welcome();
+    first.jobs(aLeasedJob({ task: "manual" }));
+    const run = await manual.runs.take();
+    void worker.drain();
+    await first.next("drain");
+    first.close();
+    run.resolve("finished");
+
+    await reconnect();
+    assert.match(await log.take(), /file is missing/);
+    clock.advance(1_000);
+    const second = await server.connection();
+    await second.welcome();
+
+    assert.equal((await second.next("outcomes")).outcomes.length, 1);
+  });
+
   it("gives up when its lease is over and no server has come back", async (t) => {
     const manual = new ManualTask();
     const { server, worker, clock, reconnect } = await aWorker(t, { tasks: [manual.task] });

@@ -367,8 +367,18 @@ class StreamWorker implements Worker {
     const outageMs = clock.now() - this.#contactAt;
     const delayMs = reconnectDelayMs(this.#failures, outageMs, random());
     this.#tellOutage(error, delayMs);
-    this.#cancelReconnect = clock.after(delayMs, () => this.#connect());
+    this.#cancelReconnect = clock.after(delayMs, () => this.#reconnect());
     this.#checkDone();
+  }
+
+  /** The user's token function can throw, for example while its file is replaced. */
+  #reconnect(): void {
+    try {
+      this.#connect();
+    } catch (error) {
+      this.#settings.logger.warn(`cannot reconnect: ${String(error)}`);
+      this.#onEnd({ error, wasHealthy: false, leftServer: this.#leftServer });
+    }
   }
 
   #tellOutage(error: unknown, delayMs: number): void {
