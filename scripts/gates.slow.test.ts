@@ -311,10 +311,12 @@ it("compiles the server without compat/ once main.ts omits it", async () => {
     ...Object.fromEntries(compat.map((file) => [file, undefined])),
     "tsconfig.json": (text) => text.replace(/(?<="include": \[)[^\]]*/, `"${SERVER}/main.ts"`),
     [`${SERVER}/main.ts`]: (text) =>
-      text.replaceAll(
-        /^.*(\/compat\/|COMPATIBILITY_APIS|startEventHandlers|handlerSource|queueHandlers|publishersOf|conductorTranslations).*\n/gm,
-        "",
-      ),
+      text
+        .replace('import("./compat/apis.ts")', "{ COMPATIBILITY_APIS: undefined }")
+        .replaceAll(
+          /^.*(\/compat\/|startEventHandlers|handlerSource|queueHandlers|publishersOf|conductorTranslations).*\n/gm,
+          "",
+        ),
   });
 
   assert.ok(isOk, output);
