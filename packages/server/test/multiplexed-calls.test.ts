@@ -242,6 +242,17 @@ describe("multiplexed calls", () => {
     assert.deepEqual([proxy.count("Submit"), proxy.count("Multiplex") >= 2], [1, true]);
   });
 
+  it("stay on the stream when there are more than one message may have", async (t) => {
+    const proxy = await aProxy(t);
+    // A token function rules out groups.
+    const client = aClient(t, { address: proxy.address, token: () => ADMIN_KEY });
+    await client.tasks.put({ name: "many" });
+
+    const jobs = await Promise.all(numbers(1_010).map((n) => client.enqueue("many", n)));
+
+    assert.deepEqual([new Set(jobs.map(({ id }) => id)).size, proxy.count("Submit")], [1_010, 1]);
+  });
+
   const OBSTACLES: Record<string, (stream: http2.ServerHttp2Stream) => unknown> = {
     "a server without the stream": (stream) =>
       stream.respond(
