@@ -242,7 +242,7 @@ describe("multiplexed calls", () => {
     assert.deepEqual([proxy.count("Submit"), proxy.count("Multiplex") >= 2], [1, true]);
   });
 
-  it("stay on the stream when there are more than one message may have", async (t) => {
+  it("are split into messages of at most 1,000 calls", async (t) => {
     const proxy = await aProxy(t);
     // A token function rules out groups.
     const client = aClient(t, { address: proxy.address, token: () => ADMIN_KEY });

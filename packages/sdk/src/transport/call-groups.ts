@@ -17,7 +17,7 @@ const COOLDOWN_MS = 1_000;
 const WAIT_MS_MAX = 250;
 /** As many runs as the server starts in one transaction. */
 const MEMBERS_MAX = 200;
-/** Larger calls go alone. Few of them fit into the one group in flight, and their bytes cost more than their calls. */
+/** Larger calls are not grouped: only one group is in flight, and it would hold too few of them. */
 const MEAN_BYTES_MAX = MESSAGE_BYTES / 64;
 
 export interface GroupedMethod<Request, Response> {

@@ -96,6 +96,7 @@ export class Session {
   ) {
     this.#clock = clock;
     this.#events = events;
+    // The token function can throw, which must not leak a channel.
     const metadata = connection.metadata();
     this.#client = new WorkerServiceClient(connection.target, connection.credentials, {
       ...connection.channelOptions,

@@ -308,7 +308,7 @@ describe("a worker that drains", () => {
     await drained;
   });
 
-  it("still delivers it when its token function fails during a reconnect", async (t) => {
+  it("delivers its outcome when its token function fails during a reconnect", async (t) => {
     const manual = new ManualTask();
     const token = t.mock.fn(() => "valid");
     token.mock.mockImplementationOnce(() => assert.fail("the token's file is missing"), 1);

@@ -14,7 +14,7 @@ export interface Generation {
 
 /** A bundler can load several copies of this module. */
 const GENERATIONS = Symbol.for("@baton/server embedded workers");
-/** Each with the end of its start. */
+/** The promise of each resolves when its worker has started, or failed to. */
 const shared: typeof globalThis & { [GENERATIONS]?: Map<Generation, Promise<unknown>> } =
   globalThis;
 const generations = (shared[GENERATIONS] ??= new Map<Generation, Promise<unknown>>());
