@@ -1,12 +1,11 @@
 import asyncio
-import pickle
 import random
 from datetime import datetime, timezone
 from decimal import Decimal
 
 import pytest
 
-from batonq import BatonError, Client, Key, configure, default_client, workflow
+from batonq import AsyncClient, BatonError, Client, Key, configure, default_client
 from batonq.client.http.driver import block
 from batonq.client.jobs import define_tasks
 from batonq.client.runs import define_workflow
@@ -71,41 +70,44 @@ def test_handles_give_results_where_baton_shares_the_database(database):
 
     async def in_asyncio():
         async with await psycopg.AsyncConnection.connect(database) as tx:
-            [job] = await AsyncOutbox(tx, client).enqueue_many([call])
+            [job] = await AsyncClient(url=url).enqueue_many([call], tx=tx)
         return await job.result()
 
     with typescript("server", database) as url, psycopg.connect(database) as tx:
         client = Client(url=url)
         tx.execute(OUTBOX_SQL)
-        job = Outbox(tx, client).enqueue(call)
-        early = Outbox(tx, client).start("undefined")
+        job = client.enqueue(charge, call.input, tx=tx)
+        entry = Outbox(tx, client).enqueue(call)
+        early = client.runs.start("undefined", tx=tx)
         tx.commit()
-        undone = Outbox(tx, client).enqueue(call)
+        undone = client.enqueue(charge, call.input, tx=tx)
         tx.rollback()
 
         assert job.result().amount == asyncio.run(in_asyncio()).amount == Decimal("1.5")
-        assert client.job(job.id).get().id == job == pickle.loads(pickle.dumps(job))
-        assert tx.execute("select %s::uuid::text", [job]).fetchone() == (job.id,)
+        assert client.job(entry, charge).result().amount == Decimal("1.5")
+        assert job.get().id == job.id
         with pytest.raises(BatonError, match="rolled back"):
             undone.result()
         with pytest.raises(BatonError, match="has not ended within"):
             early.result("300ms")
 
 
-@pytest.mark.filterwarnings("error::UserWarning", "error::RuntimeWarning")
-def test_a_handle_is_a_string_in_inputs_and_results(baton, db):
+def test_ids_of_entries_are_plain_strings(db):
     with db.transaction():
-        entry = Outbox(db).enqueue(echo)
+        outbox = Outbox(db)
+        ids = [outbox.enqueue(echo), outbox.start("w"), *outbox.enqueue_many([echo.prepare(1)])]
 
-    def typed() -> str | int:
-        return entry
+    assert set(map(type, ids)) == {str}
 
-    @workflow
-    async def passes(ctx, id: str):
-        return [id, await ctx.step("a", typed), await ctx.step("b", lambda: {entry: entry})]
 
-    baton.worker([passes])
-    assert passes.start(entry).result(60) == [entry, entry, {entry: entry}]
+def test_a_client_submits_nothing_if_tx_is_no_transaction(baton, db):
+    for tx in (None, db):
+        with pytest.raises(BatonError, match="the outbox needs"):
+            default_client().enqueue(echo, tx=tx)
+    with db.transaction(), pytest.raises(BatonError, match="pass it to Client"):
+        asyncio.run(AsyncClient().runs.start("w", tx=db))
+
+    assert db.execute("select count(*) from baton_outbox.entry").fetchone() == (0,)
 
 
 def test_what_is_no_transaction_is_refused(db, database):

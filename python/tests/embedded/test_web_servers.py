@@ -137,8 +137,13 @@ def test_the_django_example(database, start, tmp_path, monkeypatch):
     jobs = json.load(http(port, "/admin/baton/api/v1/jobs", cookie=log_in(port)))["items"]
     assert [job["state"] for job in jobs] == ["succeeded"]
     assert not processes(tmp_path, "relay")
-    enqueue = f"DjangoOutbox().enqueue({jobs[0]['task']!r}, {{'order_id': Order.objects.get().id}})"
-    code = f"from batonq.django import DjangoOutbox; print({enqueue}.result())"
+    code = f"""
+from batonq import default_client
+from django.db import connection, transaction
+with transaction.atomic():
+    order = dict(order_id=Order.objects.get().id)
+    job = default_client().enqueue({jobs[0]["task"]!r}, order, tx=connection)
+print(job.result())"""
     start("manage.py", "shell", "-c", code).expect("Receipt for tea")
 
     tasks = tmp_path / "shop/tasks.py"

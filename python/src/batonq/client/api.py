@@ -44,7 +44,6 @@ class Api:
     """What all operations of one client share."""
 
     def __init__(self, options: ClientOptions, driver: Driver) -> None:
-        self.options = options
         self.settings = Settings(options)
         self.transport = Transport(self.settings, driver)
         self._store = _HttpStore(Transport(self.settings, BlockingDriver()))

@@ -35,14 +35,27 @@ class AsyncClient:
         self.schedules: AsyncSchedules = AsyncSchedules(self._api)
 
     async def enqueue(
-        self, task: Task[..., R] | str, input: Any = None, **options: Unpack[JobOptions]
+        self,
+        task: Task[..., R] | str,
+        input: Any = None,
+        *,
+        tx: Any = ...,
+        **options: Unpack[JobOptions],
     ) -> AsyncJobHandle[R]:
-        """Submits a job with this JSON input, and returns when it is stored."""
-        return AsyncJobHandle(await jobs.enqueue(self._api, task, input, options))
+        """Submits a job with this JSON input, and returns when it is stored.
 
-    async def enqueue_many(self, calls: Iterable[Call[R]]) -> list[AsyncJobHandle[R]]:
-        """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order."""
-        return [AsyncJobHandle(job) for job in await jobs.enqueue_many(self._api, calls)]
+        With `tx`, it writes to the outbox in that transaction. Use the handle after the commit.
+        """
+        return AsyncJobHandle(await jobs.enqueue(self._api, task, input, options, tx))
+
+    async def enqueue_many(
+        self, calls: Iterable[Call[R]], *, tx: Any = ...
+    ) -> list[AsyncJobHandle[R]]:
+        """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order.
+
+        With `tx`, it writes to the outbox, and Baton accepts or refuses each by itself.
+        """
+        return [AsyncJobHandle(job) for job in await jobs.enqueue_many(self._api, calls, tx)]
 
     def job(self, id: str, task: Task[..., R] | None = None) -> AsyncJobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
@@ -103,10 +116,18 @@ class AsyncRuns:
         self._api = api
 
     async def start(
-        self, workflow: Workflow[..., R] | str, input: Any = None, **options: Unpack[RunOptions]
+        self,
+        workflow: Workflow[..., R] | str,
+        input: Any = None,
+        *,
+        tx: Any = ...,
+        **options: Unpack[RunOptions],
     ) -> AsyncRunHandle[R]:
-        """Starts a run with this JSON input, and returns when it is stored."""
-        return AsyncRunHandle(await runs.start(self._api, workflow, input, options))
+        """Starts a run with this JSON input, and returns when it is stored.
+
+        With `tx`, it writes to the outbox in that transaction. Use the handle after the commit.
+        """
+        return AsyncRunHandle(await runs.start(self._api, workflow, input, options, tx))
 
     def handle(self, id: str, workflow: Workflow[..., R] | None = None) -> AsyncRunHandle[R]:
         """Returns the handle of a known id. With its workflow, the result has that type."""

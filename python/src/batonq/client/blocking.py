@@ -35,14 +35,25 @@ class Client:
         self.schedules: Schedules = Schedules(self._api)
 
     def enqueue(
-        self, task: Task[..., R] | str, input: Any = None, **options: Unpack[JobOptions]
+        self,
+        task: Task[..., R] | str,
+        input: Any = None,
+        *,
+        tx: Any = ...,
+        **options: Unpack[JobOptions],
     ) -> JobHandle[R]:
-        """Submits a job with this JSON input, and returns when it is stored."""
-        return JobHandle(block(jobs.enqueue(self._api, task, input, options)))
+        """Submits a job with this JSON input, and returns when it is stored.
 
-    def enqueue_many(self, calls: Iterable[Call[R]]) -> list[JobHandle[R]]:
-        """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order."""
-        return [JobHandle(job) for job in block(jobs.enqueue_many(self._api, calls))]
+        With `tx`, it writes to the outbox in that transaction. Use the handle after the commit.
+        """
+        return JobHandle(block(jobs.enqueue(self._api, task, input, options, tx)))
+
+    def enqueue_many(self, calls: Iterable[Call[R]], *, tx: Any = ...) -> list[JobHandle[R]]:
+        """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order.
+
+        With `tx`, it writes to the outbox, and Baton accepts or refuses each by itself.
+        """
+        return [JobHandle(job) for job in block(jobs.enqueue_many(self._api, calls, tx))]
 
     def job(self, id: str, task: Task[..., R] | None = None) -> JobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
@@ -103,10 +114,18 @@ class Runs:
         self._api = api
 
     def start(
-        self, workflow: Workflow[..., R] | str, input: Any = None, **options: Unpack[RunOptions]
+        self,
+        workflow: Workflow[..., R] | str,
+        input: Any = None,
+        *,
+        tx: Any = ...,
+        **options: Unpack[RunOptions],
     ) -> RunHandle[R]:
-        """Starts a run with this JSON input, and returns when it is stored."""
-        return RunHandle(block(runs.start(self._api, workflow, input, options)))
+        """Starts a run with this JSON input, and returns when it is stored.
+
+        With `tx`, it writes to the outbox in that transaction. Use the handle after the commit.
+        """
+        return RunHandle(block(runs.start(self._api, workflow, input, options, tx)))
 
     def handle(self, id: str, workflow: Workflow[..., R] | None = None) -> RunHandle[R]:
         """Returns the handle of a known id. With its workflow, the result has that type."""

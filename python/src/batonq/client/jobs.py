@@ -62,9 +62,13 @@ class RemoteJob(Remote):
 
 
 async def enqueue(
-    api: Api, task: Task[..., Any] | str, input: Any, options: Mapping[str, Any]
+    api: Api, task: Task[..., Any] | str, input: Any, options: Mapping[str, Any], tx: Any = ...
 ) -> RemoteJob:
     job = job_of(api.settings, task, input, options)
+    if tx is not ...:
+        from ..outbox.handles import submit_in  # The outbox imports the clients.
+
+        return (await submit_in(tx, api, RemoteJob, [job], [task]))[0]
     if ids := take_detour(api.settings, "job", [job]):
         return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
     _note_submitted([task])
@@ -85,13 +89,17 @@ async def enqueue(
     return _accepted(api, task, await defining(send, lambda: define_tasks(api, [task])))
 
 
-async def enqueue_many(api: Api, given: Iterable[Call[Any]]) -> list[RemoteJob]:
+async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> list[RemoteJob]:
     calls = list(islice(given, _BULK_JOBS_MAX + 1))
     if len(calls) > _BULK_JOBS_MAX:
         refuse(f"enqueue_many takes at most {_BULK_JOBS_MAX} jobs; split them into several calls")
     if not calls:
         return []
     jobs, tasks = [job_of_call(api.settings, call) for call in calls], [it.task for it in calls]
+    if tx is not ...:
+        from ..outbox.handles import submit_in  # The outbox imports the clients.
+
+        return await submit_in(tx, api, RemoteJob, jobs, tasks)
     if ids := take_detour(api.settings, "job", jobs):
         stored = ({"id": id, "isDuplicate": False} for id in ids)
         return [_accepted(api, *pair) for pair in zip(tasks, stored, strict=True)]

@@ -51,6 +51,8 @@ class Remote:
     """A job or run on the server. With a `signature`, its result is rebuilt from JSON."""
 
     collection: ClassVar[str]
+    is_of_old_outbox = False
+    """The server then gives it another id."""
 
     def __init__(
         self, api: Api, id: str, signature: Signature | None = None, is_duplicate: bool = False
@@ -68,6 +70,11 @@ class Remote:
 
     async def locate(self, timeout: Duration | None = None) -> str:
         """Returns the server's id. Each operation awaits it before it uses `path`."""
+        if self.is_of_old_outbox:
+            refuse(
+                "the entry was written, but its handle needs a newer outbox; "
+                "run baton outbox install again"
+            )
         self._own_id = await located(self.api, self.collection, self._own_id, timeout)
         return self._own_id
 

@@ -81,9 +81,17 @@ class RemoteRun(Remote):
 
 
 async def start(
-    api: Api, workflow: "Workflow[..., Any] | str", input: Any, options: Mapping[str, Any]
+    api: Api,
+    workflow: "Workflow[..., Any] | str",
+    input: Any,
+    options: Mapping[str, Any],
+    tx: Any = ...,
 ) -> RemoteRun:
     run = run_of(api.settings, workflow, input, options)
+    if tx is not ...:
+        from ..outbox.handles import submit_in  # The outbox imports the clients.
+
+        return (await submit_in(tx, api, RemoteRun, [run], [workflow]))[0]
     signature = None if isinstance(workflow, str) else workflow.signature
     if ids := take_detour(api.settings, "run", [run]):
         return RemoteRun(api, ids[0], signature)

@@ -1,65 +1,30 @@
-"""The ids of entries, which also give the results of their jobs and runs."""
+"""What a client submits with `tx`: entries of the outbox, whose ids become those of their jobs."""
 
-from collections.abc import Callable
-from typing import Any, Generic
-
-from typing_extensions import Self, TypeVar
+from collections.abc import Sequence
+from typing import Any, Literal, TypeVar
 
 from ..client.api import Api
-from ..client.http.driver import block
-from ..client.jobs import RemoteJob
-from ..client.runs import RemoteRun
-from ..duration import Duration
-from ..errors import refuse
-from ..typed.plain_text import PlainText
+from ..client.http.driver import BlockingDriver
+from ..client.remote import Remote
+from ..client.submissions import Submission
+from .entries import entry_of
+from .transaction import Transaction
 
-R = TypeVar("R", default=Any)
-
-
-class _EntryId(PlainText):
-    _remote: Callable[[], RemoteJob | RemoteRun]
-
-    @classmethod
-    def _of(
-        cls, id: str, kind: type[RemoteJob | RemoteRun], api: Callable[[], Api], target: object
-    ) -> Self:
-        """`target` is a task or workflow, a prepared call of one, or a name."""
-        defined = getattr(target, "task" if kind is RemoteJob else "workflow", target)
-        handle = cls(id)
-        handle._remote = lambda: kind(api(), id, getattr(defined, "signature", None))
-        return handle
-
-    @property
-    def id(self) -> str:
-        """Where the outbox is in Baton's database, it names the job or run after the commit."""
-        return str(self)
-
-    def __reduce__(self) -> tuple[type[str], tuple[str]]:
-        return str, (self.id,)
-
-    async def _result(self, timeout: Duration | None) -> Any:
-        uuid_version = self[14]
-        if uuid_version != "8":
-            refuse(
-                "the entry was written, but result() needs a current outbox in Baton's database; "
-                "run baton outbox install again"
-            )
-        return await self._remote().result(timeout)
+R = TypeVar("R", bound=Remote)
 
 
-class OutboxHandle(_EntryId, Generic[R]):
-    """The id of an entry. A copy of it is a plain string."""
-
-    def result(self, timeout: Duration | None = None) -> R:
-        """Waits for the end of its job or run. Call it after the commit."""
-        result: R = block(self._result(timeout))
-        return result
-
-
-class AsyncOutboxHandle(_EntryId, Generic[R]):
-    """The id of an entry. A copy of it is a plain string."""
-
-    async def result(self, timeout: Duration | None = None) -> R:
-        """Waits for the end of its job or run. Await it after the commit."""
-        result: R = await self._result(timeout)
-        return result
+async def submit_in(
+    tx: Any, api: Api, kind: type[R], submissions: Sequence[Submission], targets: Sequence[object]
+) -> list[R]:
+    """`targets` has the task or workflow of each submission, or its name."""
+    transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
+    word: Literal["job", "run"] = "job" if kind.collection == "jobs" else "run"
+    ids = await transaction.insert([entry_of(api.settings, word, one) for one in submissions])
+    remotes = [
+        kind(api, id, getattr(target, "signature", None))
+        for id, target in zip(ids, targets, strict=True)
+    ]
+    for remote in remotes:
+        uuid_version = remote.id[14]
+        remote.is_of_old_outbox = uuid_version != "8"
+    return remotes

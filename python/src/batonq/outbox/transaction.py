@@ -32,7 +32,8 @@ class Transaction:
                 f"SQLAlchemy, got {type(tx).__name__}"
             )
         if iscoroutinefunction(tx.commit) != is_async:
-            refuse(f"use {'Outbox' if is_async else 'AsyncOutbox'} with {type(tx).__name__}")
+            prefix = "" if is_async else "Async"
+            refuse(f"use {prefix}Outbox with {type(tx).__name__}, or pass it to {prefix}Client")
         self._tx = tx
         self._is_async = is_async
 

@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any
-from weakref import WeakKeyDictionary
 
 from typing_extensions import Unpack
 
 from ..client import AsyncClient, Client, default_client
-from ..client.api import Api
 from ..client.http.driver import block
-from ..client.jobs import RemoteJob
-from ..client.runs import Message, RemoteRun
+from ..client.runs import Message
 from ..client.submissions import Key
 from .entries import NewEntry, call_entries, job_entry, message_entry, run_entry, signal_entry
-from .handles import AsyncOutboxHandle, OutboxHandle, R
 from .transaction import Transaction
 
 if TYPE_CHECKING:
@@ -23,48 +19,38 @@ if TYPE_CHECKING:
     from ..functions.workflow import RunCall
 
 
-# Handles are typed with `| Any`, so that a list of them still passes for a `list[str]`.
 class Outbox:
     """Writes in the transaction of a psycopg connection, or a SQLAlchemy Session or Connection.
 
     `client` gives the namespace, the codec and `secrets_in_text`. Methods return ids of entries.
+    For a handle, use `client.enqueue(..., tx=tx)`.
     """
-
-    _client: Client | AsyncClient | None = None
 
     def __init__(self, tx: Any, client: Client | AsyncClient | None = None) -> None:
         self._transaction = Transaction(tx, is_async=False)
-        self._client = client or default_client()
-        self._settings = self._client._api.settings
+        self._settings = (client or default_client())._api.settings
 
     def enqueue(
         self,
-        task: Call[R] | Task[..., R] | str,
+        task: Call[Any] | Task[..., Any] | str,
         input: Any = None,
         **options: Unpack[JobOptions],
-    ) -> OutboxHandle[R] | Any:
+    ) -> str:
         """Submits `task.prepare(...)`, or a task with its JSON input."""
-        [id] = self._insert([job_entry(self._settings, task, input, options)])
-        return OutboxHandle._of(id, RemoteJob, _api_of(self._client, Client), task)
+        return self._insert([job_entry(self._settings, task, input, options)])[0]
 
-    def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[Any]:
-        """Submits prepared calls, and returns their handles. Baton may refuse each by itself."""
-        calls = list(calls)
-        pairs = zip(self._insert(call_entries(self._settings, calls)), calls, strict=True)
-        return [
-            OutboxHandle._of(id, RemoteJob, _api_of(self._client, Client), call)
-            for id, call in pairs
-        ]
+    def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[str]:
+        """Submits prepared calls. Baton accepts or refuses each by itself."""
+        return self._insert(call_entries(self._settings, calls))
 
     def start(
         self,
-        workflow: RunCall[R] | Workflow[..., R] | str,
+        workflow: RunCall[Any] | Workflow[..., Any] | str,
         input: Any = None,
         **options: Unpack[RunOptions],
-    ) -> OutboxHandle[R] | Any:
+    ) -> str:
         """Starts `workflow.prepare(...)`, or a workflow with its JSON input."""
-        [id] = self._insert([run_entry(self._settings, workflow, input, options)])
-        return OutboxHandle._of(id, RemoteRun, _api_of(self._client, Client), workflow)
+        return self._insert([run_entry(self._settings, workflow, input, options)])[0]
 
     def signal(self, run_id: str, name: str, payload: Any = None, *, id: str | None = None) -> str:
         """Sends a signal. Those of one run keep their order."""
@@ -83,40 +69,32 @@ class AsyncOutbox:
 
     def __init__(self, tx: Any, client: Client | AsyncClient | None = None) -> None:
         self._transaction = Transaction(tx, is_async=True)
-        self._client = client or default_client()
-        self._settings = self._client._api.settings
+        self._settings = (client or default_client())._api.settings
 
     async def enqueue(
         self,
-        task: Call[R] | Task[..., R] | str,
+        task: Call[Any] | Task[..., Any] | str,
         input: Any = None,
         **options: Unpack[JobOptions],
-    ) -> AsyncOutboxHandle[R] | Any:
+    ) -> str:
         """Submits `task.prepare(...)`, or a task with its JSON input."""
         entry = job_entry(self._settings, task, input, options)
-        [id] = await self._transaction.insert([entry])
-        return AsyncOutboxHandle._of(id, RemoteJob, _api_of(self._client, AsyncClient), task)
+        return (await self._transaction.insert([entry]))[0]
 
-    async def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[Any]:
-        """Submits prepared calls, and returns their handles. Baton may refuse each by itself."""
-        calls = list(calls)
+    async def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[str]:
+        """Submits prepared calls. Baton accepts or refuses each by itself."""
         entries = call_entries(self._settings, calls)
-        pairs = zip(await self._transaction.insert(entries), calls, strict=True)
-        return [
-            AsyncOutboxHandle._of(id, RemoteJob, _api_of(self._client, AsyncClient), call)
-            for id, call in pairs
-        ]
+        return await self._transaction.insert(entries)
 
     async def start(
         self,
-        workflow: RunCall[R] | Workflow[..., R] | str,
+        workflow: RunCall[Any] | Workflow[..., Any] | str,
         input: Any = None,
         **options: Unpack[RunOptions],
-    ) -> AsyncOutboxHandle[R] | Any:
+    ) -> str:
         """Starts `workflow.prepare(...)`, or a workflow with its JSON input."""
         entry = run_entry(self._settings, workflow, input, options)
-        [id] = await self._transaction.insert([entry])
-        return AsyncOutboxHandle._of(id, RemoteRun, _api_of(self._client, AsyncClient), workflow)
+        return (await self._transaction.insert([entry]))[0]
 
     async def signal(
         self, run_id: str, name: str, payload: Any = None, *, id: str | None = None
@@ -131,21 +109,3 @@ class AsyncOutbox:
         """Sends a message. Those to one address keep their order."""
         entry = message_entry(self._settings, to, Message(name, payload, id))
         return (await self._transaction.insert([entry]))[0]
-
-
-_TWINS: WeakKeyDictionary[Api, Api] = WeakKeyDictionary()
-
-
-def _api_of(
-    given: Client | AsyncClient | None, kind: type[Client | AsyncClient]
-) -> Callable[[], Api]:
-    """An outbox takes either kind of client, but its handles wait in its own way."""
-    client = given or default_client()
-
-    def api() -> Api:
-        own = client._api
-        if isinstance(client, kind):
-            return own
-        return _TWINS.get(own) or _TWINS.setdefault(own, kind(**own.options)._api)
-
-    return api

@@ -7,7 +7,6 @@ from decimal import Decimal
 from typing import Any, NamedTuple
 
 from ..secret_text import without_tags
-from .plain_text import PlainText
 from .records import fields_of, is_model, is_record
 
 _SCALARS = (str, int, float, bool, type(None))
@@ -35,7 +34,7 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
     """The first one. It names places and classes, but no value."""
     if sent is read or (leeway and id(sent) in leeway.untyped):
         return None
-    if _is_same_json(str(sent) if isinstance(sent, PlainText) else sent, read):
+    if _is_same_json(sent, read):
         return None
     if isinstance(read, Iterator) and isinstance(sent, _SEQUENCES):
         read = list(read)

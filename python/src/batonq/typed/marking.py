@@ -7,7 +7,6 @@ from contextlib import suppress
 from typing import Any, Literal, Protocol, get_origin
 
 from .difference import Leeway
-from .plain_text import PlainText
 from .records import MARK, fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
 from .restoring import SCALAR_NAMES
 
@@ -73,8 +72,6 @@ class Marking:
         self, value: Any, plain: Any, options: list[Node], types: list[Any], path: Path, place: str
     ) -> Any:
         """`types` and `path` are those of the record around it."""
-        if isinstance(value, PlainText):
-            value = str(value)
         is_untyped = bool(options) and all(one["type"] == "any" for one in options)
         is_ambiguous = len(options) > 1 and not is_untyped and value is not None
         if is_untyped and self._keeps_scalars and name_of(type(value)) in SCALAR_NAMES:
@@ -103,9 +100,7 @@ class Marking:
         self, value: Any, plain: Any, options: list[Node], types: list[Any], path: Path, place: str
     ) -> None:
         keys = self._inner(options, lambda node: node.get("keys_schema", _ANY))
-        if all(one["type"] == "any" for one in keys) and any(
-            kind is not str and not issubclass(kind, PlainText) for kind in set(map(type, value))
-        ):
+        if all(one["type"] == "any" for one in keys) and set(map(type, value)) - {str}:
             return self._note_untyped(value, plain, f"a key of {place}")
         if len(keys) > 1:
             self._ambiguous.update(map(id, value))
