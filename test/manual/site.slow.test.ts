@@ -41,8 +41,7 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
 
   it("finds the page for a newcomer's question among the first three hits", async (t) => {
     const page = await aVisit(t, browser, base);
-    await page.waitForLoadState("networkidle");
-    await page.getByRole("button", { name: "Search the manual" }).click();
+    await searchButton(page).click();
 
     for (const [question, wanted] of Object.entries(QUESTIONS)) {
       await page.getByRole("combobox").fill(question);
@@ -58,8 +57,7 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
 
   it("keeps the search open when a selection ends outside, and closes it by a click there", async (t) => {
     const page = await aVisit(t, browser, base);
-    await page.waitForLoadState("networkidle");
-    await page.getByRole("button", { name: "Search the manual" }).click();
+    await searchButton(page).click();
 
     await page.getByRole("combobox").hover();
     await page.mouse.down();
@@ -85,7 +83,7 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
 
   it("has tabs for both languages, both themes and both API references", async (t) => {
     const page = await aVisit(t, browser, `${base}jobs.html`, { colorScheme: "dark" });
-    await page.waitForLoadState("networkidle");
+    await searchButton(page).waitFor();
     const tabs = page.locator(".vp-code-group").first();
 
     await tabs.getByText("Python", { exact: true }).click();
@@ -112,7 +110,7 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
     const page = await aVisit(t, browser, `http://127.0.0.1:${port}/baton/ui/`);
 
     await page.getByRole("link", { name: "Manual" }).click();
-    await page.waitForURL(/docs\/$/, { waitUntil: "networkidle" });
+    await searchButton(page).waitFor();
     await page.keyboard.type("/dashboard");
     await page.getByRole("option").first().waitFor();
     await page.keyboard.press("Enter");
@@ -126,6 +124,11 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
     await mustRun(ROOT, ["tsc", "--noEmit", "-p", "site"]);
   });
 });
+
+/** It is enabled once the page is hydrated. Before that, clicks and keys do nothing. */
+function searchButton(page: Awaited<ReturnType<typeof aVisit>>) {
+  return page.getByRole("button", { name: "Search the manual", disabled: false });
+}
 
 /** Follows all links within the site. A picture or script from elsewhere counts as broken. */
 async function brokenLinks(base: string, starts: readonly string[]): Promise<readonly string[]> {

@@ -11,11 +11,15 @@ export const SearchBox = defineComponent(() => {
   const input = ref<HTMLInputElement>();
   const search = shallowRef<Search>();
   const question = ref("");
+  const isHydrated = ref(false);
   const chosen = ref(0);
   const loadingText = ref("Loading …");
   const hits = computed(() => search.value?.(question.value) ?? []);
   watch(hits, () => (chosen.value = 0));
-  onMounted(() => addEventListener("keydown", openByKey));
+  onMounted(() => {
+    addEventListener("keydown", openByKey);
+    isHydrated.value = true;
+  });
 
   async function open(): Promise<void> {
     dialog.value?.showModal();
@@ -60,7 +64,7 @@ export const SearchBox = defineComponent(() => {
 
   return (): VNode =>
     h("div", { class: "manual-search" }, [
-      h("button", { "aria-label": LABEL, onClick: open }, ["Search", h("kbd", "/")]),
+      h("button", { "aria-label": LABEL, disabled: !isHydrated.value, onClick: open }, ["Search", h("kbd", "/")]),
       h("dialog", { ref: dialog, "aria-label": LABEL, onClick, onMousedown }, [
         h("input", {
           ref: input,
