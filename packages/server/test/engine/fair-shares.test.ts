@@ -27,6 +27,10 @@ describe("customers who share a queue", () => {
   before(async () => {
     db = await aDatabase(cleanup);
     engine = await anEngine(db, cleanup);
+    // That pass comes about a second after the start, and forgets the places of empty lines.
+    await until(() =>
+      engine.counting.loops.figures().some((loop) => loop.name === "prune" && loop.passCount > 0),
+    );
   });
   beforeEach(async () => {
     number += 1;
