@@ -11,6 +11,8 @@ import { isSlow } from "./test-files.ts";
 const TEST_PROCESS = "scripts/test-process.ts";
 /** Of the output of one process, which is shown only when the process fails. */
 const OUTPUT_CHARACTERS_MAX = 8_000;
+/** Of each cause in the final list, which is often all that a viewer of logs shows. */
+const EXCERPT_CHARACTERS_MAX = 400;
 
 type Result = Extract<TestEvent, { type: "test:pass" | "test:fail" }>;
 
@@ -93,9 +95,10 @@ export class TestReport {
       const title = isOfPool
         ? `${file}: failed outside its tests`
         : `${file}:${data.line ?? 1}: ${data.name}`;
-      this.#failures.push(title);
-      if (kind === "cancelledByParent") return;
+      if (kind === "cancelledByParent") return void this.#failures.push(title);
       const cause = inspect(error.cause ?? error, { depth: 4 });
+      const excerpt = cause.replaceAll(/\s+/g, " ").slice(0, EXCERPT_CHARACTERS_MAX);
+      this.#failures.push(`${title}\n    ${excerpt}`);
       console.log(`\n✖ ${title}\n${this.#outputs.get(file) ?? ""}${cause}`);
       this.#outputs.delete(file);
     } else if (data.skip !== undefined && !isOfPool) {
