@@ -77,6 +77,8 @@ describe("embedBaton", () => {
 
     await Promise.any([old, latest].map(async ({ worker }) => worker?.closed));
     assert.equal(await (await host.enqueue(greet, "Bo")).result(), "Hello, Bo!");
+    await latest.stop();
+    await assert.rejects(old.enqueue(greet, "Bo"), /closed/);
   });
 
   it("starts with a role that owns its two schemas, and may create no other", async (t) => {

@@ -15,7 +15,7 @@ import { optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
 
 import { fetchHandler, nodeHandler } from "./embed/application/dashboard-handlers.ts";
 import { holdServer, type Hold } from "./embed/application/hold-server.ts";
-import { startGeneration } from "./embed/application/reloads.ts";
+import { startGeneration, type Generation } from "./embed/application/reloads.ts";
 import { upstreamOf } from "./embed/application/upstream.ts";
 
 /** Besides these, all options of `createWorker` and `createClient`. */
@@ -127,13 +127,12 @@ async function connect(
     const hasHandlers = tasks.length !== 0 || workflows.length !== 0;
     const worker = hasHandlers ? createWorker({ ...partOf(options, "worker"), tasks }) : undefined;
     if (worker !== undefined) {
-      const replaced: (() => Promise<void>)[] = [];
-      stops.push(() => Promise.all([worker.drain(), ...replaced.map((stopOne) => stopOne())]));
+      const replaced: Generation[] = [];
+      stops.push(() => Promise.all([worker.drain(), ...replaced.map((one) => one.stop())]));
       const { namespace, queues, labels, name } = options;
       const place = JSON.stringify([address, namespace, queues, labels, name]);
       const names = [...tasks, ...workflows].map((one) => one.name);
-      const earlier = await startGeneration({ place, names, calledAtMs, worker, stop }, logger);
-      replaced.push(...earlier.map((one) => one.stop));
+      await startGeneration({ place, names, calledAtMs, worker, stop, replaced }, logger);
     }
     const upstream = upstreamOf(client, options, options.url);
     const added: Omit<EmbeddedBaton, Exclude<keyof Client, "close">> = {

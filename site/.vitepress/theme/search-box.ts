@@ -64,7 +64,10 @@ export const SearchBox = defineComponent(() => {
 
   return (): VNode =>
     h("div", { class: "manual-search" }, [
-      h("button", { "aria-label": LABEL, disabled: !isHydrated.value, onClick: open }, ["Search", h("kbd", "/")]),
+      h("button", { "aria-label": LABEL, disabled: !isHydrated.value, onClick: open }, [
+        "Search",
+        h("kbd", "/"),
+      ]),
       h("dialog", { ref: dialog, "aria-label": LABEL, onClick, onMousedown }, [
         h("input", {
           ref: input,

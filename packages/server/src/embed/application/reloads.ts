@@ -10,6 +10,8 @@ export interface Generation {
   readonly calledAtMs: number;
   readonly worker: Worker;
   readonly stop: () => Promise<void>;
+  /** Those that it has replaced. They stop with it. */
+  readonly replaced: Generation[];
 }
 
 /** A bundler can load several copies of this module. */
@@ -22,13 +24,8 @@ const generations = (shared[GENERATIONS] ??= new Map<Generation, Promise<unknown
 /**
  * Starts the worker, and drains the earlier ones of this process that have one of its tasks or workflows. If a later one already runs,
  * it does not start, since it would register outdated definitions.
- *
- * @returns those that it has replaced
  */
-export function startGeneration(
-  own: Generation,
-  logger: WorkerLogger,
-): Promise<readonly Generation[]> {
+export function startGeneration(own: Generation, logger: WorkerLogger): Promise<void> {
   const rivals = [...generations.keys()].filter(
     (one) => one.place === own.place && one.names.some((name) => own.names.includes(name)),
   );
@@ -43,21 +40,18 @@ async function replace(
   rivals: readonly Generation[],
   own: Generation,
   logger: WorkerLogger,
-): Promise<readonly Generation[]> {
+): Promise<void> {
   for (const one of rivals) await generations.get(one);
   const running = rivals.filter((one) => generations.has(one));
   const later = running.find((one) => one.calledAtMs > own.calledAtMs);
-  if (later !== undefined) {
-    retire(own, later, logger);
-    return [];
-  }
+  if (later !== undefined) return retire(own, later, logger);
   await own.worker.start();
   for (const one of running) retire(one, own, logger);
-  return running;
 }
 
 function retire(old: Generation, latest: Generation, logger: WorkerLogger): void {
   generations.delete(old);
+  latest.replaced.push(old);
   void old.worker.drain();
   const dropped = old.names.filter((name) => !latest.names.includes(name));
   if (dropped.length > 0)
