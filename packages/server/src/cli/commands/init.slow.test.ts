@@ -21,6 +21,13 @@ const PROJECTS: Record<string, Record<string, string>> = {
       '{ "type": "commonjs", "devDependencies": { "typescript": "5", "jest": "30" } }',
   },
   "baton-tasks.mts": { "package.json": "\uFEFF{\r\n}\r\n", "tsconfig.json": "{}" },
+  "lib/baton-tasks.mts": {
+    "package.json": "{}",
+    "tsconfig.json": `{ "include": ["lib/**/*"], "compilerOptions": {
+      // "rootDir": "./src",
+      "rootDir": "./lib/", "verbatimModuleSyntax": true } }`,
+    "lib/app.ts": "",
+  },
   "baton-tasks.js": { "package.json": "{}" },
   "baton-tasks.mjs": {},
 };

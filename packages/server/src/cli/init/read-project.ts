@@ -13,7 +13,7 @@ export interface Project {
   readonly isModule: boolean;
   readonly hasManifest: boolean;
   readonly hasPython: boolean;
-  readonly hasSourceFolder: boolean;
+  readonly sourceFolder: string;
   readonly hasSdk: boolean;
   readonly hasZod: boolean;
   readonly hasOtherTestRunner: boolean;
@@ -24,6 +24,9 @@ const MANIFEST = z
   .object({ type: z.string(), dependencies: VERSIONS, devDependencies: VERSIONS })
   .partial();
 const PYTHON_FILES = ["pyproject.toml", "requirements.txt", "setup.py", "Pipfile", "manage.py"];
+const STRING_OR_COMMENT = /("(?:[^"\\]|\\.)*")|\/\/.*|\/\*[^]*?\*\//g;
+/** A folder below the project, whose name needs no quotes in a command. */
+const ROOT_DIR = /"rootDir"\s*:\s*"(?:\.\/)?(\w[\w/-]*)"/;
 
 /** Reads the working directory. @throws CliError invalid_file for a broken package.json, beside which Node runs nothing */
 export function readProject(): Project {
@@ -35,12 +38,17 @@ export function readProject(): Project {
   const language = existsSync("tsconfig.json") || "typescript" in versions ? "ts" : "js";
   // Not every loader can read the "type" of a package.json with a byte order mark.
   const isTypeUnknown = manifest === undefined || manifest.hasByteOrderMark;
+  const tsconfig = readTsconfig();
+  const root = ROOT_DIR.exec(tsconfig)?.[1] ?? "src";
+  // With this default of `tsc --init`, a CommonJS file cannot use `import`.
+  const isVerbatim = /"verbatimModuleSyntax"\s*:\s*true/.test(tsconfig);
+  const needsSuffix = isTypeUnknown || (isVerbatim && manifest.type !== "module");
   return {
-    extension: isTypeUnknown ? `m${language}` : language,
-    isModule: isTypeUnknown || manifest.type === "module",
+    extension: needsSuffix ? `m${language}` : language,
+    isModule: needsSuffix || manifest.type === "module",
     hasManifest: manifest !== undefined,
     hasPython: PYTHON_FILES.some((file) => existsSync(file)),
-    hasSourceFolder: statSync("src", { throwIfNoEntry: false })?.isDirectory() === true,
+    sourceFolder: statSync(root, { throwIfNoEntry: false })?.isDirectory() === true ? root : ".",
     hasSdk: isInstalled("@baton/sdk"),
     // Most releases of Zod 3 do not implement Standard Schema.
     hasZod: /^[~^]?4\b/.test(versions["zod"] ?? "") && isInstalled("zod"),
@@ -58,6 +66,15 @@ function readManifest() {
   } catch (cause) {
     const message = `Cannot read package.json: ${reasonOf(cause)}. Fix it, then run baton init again.`;
     throw new CliError("invalid_file", message, { path: "package.json" }, { cause });
+  }
+}
+
+/** Its text without comments. `extends` is not followed. */
+function readTsconfig(): string {
+  try {
+    return readFileSync("tsconfig.json", "utf8").replaceAll(STRING_OR_COMMENT, "$1");
+  } catch {
+    return "";
   }
 }
 

@@ -1,3 +1,5 @@
+import { posix } from "node:path";
+
 import type { Project } from "./read-project.ts";
 
 export interface StarterFile {
@@ -16,7 +18,7 @@ const NAME = "baton-tasks";
 
 /** A task, a durable function and their test, in the language and module system of a project. */
 export function starterFor(project: Project): Starter {
-  const stem = project.hasSourceFolder ? `src/${NAME}` : NAME;
+  const stem = posix.join(project.sourceFolder, NAME);
   // Jest and Vitest would collect a `.test` file, and fail because it uses Node's runner.
   const testPath = `${stem}${project.hasOtherTestRunner ? "-" : "."}test.${project.extension}`;
   return {
