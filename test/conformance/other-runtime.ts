@@ -39,7 +39,7 @@ export function lacksRuntime(): string | false {
 /** Installs the runtime if it is missing. @returns the command that runs a file with the SDK's sources */
 export function runtimeCommand(
   file: string,
-  verb: "run" | "test" = "run",
+  verb: "run" | "test" | "build" = "run",
 ): readonly [string, ...string[]] {
   assert(RUNTIME === "bun" || RUNTIME === "deno", "BATON_TEST_RUNTIME must be bun or deno");
   const { npmPackage, version, binary, flags } = RUNTIMES[RUNTIME];

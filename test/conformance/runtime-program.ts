@@ -14,8 +14,10 @@ const echo = durable({
 const databaseUrl = process.env["DATABASE_URL"];
 const baton = await embedBaton({ databaseUrl, tasks: [isolated], workflows: [echo] });
 
+// With this flag of Bun, a process that has crashed waits for an edit.
+process.execArgv.push("--hot");
 const run = await baton.runs.start(echo, "é😀");
-assert.deepEqual(await run.result(), { text: "é😀", parent: process.pid });
+assert.deepEqual(await run.result(), { text: "é😀", parent: process.pid, isHot: false });
 
 const dashboard = baton.fetchDashboard({ path: "/admin", authorize: () => true });
 const response = await dashboard(new Request("http://localhost/admin/api/v1/jobs"));

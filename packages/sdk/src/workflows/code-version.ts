@@ -55,6 +55,9 @@ export const entryFiles: string[] = process.argv.slice(1, 2);
 
 /** Of the projects that have these files. If they cannot be read, it is that of this process alone. */
 function sourceDigest(files: readonly string[], warn: (message: string) => void): string {
+  // An executable of `bun build --compile` has its bundle in a virtual folder.
+  const bundle = files.find((file) => file.startsWith("/$bunfs/"));
+  if (bundle !== undefined) return digestOf([readFileSync(bundle)]);
   const own = files.filter((file) => existsSync(file)).map((file) => realpathSync(file));
   const starts = own.filter((file) => !file.split(path.sep).includes("node_modules"));
   const folders = starts.length > 0 ? starts.map((file) => path.dirname(file)) : [process.cwd()];

@@ -21,8 +21,8 @@ import { messageOf, toWireError, wireError } from "../job-error.ts";
 import type { Envelope, ToProcess } from "./messages.ts";
 import { programPath } from "./program.cjs";
 
-/** Options of Node that would make the process do something else, or take the worker's debugger port. */
-const WORKER_ONLY = /^--(inspect|watch|test|input-type)/;
+/** Options of Node or Bun that would make the process do something else, or take the worker's debugger port. */
+const WORKER_ONLY = /^--(inspect|watch|hot|test|input-type)/;
 const EVALUATES = /^(-e|-p|-pe|--eval|--print)(=|$)/;
 
 /**
