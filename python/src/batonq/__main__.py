@@ -125,7 +125,7 @@ def _work(options: dict[str, Any]) -> None:
         log_by_default()
         options["version"] = options.pop("source_version", None)
         worker = Worker(modules, **options)
-        watched.report_start(worker._connected)
+        watched.report_start(worker._connected, worker.drain)
         worker.run()
 
 

@@ -16,6 +16,14 @@ def version(waits: bool = False) -> int:
         current_job().sleep(0.05)
     return %s
 """
+SWALLOWS_SIGTERM = """
+import signal, time
+caught = []
+signal.signal(signal.SIGTERM, lambda *_: caught.append(True))
+print("importing")
+while not caught:
+    time.sleep(0.05)
+"""
 
 
 def save(file, text):
@@ -49,6 +57,32 @@ def test_a_watched_worker_reloads_drains_and_survives_syntax_errors(baton, start
     (tmp_path / "go").touch()
     worker.finish()
     assert running.result() == 1
+
+
+def test_a_linked_package_that_a_job_imports_is_watched(baton, start, tmp_path, monkeypatch):
+    (source := tmp_path / ".elsewhere").mkdir()
+    (installed := tmp_path / "site-packages").mkdir()
+    (installed / "linked").symlink_to(source)
+    monkeypatch.setenv("PYTHONPATH", str(installed), prepend=os.pathsep)
+    save(tmp_path / "tasks.py", TASKS % "__import__('linked').VERSION")
+    start("-m", "batonq", "worker", "tasks", "--watch").expect("is ready")
+
+    def result_after_saving(version):
+        save(source / "__init__.py", f"VERSION = {version}")
+        return baton.client.enqueue("version", {}).result()
+
+    assert result_after_saving(1) == 1
+    until(lambda: result_after_saving(22) == 22)
+
+
+def test_a_worker_ends_although_an_import_has_caught_its_signal(baton, start, tmp_path):
+    save(tmp_path / "tasks.py", SWALLOWS_SIGTERM + TASKS % 1)
+    worker = start("-m", "batonq", "worker", "tasks", "--watch")
+    worker.expect("importing")
+
+    worker.terminate()
+
+    worker.finish()
 
 
 def test_dev_runs_what_init_writes_and_leaves_nothing(database, start, monkeypatch):

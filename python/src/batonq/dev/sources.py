@@ -5,10 +5,13 @@ import sys
 import sysconfig
 from collections.abc import Iterable
 from contextlib import suppress
+from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
 
 from ..untidy import warn_once
+
+_FOREIGN = (os.path.realpath(sysconfig.get_path("stdlib")), "/site-packages/", "/dist-packages/")
 
 
 class Sources:
@@ -49,10 +52,18 @@ class Sources:
 
 def imported_files() -> list[str]:
     """Of this process, without Python's own and installed ones."""
-    modules = list(sys.modules.values())
-    files = (getattr(one, "__dict__", {}).get("__file__") or "" for one in modules)
-    foreign = (sysconfig.get_path("stdlib"), "/site-packages/", "/dist-packages/")
-    return [it for it in files if it.endswith(".py") and not any(one in it for one in foreign)]
+    files = []
+    for module in list(sys.modules.values()):
+        with suppress(AttributeError):  # `getattr` would load a lazy module.
+            files.append(str(object.__getattribute__(module, "__file__")))
+    return [one for one in files if one.endswith(".py") and _is_own(os.path.dirname(one))]
+
+
+@cache
+def _is_own(folder: str) -> bool:
+    """An editable install can be a link in `site-packages`."""
+    real = f"{os.path.realpath(folder)}/"
+    return not any(one in real for one in _FOREIGN)
 
 
 def _stamps_of(files: Iterable[str]) -> dict[str, object]:

@@ -4,18 +4,23 @@ import json
 import os
 import signal
 import socket
+import sys
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
-from threading import Thread
+from threading import Event, Lock, Thread
 
 from .sources import imported_files
 
 VARIABLE = "BATONQ_WATCHER"
 """The descriptor of a socket to the watching process."""
 
+_IMPORTS_POLL_SECONDS = 0.2
+
 _watcher: socket.socket | None = None
+_telling = Lock()
+_retired = Event()
 
 
 def is_watched() -> bool:
@@ -40,18 +45,36 @@ def reporting() -> Iterator[None]:
         raise
 
 
-def report_start(started: Future[None]) -> None:
-    started.add_done_callback(lambda _: _tell(True))
+def report_start(started: Future[None], drain: Callable[[], None]) -> None:
+    def on_start(_: object) -> None:
+        if _retired.is_set():  # The application's own handler has caught the signal.
+            return drain()
+        count = len(sys.modules)
+        _tell(True)
+        Thread(target=_report_imports, args=[count], name="baton-imports", daemon=True).start()
+
+    if _watcher:
+        started.add_done_callback(on_start)
+
+
+def _report_imports(count: int) -> None:
+    """Jobs can import further modules."""
+    while not _retired.wait(_IMPORTS_POLL_SECONDS):
+        if count != len(sys.modules):
+            count = len(sys.modules)
+            _tell(False)
 
 
 def _tell(is_ready: bool, *files: str) -> None:
     if _watcher:
-        with suppress(OSError):
+        with _telling, suppress(OSError):
             _watcher.sendall(f"{json.dumps([is_ready, [*files, *imported_files()]])}\n".encode())
 
 
 def _end_with(watcher: socket.socket) -> None:
+    is_signalled = False
     with suppress(OSError):
-        if watcher.recv(1):  # It already drains, and a second signal would stop its jobs.
-            return
-    os.kill(os.getpid(), signal.SIGTERM)
+        is_signalled = bool(watcher.recv(1))
+    _retired.set()
+    if not is_signalled:  # A second signal would stop its jobs.
+        os.kill(os.getpid(), signal.SIGTERM)

@@ -94,6 +94,11 @@ class Embedding:
             with self.stopping_on_error():
                 self._working.enter_context(work())
 
+    def share(self) -> None:
+        """See `Hold.share`."""
+        if self._hold:
+            self._hold.share()
+
     def stop(self) -> None:
         with self._stopping:
             self._drain()

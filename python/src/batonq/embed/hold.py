@@ -1,5 +1,6 @@
 """Starts or finds this host's embedded server, and restarts it. See docs/protocol.md."""
 
+import hashlib
 import json
 import logging
 import os
@@ -31,6 +32,8 @@ class Hold:
 
     def __init__(self, request: dict[str, Any]) -> None:
         self._request = request
+        self._variable = _variable_of(request)
+        self._inherited = json.loads(os.environ.pop(self._variable, "null"))
         self._spawn = partial(
             subprocess.Popen,
             [*baton_command(), "embed"],
@@ -51,6 +54,10 @@ class Hold:
             raise
         self._supervisor = Thread(target=self._supervise, name="baton-server", daemon=True)
         self._supervisor.start()
+
+    def share(self) -> None:
+        """Child processes with the same settings then find the server without starting Node."""
+        os.environ[self._variable] = json.dumps(self._located)
 
     def release(self) -> None:
         """Returns when the server has ended, or at once if others hold it."""
@@ -87,7 +94,9 @@ class Hold:
 
     def _attach(self) -> Any:
         for _ in range(_START_TRIES):
-            if not self._released.is_set() and (located := self._launch()):
+            inherited, self._inherited = self._inherited, None
+            if not self._released.is_set() and (located := inherited or self._launch()):
+                self._located = located
                 self._request["directory"] = located["directory"]
                 self._socket = socket.socket(socket.AF_UNIX)
                 self._socket.settimeout(None)  # The application may have set a default.
@@ -107,6 +116,13 @@ class Hold:
             process.stdin.write(request)
         with process.stdout:
             return _read_answer(process.stdout.readline)
+
+
+def _variable_of(request: dict[str, Any]) -> str:
+    """Its name depends on all that selects a server."""
+    settings = sorted(one for one in os.environ.items() if one[0].startswith("BATON_"))
+    identity = json.dumps([request, settings, os.getcwd()], default=os.fspath)
+    return f"BATONQ_SERVER_{hashlib.sha256(identity.encode()).hexdigest()[:12]}"
 
 
 def _read_answer(read: Callable[[int], bytes]) -> Any:

@@ -53,7 +53,7 @@ class Command(BaseCommand):
         # Before the checks, which import code that may be broken.
         if flags.get("watch") and not watched.is_watched():
             if embed_options() is not None:
-                embedded.embedding()  # So the server outlasts each worker.
+                embedded.embedding().share()  # So the server outlasts each worker.
             return Watcher().run()
         with watched.reporting():
             super().execute(*args, **flags)
@@ -107,7 +107,7 @@ class Command(BaseCommand):
                 self.stderr.write(f'The schedule "{name}" is in UTC. For TIME_ZONE, use @periodic.')
         if lookups:
             Thread(target=lookup.run, args=[add], name="baton-lookup", daemon=True).start()
-        watched.report_start(worker._connected)
+        watched.report_start(worker._connected, worker.drain)
         worker.run()
 
 
