@@ -47,3 +47,19 @@ def test_a_task_that_is_found_by_its_path_brings_its_queue_unless_a_flag_names_t
 
 def test_eager_tasks_run_in_a_test_case(tmp_path):
     run("-m", "django", "test", "shop.tests", folder=tmp_path)
+
+
+def test_the_lookup_of_paths_returns_its_connection_to_a_pool(baton, tmp_path):
+    program = """
+import django; django.setup()
+from django.db import connection
+from batonq.django import outbox, path_lookup
+
+outbox.install(connection)
+connection.pool = object()
+lookup = path_lookup.PathLookup([])
+lookup.stopping.set()
+lookup.wait_for_tasks()
+assert connection.connection is None
+"""
+    run("-c", program, folder=tmp_path)

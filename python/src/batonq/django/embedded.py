@@ -2,6 +2,7 @@
 
 import logging
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from functools import cache
@@ -36,7 +37,7 @@ def needs_relay() -> bool:
 
 def worker_middleware(_get_response: object) -> NoReturn:
     """Django loads middleware only where it serves requests: in no other command or script."""
-    is_test = caller("django.test.client", "request")
+    is_test = caller("django.test.client", "request") or caller("django.test.testcases", "run")
     if not is_test and not settings.is_set("eager"):
         _serve()
     raise MiddlewareNotUsed
@@ -46,9 +47,23 @@ def worker_middleware(_get_response: object) -> NoReturn:
 def _start() -> Embedding:
     options = _options()
     options.pop("worker", None)
-    if _shares_database():
-        options["database_url"] = _database_url()
-    return Embedding(options)
+    if not _shares_database():
+        return Embedding(options)
+    own = Embedding({**options, "database_url": _database_url()})
+    _stop_with_test_database(own)
+    return own
+
+
+def _stop_with_test_database(own: Embedding) -> None:
+    """PostgreSQL drops no database that is in use, and Django sends no signal before it tries."""
+    creation: Any = type(connections[settings.outbox_database()].creation)
+    destroy = creation.destroy_test_db
+
+    def stop_and_destroy(*args: Any, **kwargs: Any) -> None:
+        own.stop()
+        destroy(*args, **kwargs)
+
+    creation.destroy_test_db = stop_and_destroy
 
 
 @cache
@@ -64,6 +79,12 @@ def _working(own: Embedding, tasks: list[Any], options: dict[str, Any]) -> Itera
     def add(found: list[Any]) -> None:
         worker._add(found, [] if "queues" in options else queues_of(found))
 
+    # Requests would see the worker's event loop, and Django would refuse all their queries.
+    if (gevent := sys.modules.get("gevent.monkey")) and gevent.is_module_patched("threading"):
+        raise ImproperlyConfigured(
+            "A web process cannot run jobs under gevent. "
+            'Set BATON["embed"] to {"worker": False}, and run manage.py baton_worker.'
+        )
     with ExitStack() as stack:
         if needs_relay():
             stack.enter_context(relay_process(own.place.address))

@@ -16,6 +16,7 @@ from ..tasks import Task
 from ..untidy import warn_once
 from . import outbox
 from .backend import task_at
+from .settings import outbox_database
 
 _INTERVAL_S = 3
 _logger = logging.getLogger("batonq.worker")
@@ -61,6 +62,8 @@ def _names() -> set[str]:
     names: set[str] = set()
     try:
         names.update(outbox.unknown_tasks() if outbox.has_outbox() else ())
+        if getattr(database := connections[outbox_database()], "pool", None):
+            database.close()  # Requests and jobs need the pool's connections.
     except Error:
         with suppress(Error):
             connections.close_all()
