@@ -286,14 +286,17 @@ begin
   -- Two servers that drop the same day would be in each other's way.
   perform pg_advisory_xact_lock(hashtext('baton.partition_drop'));
   for child in
-    select relation.relname
-      from pg_inherits
-      join pg_class relation on relation.oid = pg_inherits.inhrelid
-     where pg_inherits.inhparent = format('baton.%I', parent)::regclass
-       and relation.relname ~ '_[0-9]{8}$'
-       and to_date(right(relation.relname, 8), 'YYYYMMDD') + 1 + days_kept
-           <= (baton.clock() at time zone 'UTC')::date
-     order by relation.relname
+    with own as materialized (
+      select relation.relname
+        from pg_inherits
+        join pg_class relation on relation.oid = pg_inherits.inhrelid
+       where pg_inherits.inhparent = format('baton.%I', parent)::regclass
+         and relation.relname ~ '_[0-9]{8}$'
+    )
+    select relname
+      from own
+     where to_date(right(relname, 8), 'YYYYMMDD') + 1 + days_kept <= (baton.clock() at time zone 'UTC')::date
+     order by relname
   loop
     if parent = 'event' then
       execute format(

@@ -449,6 +449,22 @@ describe("background duties", () => {
       assert.deepEqual(ahead, { count: 1 });
     });
 
+    it("ignores an application's relations whose names end in eight digits, with any plan", async () => {
+      await db.query(sql`create table public.auth_user_groups_group_id_97559544 ()`);
+      await db.query(sql`
+        create table baton.job_ended_20200102 partition of baton.job_ended
+          for values from ('2020-01-02 00:00:00+00') to ('2020-01-03 00:00:00+00')`);
+
+      const dropped = await db.transaction(async (tx) => {
+        await tx.query(sql`set local enable_nestloop = off`);
+        await tx.query(sql`set local enable_mergejoin = off`);
+        await tx.query(sql`discard plans`);
+        return tx.query(sql`select baton.partition_drop('job_ended', 7) as name`);
+      });
+
+      assert.deepEqual(dropped, [{ name: "job_ended_20200102" }]);
+    });
+
     it("remembers up to where events were dropped", async () => {
       await db.query(sql`
         create table baton.event_20200101 partition of baton.event
