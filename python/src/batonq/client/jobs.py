@@ -17,6 +17,7 @@ from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
 from .submissions import job_of, job_of_call, take_detour
+from .transaction import submit_in
 from .views import Job, JobFailedError, view_of
 
 _SHARED_BYTES_MAX = 8 * 1024
@@ -66,8 +67,6 @@ async def enqueue(
 ) -> RemoteJob:
     job = job_of(api.settings, task, input, options)
     if tx is not ...:
-        from ..outbox.handles import submit_in  # The outbox imports the clients.
-
         return (await submit_in(tx, api, RemoteJob, [job], [task]))[0]
     if ids := take_detour(api.settings, "job", [job]):
         return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
@@ -97,8 +96,6 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> l
         return []
     jobs, tasks = [job_of_call(api.settings, call) for call in calls], [it.task for it in calls]
     if tx is not ...:
-        from ..outbox.handles import submit_in  # The outbox imports the clients.
-
         return await submit_in(tx, api, RemoteJob, jobs, tasks)
     if ids := take_detour(api.settings, "job", jobs):
         stored = ({"id": id, "isDuplicate": False} for id in ids)

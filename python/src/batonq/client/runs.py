@@ -18,6 +18,7 @@ from .http.transport import Request
 from .http.waits import Wait, events
 from .remote import Remote, located
 from .submissions import Key, run_of, start_of, take_detour, workflow_name
+from .transaction import submit_in
 from .views import Run, RunFailedError, SentMessage, view_of
 
 if TYPE_CHECKING:
@@ -89,8 +90,6 @@ async def start(
 ) -> RemoteRun:
     run = run_of(api.settings, workflow, input, options)
     if tx is not ...:
-        from ..outbox.handles import submit_in  # The outbox imports the clients.
-
         return (await submit_in(tx, api, RemoteRun, [run], [workflow]))[0]
     signature = None if isinstance(workflow, str) else workflow.signature
     if ids := take_detour(api.settings, "run", [run]):

@@ -14,6 +14,7 @@ from django.db import connections
 from ..client import default_client
 from ..client.http.driver import block
 from ..client.http.transport import SUBSTITUTES
+from ..client.outbox_entry import NewEntry, entry_of
 from ..client.remote import OUTBOX_PREFIX
 from ..client.settings import Settings
 from ..client.submissions import Submission
@@ -21,7 +22,6 @@ from ..errors import BatonError, refuse
 from ..gen.options import RunOptions
 from ..options import read_options
 from ..outbox import OUTBOX_SQL, Outbox
-from ..outbox.entries import NewEntry, entry_of
 from ..outbox.postgres import PostgresStore
 from ..outbox.store import Store, new_request_id
 from . import sqlite

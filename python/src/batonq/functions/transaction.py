@@ -9,8 +9,8 @@ from contextlib import AsyncExitStack
 from typing import Any
 
 from ..client.http.driver import block
+from ..client.transaction import Transaction
 from ..errors import BatonError, Fatal
-from ..outbox.transaction import Transaction
 from .attempt import current_step
 from .results import ResultType
 

@@ -1,30 +1,16 @@
 """From what a caller submits to rows of the outbox. No server is needed."""
 
-from base64 import b64encode
 from collections.abc import Iterable, Mapping
-from typing import Any, Literal, NamedTuple
+from typing import Any
 
-from ..client.api import Payload, new_id
+from ..client.api import new_id
+from ..client.outbox_entry import NewEntry, entry_of, entry_text
 from ..client.remote import own_id_of
 from ..client.runs import Message, key_fields
 from ..client.settings import Settings
 from ..client.submissions import Key, Submission, job_of, job_of_call, run_of, start_of
-from ..errors import BatonError, refuse, shown
+from ..errors import refuse, shown
 from ..tasks import Call, Task
-from ..tracing import trace_parent
-from ..values.opaque import Opaque
-from ..values.sealing import without_secret_escapes
-
-_INPUT_BYTES_MAX = 32 * 1024 * 1024
-
-
-class NewEntry(NamedTuple):
-    id: str
-    namespace: str
-    kind: str
-    name: str
-    input: str
-    options: dict[str, Any]
 
 
 def job_entry(
@@ -67,7 +53,9 @@ def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEnt
     if run is None:
         return signal_entry(settings, name, message, to=key)
     address = {**key, "start": run.options}
-    return signal_entry(settings, name, message, to=address, startInput=_text(settings, run.input))
+    return signal_entry(
+        settings, name, message, to=address, startInput=entry_text(settings, run.input)
+    )
 
 
 def signal_entry(settings: Settings, target: str, message: Message, **more: Any) -> NewEntry:
@@ -79,29 +67,3 @@ def signal_entry(settings: Settings, target: str, message: Message, **more: Any)
     target = target if more else own_id_of("runs", target)
     signal = Submission(target, message.encoded(), {**options, **more, "debounce": {"key": ""}})
     return entry_of(settings, "signal", signal)
-
-
-def entry_of(
-    settings: Settings, kind: Literal["job", "run", "signal"], one: Submission
-) -> NewEntry:
-    text = _text(settings, one.input)
-    is_json = one.options.get("inputContentType", "").lower() in ("", "application/json")
-    if not is_json and text.startswith("{"):
-        text = f'"{b64encode(text.encode()).decode()}"'  # Bytes are base64, also encrypted ones.
-    options = one.options
-    if kind != "signal" and (parent := trace_parent()):
-        options = {**options, "traceParent": parent}
-    return NewEntry(new_id(), settings.namespace, kind, one.name, text, options)
-
-
-def _text(settings: Settings, payload: Payload) -> str:
-    codec, text = settings.codec, payload.json
-    if codec is not None and codec.key_id is not None:
-        text = without_secret_escapes(text) if payload.names_secrets else text
-        fingerprint = codec.fingerprint(text)[:32].hex() if payload.is_compared else ""
-        text = Opaque(None, codec.key_id, fingerprint, b64encode(codec.encode(text))).text()
-    if len(text) > _INPUT_BYTES_MAX:
-        # The table's own check would abort the caller's transaction.
-        limit = f"at most {_INPUT_BYTES_MAX} bytes in the outbox, got {len(text)}"
-        raise BatonError("payload_too_large", f"{payload.field} must be {limit}")
-    return text.decode()

@@ -9,10 +9,11 @@ from typing_extensions import Unpack
 
 from ..client import AsyncClient, Client, default_client
 from ..client.http.driver import block
+from ..client.outbox_entry import NewEntry
 from ..client.runs import Message
 from ..client.submissions import Key
-from .entries import NewEntry, call_entries, job_entry, message_entry, run_entry, signal_entry
-from .transaction import Transaction
+from ..client.transaction import Transaction
+from .entries import call_entries, job_entry, message_entry, run_entry, signal_entry
 
 if TYPE_CHECKING:
     from .. import Call, JobOptions, RunOptions, Task, Workflow

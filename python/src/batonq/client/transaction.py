@@ -1,13 +1,19 @@
-"""Writes entries in a transaction of psycopg or SQLAlchemy."""
+"""Writes entries of the outbox in a transaction of psycopg or SQLAlchemy."""
 
 import json
 import re
 from collections.abc import Mapping, Sequence
 from inspect import iscoroutinefunction
-from typing import Any
+from typing import Any, Literal, TypeVar
 
 from ..errors import refuse
-from .entries import NewEntry
+from .api import Api
+from .http.driver import BlockingDriver
+from .outbox_entry import NewEntry, entry_of
+from .remote import Remote
+from .submissions import Submission
+
+R = TypeVar("R", bound=Remote)
 
 # Both statements see one id only inside a transaction, whatever the driver and its settings.
 _TRANSACTION_ID = "select cast(pg_current_xact_id() as text)"
@@ -61,3 +67,20 @@ class Transaction:
         with self._tx.cursor() as cursor:
             cursor.execute(sql, values)
             return cursor.fetchone()
+
+
+async def submit_in(
+    tx: Any, api: Api, kind: type[R], submissions: Sequence[Submission], targets: Sequence[object]
+) -> list[R]:
+    """`targets` has the task or workflow of each submission, or its name."""
+    transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
+    word: Literal["job", "run"] = "job" if kind.collection == "jobs" else "run"
+    ids = await transaction.insert([entry_of(api.settings, word, one) for one in submissions])
+    remotes = [
+        kind(api, id, getattr(target, "signature", None))
+        for id, target in zip(ids, targets, strict=True)
+    ]
+    for remote in remotes:
+        uuid_version = remote.id[14]
+        remote.is_of_old_outbox = uuid_version != "8"
+    return remotes
