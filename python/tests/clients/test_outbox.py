@@ -5,7 +5,7 @@ from decimal import Decimal
 
 import pytest
 
-from batonq import AsyncClient, BatonError, Client, Key, configure, default_client
+from batonq import AsyncClient, BatonError, Client, Key, configure, default_client, durable
 from batonq.client.http.driver import block
 from batonq.client.jobs import define_tasks
 from batonq.client.runs import define_workflow
@@ -108,6 +108,27 @@ def test_a_client_submits_nothing_if_tx_is_no_transaction(baton, db):
         asyncio.run(AsyncClient().runs.start("w", tx=db))
 
     assert db.execute("select count(*) from baton_outbox.entry").fetchone() == (0,)
+
+
+def test_a_durable_function_submits_with_tx_only_in_a_step(baton, db):
+    def submit():
+        with db.transaction():
+            baton.client.enqueue("later", tx=db)
+
+    @durable
+    async def submits(ctx):
+        await ctx.step("submit", submit)
+        try:
+            submit()
+        finally:
+            tried.append(True)
+
+    tried = []
+    baton.worker([submits])
+    submits.start()
+    until(lambda: tried)
+
+    assert db.execute("select count(*) from baton_outbox.entry").fetchone() == (1,)
 
 
 def test_what_is_no_transaction_is_refused(db, database):

@@ -52,7 +52,7 @@ class Remote:
 
     collection: ClassVar[str]
     is_of_old_outbox = False
-    """The server then gives it another id."""
+    """Written to an outbox of 0.2 or earlier, whose entry ids do not become job or run ids."""
 
     def __init__(
         self, api: Api, id: str, signature: Signature | None = None, is_duplicate: bool = False

@@ -8,6 +8,7 @@ from typing import Any, Literal, TypeVar
 
 from ..errors import refuse
 from .api import Api
+from .guards import refuse_in_function
 from .http.driver import BlockingDriver
 from .outbox_entry import NewEntry, entry_of
 from .remote import Remote
@@ -73,6 +74,7 @@ async def submit_in(
     tx: Any, api: Api, kind: type[R], submissions: Sequence[Submission], targets: Sequence[object]
 ) -> list[R]:
     """`targets` has the task or workflow of each submission, or its name."""
+    refuse_in_function()
     transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
     word: Literal["job", "run"] = "job" if kind.collection == "jobs" else "run"
     ids = await transaction.insert([entry_of(api.settings, word, one) for one in submissions])
