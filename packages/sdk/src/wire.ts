@@ -1,6 +1,7 @@
 /** All generated messages and services. */
 export * from "./gen/baton/v1/access.ts";
 export * from "./gen/baton/v1/admin.ts";
+export * from "./gen/baton/v1/app_event.ts";
 export * from "./gen/baton/v1/bulk_change.ts";
 export * from "./gen/baton/v1/call.ts";
 export * from "./gen/baton/v1/channel.ts";

@@ -26,6 +26,7 @@ export const webhookOptions = {
   signal: text(
     "Sends this signal to the run that uniqueKey, runId, correlationId or idempotencyKey finds.",
   ),
+  emit: text("Emits the app event of this name, with the input as its payload."),
   input: jsonText("Template of the input, or of the signal's payload. Default: the body."),
   runId: text("Template of the id of the run that gets the signal."),
   correlationId: text("Template of the correlation id of the run to start or to signal."),

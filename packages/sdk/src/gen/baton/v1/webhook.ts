@@ -61,7 +61,11 @@ export interface Webhook {
     | Buffer
     | undefined;
   /** Waits this long for the run's reply to the signal, which is then the body of the response. */
-  replyTimeoutMs?: number | undefined;
+  replyTimeoutMs?:
+    | number
+    | undefined;
+  /** Emits the app event of this name, with the input as its payload. */
+  emit?: string | undefined;
 }
 
 export interface ListWebhooksRequest {
@@ -138,6 +142,7 @@ function createBaseWebhook(): Webhook {
     uniqueKey: undefined,
     startInput: undefined,
     replyTimeoutMs: undefined,
+    emit: undefined,
   };
 }
 
@@ -196,6 +201,9 @@ export const Webhook: MessageFns<Webhook> = {
     }
     if (message.replyTimeoutMs !== undefined) {
       writer.uint32(144).int32(message.replyTimeoutMs);
+    }
+    if (message.emit !== undefined) {
+      writer.uint32(154).string(message.emit);
     }
     return writer;
   },
@@ -357,6 +365,14 @@ export const Webhook: MessageFns<Webhook> = {
             message.replyTimeoutMs = reader.int32();
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.emit = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -392,6 +408,7 @@ export const Webhook: MessageFns<Webhook> = {
     message.uniqueKey = object.uniqueKey ?? undefined;
     message.startInput = object.startInput ?? undefined;
     message.replyTimeoutMs = object.replyTimeoutMs ?? undefined;
+    message.emit = object.emit ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,104 @@
+/** The schemas of app events, their deliveries and their subscriptions. */
+import { Type } from "typebox";
+
+import { instant, jsonText, optional, refTo, resource, type View } from "../../base/schema.ts";
+
+export interface NewAppEvent {
+  readonly name: string;
+  /** JSON text. */
+  readonly payload: string;
+  /** @default a new one */
+  readonly id?: string | undefined;
+  readonly traceParent?: string | undefined;
+}
+
+export const EVENT_SELECTIONS = ["untaken", "pending", "quarantined"] as const;
+
+export interface AppEventFilter {
+  readonly name?: string | undefined;
+  readonly only?: (typeof EVENT_SELECTIONS)[number] | undefined;
+}
+
+const text = (description: string) => optional(Type.String({ description }));
+const subscriberCount = Type.Integer({
+  description: "Its deliveries, except unmatched ones. 0: nothing took it.",
+});
+const target = {
+  action: Type.Enum(["start", "cancel", "signal"], { type: "string" }),
+  task: optional(Type.String()),
+  workflow: optional(Type.String()),
+  signal: optional(Type.String()),
+};
+
+export const EmittedAppEvent = resource(
+  {
+    id: Type.String(),
+    isDuplicate: Type.Boolean({
+      description: "The event existed, and this call has had no effect.",
+    }),
+    subscriberCount,
+    quarantinedCount: Type.Integer(),
+  },
+  { $id: "EmittedAppEvent", description: "An app event that is committed." },
+);
+export type Emitted = View<typeof EmittedAppEvent>;
+
+export const AppEventDelivery = resource(
+  {
+    ...target,
+    state: Type.Enum(["delivered", "pending", "quarantined", "dismissed", "skipped", "unmatched"], {
+      type: "string",
+    }),
+    key: text("By which it looked for runs."),
+    jobId: optional(Type.String({ format: "uuid" })),
+    runId: optional(Type.String({ format: "uuid" })),
+    errorCode: optional(Type.String()),
+    error: text("Why it was quarantined or skipped."),
+  },
+  { $id: "AppEventDelivery", description: "What an app event did to one job or run." },
+);
+export type DeliveryView = View<typeof AppEventDelivery>;
+
+export const AppEvent = resource(
+  {
+    name: Type.String(),
+    id: Type.String(),
+    at: instant(),
+    emittedBy: Type.String(),
+    payload: jsonText("Any JSON. Only when one event is read."),
+    subscriberCount,
+    pendingCount: Type.Integer(),
+    quarantinedCount: Type.Integer(),
+    deliveries: Type.Array(refTo(AppEventDelivery), {
+      description: "At most 1,000, quarantined ones first. Empty in lists.",
+    }),
+  },
+  { $id: "AppEvent", description: "An event of an application, and what it caused." },
+);
+export type AppEventView = View<typeof AppEvent>;
+
+export const AppSubscriptionSpec = Type.Object({
+  event: Type.String(),
+  task: text("Submits a job of this task."),
+  workflow: text("Starts a run of this workflow."),
+  filter: text("A condition on payload and event."),
+  input: jsonText("Template of the input. Default: the payload."),
+});
+export type SubscriptionSpec = View<typeof AppSubscriptionSpec>;
+
+export const AppSubscription = resource(
+  {
+    id: Type.String({ format: "uuid" }),
+    ...AppSubscriptionSpec.properties,
+    ...target,
+    key: text("Template of the event's key."),
+    runKey: text("Template of the run's key."),
+    source: text("The program that has registered a start."),
+    isUndeclared: Type.Boolean({
+      description:
+        "The last worker that registered its target declares it differently, or not at all.",
+    }),
+  },
+  { $id: "AppSubscription", description: "What app events of one name do to a task or workflow." },
+);
+export type SubscriptionView = View<typeof AppSubscription>;
