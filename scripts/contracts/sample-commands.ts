@@ -54,6 +54,7 @@ watch $LATER
 dlq list
 dlq errors
 search copy --limit 2
+dlq skip $DEAD
 dlq redrive $DONE
 dlq redrive $DEAD
 dlq redrive --task copy --yes

@@ -140,6 +140,7 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
   "scheduled",
   "retry_delayed",
   "rate_limited",
+  "turn_awaited",
   "limit_reached",
   "slots_busy",
   "crash_suspected",

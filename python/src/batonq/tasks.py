@@ -49,6 +49,10 @@ class Limit(TypedDict, total=False):
     permits: int | str
     weight: int | str
     when_full: Literal["wait", "refuse", "drop", "replace"]
+    ordered: bool
+    """The jobs of a key run one at a time, in their order. See docs/ordering.md."""
+    when_dead: Literal["block", "skip"]
+    counts: Literal["items", "batches"]
 
 
 class TaskOptions(TaskJobOptions, total=False):

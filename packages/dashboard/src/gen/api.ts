@@ -324,7 +324,7 @@ export type Finding = {
 
 /** A wait reason. */
 export type Hold = {
-  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
+  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "turn_awaited" | "key_blocked" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
   /** The cause and how to resolve it. */
   readonly message: string;
   readonly since: string | null;
@@ -615,13 +615,21 @@ export type Limit = {
   readonly weight: string | null;
   /** What happens to a new job when the unfinished ones with its key take all permits. `refuse`: the submit fails with `job_limit_reached`. `drop`: the job ends at once as cancelled. `replace`: the oldest one is cancelled. Default `wait`. */
   readonly whenFull: "wait" | "refuse" | "drop" | "replace" | null;
+  /** The jobs of a key run one at a time, in the order in which they were accepted. Only `false` ends the order of a limit. */
+  readonly ordered: boolean | null;
+  /** With `ordered`: whether a dead job blocks its key. Default `block`. */
+  readonly whenDead: "block" | "skip" | null;
+  /** What `count` and `rate` count for a batch handler. Default `items`. */
+  readonly counts: "items" | "batches" | null;
   readonly updatedAt: string;
-  /** The keys with the most permits in use. */
+  /** The keys that are blocked, and those with the most permits in use. */
   readonly keys: readonly ({
     readonly key: string;
     readonly inUse: number;
     /** Jobs that wait for it, up to 10,000. */
     readonly waitingCount: number;
+    /** The dead job that blocks this ordered key. */
+    readonly blockedBy: string | null;
   })[];
 };
 
@@ -1507,6 +1515,12 @@ export type Task = {
     readonly weight?: string | null;
     /** What happens to a new job when the unfinished ones with its key take all permits. `refuse`: the submit fails with `job_limit_reached`. `drop`: the job ends at once as cancelled. `replace`: the oldest one is cancelled. Default `wait`. */
     readonly whenFull?: "wait" | "refuse" | "drop" | "replace" | null;
+    /** The jobs of a key run one at a time, in the order in which they were accepted. Only `false` ends the order of a limit. */
+    readonly ordered?: boolean | null;
+    /** With `ordered`: whether a dead job blocks its key. Default `block`. */
+    readonly whenDead?: "block" | "skip" | null;
+    /** What `count` and `rate` count for a batch handler. Default `items`. */
+    readonly counts?: "items" | "batches" | null;
   })[];
   readonly updatedAt: string | null;
   /** JSON Schema, or null. */

@@ -1,9 +1,10 @@
 /** The part of the client that is about limits of jobs. */
-import { toView, type View } from "../base/view.ts";
+import { BatonError } from "../base/errors.ts";
+import { toView, withoutAbsent, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/limit.ts";
 import type { Calls } from "../transport/services.ts";
 import { checkLimit } from "./check-limit.ts";
-import { toWhenFull, toWireLimit, type TaskLimit } from "./task-limit.ts";
+import { toWireLimit, withChoices, type TaskLimit } from "./task-limit.ts";
 
 /** A limit of jobs. */
 export interface JobLimit extends TaskLimit {
@@ -15,7 +16,9 @@ export interface JobLimit extends TaskLimit {
 }
 
 /** A limit, and how much of it is used. */
-export interface JobLimitView extends JobLimit, Omit<View<wire.JobLimit>, keyof JobLimit> {
+export interface JobLimitView extends JobLimit, Omit<View<wire.JobLimit>, keyof JobLimit | "keys"> {
+  /** The keys that are blocked, and those with the most permits in use. */
+  readonly keys: readonly Readonly<wire.LimitKey>[];
   readonly permits: string;
 }
 
@@ -31,6 +34,8 @@ export interface JobLimits {
   set(limit: JobLimit): Promise<JobLimitView>;
   /** Jobs that wait for it go on. @throws BatonError limit_not_found */
   delete(name: string): Promise<void>;
+  /** Lets the keys of ordered limits go on that a dead job blocks. It stays dead. @throws BatonError job_not_found, job_not_dead */
+  skip(jobId: string): Promise<{ readonly wasBlocking: boolean }>;
 }
 
 export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
@@ -39,13 +44,20 @@ export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
     listSteps: async () => (await ask(limits.listSteps, {})).limits.map((one) => toView(one)),
     set: async (limit) => {
       checkLimit(limit);
-      return toLimit(await ask(limits.put, toWireLimit(limit)));
+      const stored = toLimit(await ask(limits.put, toWireLimit(limit)));
+      if (limit.ordered === true && stored.ordered !== true) {
+        const message = `The server is too old for ordered limits, and has set "${limit.name}" without order. Upgrade it.`;
+        throw new BatonError("invalid_argument", message);
+      }
+      return stored;
     },
     delete: async (name) => void (await ask(limits.delete, { name })),
+    skip: (jobId) => ask(limits.skip, { jobId }),
   };
 }
 
 function toLimit(limit: wire.JobLimit): JobLimitView {
   const view = toView(limit, "queue", "task", "key", "weight");
-  return { ...view, permits: limit.permits || "1", whenFull: toWhenFull(limit.whenFull) };
+  const keys = limit.keys.map((key) => withoutAbsent(key));
+  return { ...withChoices(view), keys, permits: limit.permits || "1" };
 }

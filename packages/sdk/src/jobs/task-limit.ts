@@ -36,6 +36,15 @@ export interface TaskLimit {
    * `job_limit_reached`. @default "wait"
    */
   readonly whenFull?: WhenFull | undefined;
+  /**
+   * The jobs of a key run one at a time, in the order in which they were accepted, also through retries. Only `false` ends the order of
+   * a limit. See docs/ordering.md.
+   */
+  readonly ordered?: boolean | undefined;
+  /** With `ordered`: whether a dead job blocks its key until it is redriven or skipped. @default "block" */
+  readonly whenDead?: "block" | "skip" | undefined;
+  /** What `count` and `rate` count for a batch handler. @default "items" */
+  readonly counts?: "items" | "batches" | undefined;
 }
 
 export function toWireLimit(
@@ -67,6 +76,9 @@ export function toWireLimit(
     permits: String(permits),
     weight: String(weight),
     whenFull,
+    ordered: limit.ordered,
+    whenDead: limit.whenDead,
+    counts: limit.counts,
     updatedAt,
     keys: [],
   };
@@ -78,13 +90,24 @@ export function toTaskLimit({
   keys: _keys,
   ...limit
 }: WireLimit): TaskLimit {
-  return {
-    ...toView(limit, "queue", "key", "permits", "weight"),
-    whenFull: toWhenFull(limit.whenFull),
-  };
+  return withChoices(toView(limit, "queue", "key", "permits", "weight"));
 }
 
-/** @returns undefined when it waits */
-export function toWhenFull(text: string): WhenFull | undefined {
-  return text === "refuse" || text === "drop" || text === "replace" ? text : undefined;
+type Choice = "whenFull" | "ordered" | "whenDead" | "counts";
+
+/** Defaults are absent. */
+export function withChoices<Limit extends Pick<WireLimit, Choice>>({
+  whenFull,
+  ordered,
+  whenDead,
+  counts,
+  ...limit
+}: Limit): Omit<Limit, Choice> & Pick<TaskLimit, Choice> {
+  return {
+    ...limit,
+    whenFull: (["refuse", "drop", "replace"] as const).find((choice) => choice === whenFull),
+    ...(ordered !== undefined && { ordered }),
+    ...(whenDead === "skip" && { whenDead: "skip" as const }),
+    ...(counts === "batches" && { counts: "batches" as const }),
+  };
 }

@@ -11,5 +11,6 @@ export function limitMethods(context: MethodContext): readonly Method[] {
     listSteps: async (_request, operations) => ({ limits: await operations.stepLimitList() }),
     put: (limit, operations) => operations.limitPut(fromMessage(LimitDefinition, limit)),
     delete: ({ name }, operations) => operations.limitDelete(name),
+    skip: ({ jobId }, operations) => operations.jobSkip(jobId),
   });
 }

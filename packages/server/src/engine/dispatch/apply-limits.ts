@@ -9,10 +9,12 @@ import { jobIdBefore } from "../../base/job-id.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
 import type { Permits, PermitsOfJob } from "../domain/job-limit.ts";
-import { jobPromote } from "../store/jobs/job-change.ts";
+import { LIVE_STATES } from "../domain/job.ts";
+import { jobLockMany, jobPromote } from "../store/jobs/job-change.ts";
 import { outboxIsUsable } from "../store/jobs/receipt.ts";
 import * as store from "../store/limits/limit-change.ts";
 import { memberAdd } from "../store/limits/limit-member.ts";
+import { turnTake } from "../store/limits/turn.ts";
 import type { LimitRedriven } from "../transactions/change-jobs.ts";
 import { NO_EFFECTS, type Effects } from "../transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";
@@ -42,16 +44,17 @@ export async function applyLimitsOnce(
   while (await applyBatch(db, lanes, announce, lock));
 }
 
-/** Looks at the oldest jobs of a namespace whose limits have just changed. The next pass looks at the others. */
+/** Looks at the oldest jobs of a namespace whose limits have just changed. The next pass looks at the others, unless order depends on all. */
 export async function applyLimitsOf(
   namespaceId: number,
   db: Database,
   lanes: Lanes,
   announce: Announce,
+  isOrdered: boolean = false,
 ): Promise<void> {
   const lock = (tx: Db) => store.limitChangeLockOf(tx, namespaceId);
   const next = (): Promise<boolean> => applyBatch(db, lanes, announce, lock);
-  for (let left = AWAITED_MAX; left > 0; left -= 1) {
+  for (let left = isOrdered ? Infinity : AWAITED_MAX; left > 0; left -= 1) {
     if (!(await lanes.limits.inTurn(namespaceId, next))) return;
   }
 }
@@ -74,7 +77,7 @@ export function limitRedrivenBy(lanes: Lanes): LimitRedriven {
       const lane = await lanes.ensure(namespaceId, queue, task, isLimited, wants);
       moved.push({ ...job, lane_id: lane.id });
     }
-    await apply(tx, lanes, namespaceId, jobs);
+    await apply(tx, lanes, namespaceId, jobs, "last");
     await placeShared(tx, moved);
     return moved;
   };
@@ -151,7 +154,7 @@ async function applyNext(
       own,
       (some) =>
         tx.savepoint(async (part) =>
-          apply(part, lanes, namespaceId, await withLimits(part, lanes, some)),
+          apply(part, lanes, namespaceId, await withLimits(part, lanes, some), "created"),
         ),
       async ({ id }, error) => {
         await setAsideNote(tx, {
@@ -218,6 +221,7 @@ async function apply(
   lanes: Lanes,
   namespaceId: number,
   jobs: readonly LimitedJob[],
+  place: Parameters<typeof turnTake>[2],
 ): Promise<readonly number[]> {
   // They count where new jobs do not wait, even when what they take is as before.
   const cappedIds: string[] = [];
@@ -232,7 +236,12 @@ async function apply(
     if (isSame(after, before)) return [];
     return [{ id, permits, name: { queue, task, wants, isLimited: permits !== undefined } }];
   });
+  const orderedIds = jobs.flatMap((job) => (job.has_turn || job.limits.orderedKeys ? job.id : []));
+  // A job that ended meanwhile would keep its turn for ever.
+  if (orderedIds.length > 0)
+    await jobLockMany(tx, [...orderedIds, ...changed.map(({ id }) => id)], LIVE_STATES);
   const moved = changed.length === 0 ? [] : await move(tx, lanes, namespaceId, changed);
+  if (orderedIds.length > 0) await turnTake(tx, orderedIds, place);
   if (cappedIds.length > 0) await memberAdd(tx, cappedIds);
   const running = moved.filter((job) => job.is_running);
   const { requeuedLaneIds = [] } =

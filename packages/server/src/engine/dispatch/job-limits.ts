@@ -6,13 +6,16 @@ import {
   checkTaskLimits,
   LimitedJobs,
   limitIdOf,
+  withImpliedCount,
   type Permits,
   type StoredLimit,
 } from "../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit } from "../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { limitList, taskLimitPut } from "../store/limits/job-limit.ts";
+import { definitionOf, limitList, taskLimitPut } from "../store/limits/job-limit.ts";
+import { hasServerWithoutOrder } from "../store/old-server.ts";
+import { incidentNote } from "../store/risk.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/permits.ts";
 
@@ -70,19 +73,45 @@ export class JobLimits {
    * @throws AppError invalid_argument, resource_exhausted
    */
   async define(namespaceId: number, tasks: readonly TaskDefinition[]): Promise<Effects> {
-    const wanted = tasks.flatMap(limitsOfTask);
+    const declared = tasks.flatMap(limitsOfTask);
     const names = new Set(tasks.map(({ name }) => name));
     const known = (this.#limits.get(namespaceId) ?? []).filter(
       ({ ofTask }) => ofTask !== undefined && names.has(ofTask),
     );
-    if (signOf(known) === signOf(wanted)) return NO_EFFECTS;
-    requireRoom(await limitList(this.#db, namespaceId), names, wanted);
+    if (signOf(known) === signOf(declared)) return NO_EFFECTS;
+    const stored = await limitList(this.#db, namespaceId);
+    const wanted = await this.#keepingOrder(
+      namespaceId,
+      declared,
+      stored.filter(
+        ({ name, ofTask = "" }) => names.has(ofTask) || declared.some((one) => one.name === name),
+      ),
+    );
+    requireRoom(stored, names, wanted);
+    await requireOrderKept(this.#db, wanted);
     const ids = await this.inTurn(namespaceId, () =>
       taskLimitPut(this.#db, namespaceId, [...names], wanted),
     );
     const effects: Effects[] = [];
     for (const id of ids) effects.push(await this.changed(id, JOB_LIMIT_MAX));
     return mergeEffects(effects);
+  }
+
+  /** A worker with older code can connect at any time, so an order ends only where a definition says so. */
+  async #keepingOrder(
+    namespaceId: number,
+    declared: readonly TaskLimit[],
+    replaced: readonly StoredLimit[],
+  ): Promise<readonly TaskLimit[]> {
+    const byName = new Map(declared.map((limit) => [limit.name, limit]));
+    const kept = replaced.filter(
+      ({ name, ordered }) => ordered && byName.get(name)?.ordered === undefined,
+    );
+    const subjects = kept.map(({ name }) => name);
+    await incidentNote(this.#db, { kind: "order_undeclared", namespaceId, subjects });
+    for (const limit of kept)
+      byName.set(limit.name, { ...limit, task: limit.task ?? byName.get(limit.name)?.task ?? "" });
+    return [...byName.values()];
   }
 
   /**
@@ -132,6 +161,16 @@ export class JobLimits {
   }
 }
 
+/** @throws AppError unavailable */
+export async function requireOrderKept(db: Db, limits: readonly JobLimit[]): Promise<void> {
+  if (!limits.some(({ ordered }) => ordered) || !(await hasServerWithoutOrder(db))) return;
+  const message =
+    "Cannot use an ordered limit while a server of an older release is running. Finish the upgrade.";
+  throw new AppError("unavailable", message);
+}
+
+type TaskLimit = JobLimit & { readonly task: string };
+
 /** The limits that a definition brings, under names that differ in their namespace. */
 function limitsOfTask({ name: task, limits = [] }: TaskDefinition) {
   const problem = checkTaskLimits(limits);
@@ -141,7 +180,11 @@ function limitsOfTask({ name: task, limits = [] }: TaskDefinition) {
       `limits of task ${JSON.stringify(task)}: ${problem.message}`,
     );
   }
-  return limits.map((limit) => ({ ...limit, task, name: `${task}/${limit.name}` }));
+  return limits.map((limit) => ({
+    ...withImpliedCount(limit),
+    task,
+    name: `${task}/${limit.name}`,
+  }));
 }
 
 /** @param wanted replace the limits of `tasks` @throws AppError resource_exhausted */
@@ -161,9 +204,10 @@ function requireRoom(
 
 /** Tells whether limits are the same, whatever their order. */
 function signOf(limits: readonly JobLimit[]): string {
-  const rows = limits.map(({ name, queue, task, key, count, rate, permits, weight, whenFull }) => {
+  const rows = limits.map((limit) => {
+    const { name, count, rate } = limit;
     const pace = rate && [rate.count, rate.perMs, rate.burst, rate.isWindowed === true];
-    return JSON.stringify([name, queue, task, key, count, pace, permits, weight, whenFull]);
+    return JSON.stringify([name, count, pace, definitionOf(limit)]);
   });
   return rows.sort().join();
 }

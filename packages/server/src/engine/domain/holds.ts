@@ -33,6 +33,8 @@ export const HOLD_KINDS = [
   "crash_suspected",
   "limit_reached",
   "rate_limited",
+  "turn_awaited",
+  "key_blocked",
   // Of runs.
   "run_paused",
   "workflow_paused",
@@ -101,6 +103,8 @@ export interface LimitFacts {
   readonly opensAt: Date | null;
   /** A holder that was told to stop, and still runs. */
   readonly overdue?: { readonly jobId: string; readonly worker: string } | null;
+  /** The first job of an ordered key. Without a state, it was dead and is deleted. */
+  readonly blocker?: { readonly jobId: string; readonly state: JobState | null } | null;
   /** Of its key. */
   readonly pause?: Pause | undefined;
 }
@@ -160,6 +164,7 @@ export function limitHold(facts: LimitFacts): Hold {
     };
   }
   const ofKey = key === "" ? "" : ` for ${JSON.stringify(cutText(key, KEY_SHOWN_MAX))}`;
+  if (facts.blocker) return turnHold(`The limit "${limit}" keeps the order${ofKey}`, facts.blocker);
   if (opensAt !== null) {
     return {
       kind: "rate_limited",
@@ -176,6 +181,22 @@ export function limitHold(facts: LimitFacts): Hold {
     message:
       `The limit "${limit}" is reached${ofKey}: ${inUse} of ${count} in use. ` +
       `${outlook} To raise the limit: ${command}`,
+    command,
+  };
+}
+
+function turnHold(rule: string, { jobId, state }: NonNullable<LimitFacts["blocker"]>): Hold {
+  if (state !== "dead" && state !== null) {
+    const message = `${rule}, and job ${jobId} comes first. It is ${state}: baton explain ${jobId}`;
+    return { kind: "turn_awaited", message };
+  }
+  const skip = `baton dlq skip ${jobId}`;
+  const command = state === null ? skip : `baton dlq redrive ${jobId}`;
+  const repair =
+    state === null ? "That job was deleted. To" : `Run it again with "${command}". Or, to`;
+  return {
+    kind: "key_blocked",
+    message: `${rule}, and the dead job ${jobId} blocks it. ${repair} go on without it: ${skip}`,
     command,
   };
 }

@@ -50,12 +50,13 @@ const NAMES = ["input", "tags", "queue", "task"] as const;
 
 /** The first problem of a definition, or undefined. */
 export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
-  const { name, queue, task, key, count, rate, permits, weight } = limit;
+  const { name, queue, task, key, count, rate, permits, weight } = withImpliedCount(limit);
   const whole = Number(permits ?? 1);
   return (
     checkName("name", name) ??
     (queue === undefined ? undefined : checkName("queue", queue)) ??
     (task === undefined ? undefined : checkWorkName("task", task)) ??
+    checkOrder(limit) ??
     checkCounts(count, rate, weight) ??
     checkWhenFull(limit) ??
     checkLimitTemplate("key", key) ??
@@ -63,6 +64,41 @@ export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
     checkLimitTemplate("weight", weight) ??
     checkWeight(Number(weight ?? 1)) ??
     (Number.isNaN(whole) ? undefined : checkPermits(whole, permitsMax(limit)))
+  );
+}
+
+export function withImpliedCount(limit: JobLimit): JobLimit {
+  return limit.ordered === true ? { ...limit, count: 1 } : limit;
+}
+
+/** The only values that go with `ordered`. */
+const ORDER_NEEDS = [
+  ["count", 1],
+  ["permits", "1"],
+  ["whenFull", "wait"],
+  ["counts", "items"],
+] as const;
+
+function checkOrder(limit: JobLimit): SpecProblem | undefined {
+  const { ordered, whenDead, key = "${input}" } = limit;
+  if (ordered !== true) {
+    return (
+      whenDead && {
+        field: "whenDead",
+        message: "whenDead needs an ordered limit. Add: ordered: true",
+      }
+    );
+  }
+  if (!key.includes("${")) {
+    const message = `the key ${JSON.stringify(key)} is the same for all jobs. Write a template such as "\${input.account}", or no key for one order of all jobs`;
+    return { field: "key", message };
+  }
+  const [field] = ORDER_NEEDS.find(([name, value]) => (limit[name] ?? value) !== value) ?? [];
+  return (
+    field && {
+      field,
+      message: `an ordered limit runs every job of a key, one at a time. Remove: ${field}: ${JSON.stringify(limit[field])}`,
+    }
   );
 }
 
@@ -154,6 +190,8 @@ export interface PermitsOfJob {
   readonly share?: Share | undefined;
   /** Of limits that do not let it wait. */
   readonly caps?: readonly Cap[] | undefined;
+  /** Those of its keys in which it takes a turn. */
+  readonly orderedKeys?: readonly string[] | undefined;
   /** The permits are those of the closest job without the problem. */
   readonly problem?: SpecProblem | undefined;
   /** The problem is that a limit needs the content of an opaque value. */
@@ -162,6 +200,9 @@ export interface PermitsOfJob {
 
 /** New jobs are refused for it. Those that are older than the limit share this key. */
 export const OPAQUE_KEY: string = `(${OPAQUE_WORDS})`;
+
+/** The same for jobs that lack the key of an ordered limit. */
+const MISSING_KEY = "(no value)";
 
 const NO_PERMITS: PermitsOfJob = { permits: undefined };
 /** Of all jobs that other limits bring into a shared line: with ordinary places, they would go ahead of all keys. */
@@ -185,7 +226,7 @@ export class LimitedJobs {
   }
 
   permitsOf(
-    spec: Pick<JobSpec, "task" | "input" | "inputContentType" | "tags">,
+    spec: Pick<JobSpec, "task" | "input" | "inputContentType" | "tags" | "debounce">,
     queue: string,
   ): PermitsOfJob {
     if (this.#limits.length === 0) return NO_PERMITS;
@@ -199,14 +240,18 @@ export class LimitedJobs {
     let problem: SpecProblem | undefined;
     let share: Share | undefined;
     let keyCount = 0;
+    let orderedKeys: string[] | undefined;
     const caps: Cap[] = [];
     for (const limit of this.#limits) {
-      const value = textOf(limit.key ?? "", context);
+      const needsKey = limit.ordered === true && (limit.task ?? limit.queue) !== undefined;
+      const value = textOf(limit.key ?? "", context) ?? (needsKey ? MISSING_KEY : undefined);
       if (value === undefined) continue;
       const isCounted = (limit.count ?? limit.rate) !== undefined;
       const taken = Number(textOf(limit.permits ?? "1", context) ?? 1);
       const key = value.slice(0, KEY_CHARACTERS_MAX).replaceAll("\0", "").toWellFormed();
-      const fault = key === value ? checkPermits(taken, permitsMax(limit)) : badKey(value);
+      const fault =
+        checkOrderedJob(limit, value, spec) ??
+        (key === value ? checkPermits(taken, permitsMax(limit)) : badKey(value));
       problem ??= fault && {
         ...fault,
         message: `limit ${JSON.stringify(limit.name)}: ${fault.message}`,
@@ -223,6 +268,7 @@ export class LimitedJobs {
       const ofKey = `${limit.id}:${key}`;
       const own = Math.min(permitsMax(limit), most);
       permits[ofKey] = own;
+      if (limit.ordered === true) (orderedKeys ??= []).push(ofKey);
       if (limit.name !== RUNNING_QUOTA) keyCount += 1;
       const { name, whenFull = "wait" } = limit;
       if (whenFull !== "wait") caps.push({ key: ofKey, limit: name, permits: own, whenFull });
@@ -230,7 +276,13 @@ export class LimitedJobs {
     if (share === undefined && Object.keys(permits).length === 0) return NO_PERMITS;
     problem ??= checkLimitCount(keyCount);
     if (this.isShared) share ??= SHARE_WITHOUT_KEY;
-    const found = { permits, share, caps: caps.length === 0 ? undefined : caps, problem };
+    const found = {
+      permits,
+      share,
+      caps: caps.length === 0 ? undefined : caps,
+      orderedKeys,
+      problem,
+    };
     return this.readsInput && hasOpaque(spec.input)
       ? { ...found, ...this.#opaqueProblem(context) }
       : found;
@@ -263,6 +315,22 @@ function checkLimitCount(count: number): SpecProblem | undefined {
     field: "limits",
     message: `a job can have at most ${LIMITS_PER_JOB_MAX} limits, got ${count}`,
   };
+}
+
+function checkOrderedJob(
+  { ordered, key }: JobLimit,
+  value: string,
+  { debounce }: Pick<JobSpec, "debounce">,
+): SpecProblem | undefined {
+  if (ordered !== true) return undefined;
+  if (value === MISSING_KEY)
+    return { field: "input", message: `jobs are ordered by ${key}, which this job lacks` };
+  return (
+    debounce && {
+      field: "debounce",
+      message: "an ordered job cannot be debounced, because its input would overtake earlier jobs",
+    }
+  );
 }
 
 function badKey(value: string): SpecProblem {

@@ -5,7 +5,7 @@ import { fingerprintsOf, type Fingerprints } from "../../base/json/fingerprints.
 import type { SpecProblem } from "../../base/names.ts";
 import { jobOptions, STATUS_TASK, SYSTEM_QUEUE, type JobOptions } from "./check-spec.ts";
 import type { Share } from "./fair-share.ts";
-import type { Permits } from "./job-limit.ts";
+import type { Permits, PermitsOfJob } from "./job-limit.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { Owner } from "./job.ts";
 import type { TaskDefinition } from "./views/task-view.ts";
@@ -44,6 +44,10 @@ export interface NewJobExtra {
   readonly share?: Share | undefined;
   /** Limits that do not let it wait. */
   readonly caps?: readonly Cap[] | undefined;
+  /** Those of its keys in which it takes a turn. */
+  readonly orderedKeys?: readonly string[] | undefined;
+  /** It is inserted as waiting for this, unless it is delayed. */
+  readonly waitsFor?: string | undefined;
 }
 
 /** Whether a job may conflict with another one. */
@@ -112,7 +116,7 @@ export function newJobExtra(
   spec: JobSpec,
   task: TaskDefinition,
   namespaceId: number,
-  { permits, share, caps }: Pick<NewJobExtra, "permits" | "share" | "caps"> = {},
+  { permits, share, caps, orderedKeys }: Partial<PermitsOfJob> = {},
 ): NewJobExtra | undefined {
   const { runAt, inputContentType, uniqueKey } = spec;
   const delayMs =
@@ -143,6 +147,7 @@ export function newJobExtra(
     permits,
     share,
     caps,
+    orderedKeys,
   };
 }
 

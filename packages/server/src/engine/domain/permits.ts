@@ -7,6 +7,8 @@ export interface PermitKey {
   /** Absent: any number of jobs. */
   readonly count?: number | undefined;
   readonly inUse: number;
+  /** Of an ordered key: the only job that may start. */
+  readonly firstId?: string | undefined;
   /** Snoozed jobs in whose places no other job may start. */
   readonly keptBy?: readonly string[] | undefined;
   /** Whether jobs may wait for it. */
@@ -47,6 +49,9 @@ export interface PermitDecision<Job> {
   /** Keys for which that changed, and what it is now. */
   readonly overtaken: ReadonlyMap<string, Pick<PermitKey, "larger" | "overtaken">>;
 }
+
+/** A job that waits for its turn waits for this and the key. It sorts after all keys, and is a literal in statements. */
+export const TURN_PREFIX = "~";
 
 /** Jobs that wait for a rate return in groups, so that a thousand a second are not a thousand transactions. */
 const GROUP_MS = 100;
@@ -130,6 +135,11 @@ export function decidePermits<
   for (const job of jobs) {
     if (started.length === slotCount) break;
     const wanted = Object.entries(job.permits ?? {});
+    const early = wanted.find(([name]) => (keys.get(name)?.firstId ?? job.id) !== job.id);
+    if (early !== undefined) {
+      blocked.push({ job, key: TURN_PREFIX + early[0] });
+      continue;
+    }
     const full = wanted.find(([name, permits]) => {
       const key = now.get(name);
       return key !== undefined && !isFree(seenBy(job.id, key), permits);

@@ -66,6 +66,16 @@ export const RISKS = {
     what: "Schedules still fire although their source no longer declares them",
     remedy: "Delete them, or run `baton schedules apply` with --source and --prune.",
   },
+  key_blocked: {
+    what: "Dead jobs block the later jobs of their ordered keys",
+    remedy:
+      "Fix the cause and run `baton dlq redrive <job>`, or go on without the job: `baton dlq skip <job>`.",
+  },
+  order_undeclared: {
+    what: "Limits stay ordered although a worker does not declare that",
+    remedy:
+      "Finish the deployment. To end the order, declare `ordered: false`, or run `baton limits delete`.",
+  },
   worker_blocked: {
     what: `Workers were blocked for over ${BLOCKED_MS_MIN / 1_000} s, and kept their jobs`,
     remedy: "Restart the worker if it is deadlocked, and set isolate on the task that blocks it.",

@@ -9,12 +9,15 @@ import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { Db } from "../../db/sql.ts";
 import { applyLimitsOf } from "../dispatch/apply-limits.ts";
-import { checkJobLimit, type StoredLimit } from "../domain/job-limit.ts";
+import { requireOrderKept } from "../dispatch/job-limits.ts";
+import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
 import { limitDelete, limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
 import { resourceLock } from "../store/namespace.ts";
+import { skipDeadJob } from "../transactions/turns.ts";
 import type { EngineContext } from "./context.ts";
+import { checkJobId, OF_JOB, requireJob } from "./job-policy.ts";
 
 export const LIMITS = {
   /** By name, with the keys that are used most. */
@@ -32,10 +35,11 @@ export const LIMITS = {
         const keys = Map.groupBy(uses, ({ limitId }) => limitId);
         return limits.map((limit) => ({
           ...limit,
-          keys: (keys.get(limit.id) ?? []).map(({ key, inUse, waitingCount }) => ({
+          keys: (keys.get(limit.id) ?? []).map(({ key, inUse, waitingCount, blockedBy }) => ({
             key,
             inUse,
             waitingCount,
+            ...(blockedBy && { blockedBy }),
           })),
         }));
       }),
@@ -56,7 +60,7 @@ export const LIMITS = {
       precondition?: Precondition,
     ): Promise<JobLimitView> => {
       refuse(checkJobLimit(limit));
-      return { ...(await put(context, limit, precondition)), keys: [] };
+      return { ...(await put(context, withImpliedCount(limit), precondition)), keys: [] };
     },
   }),
   /** Lets all jobs go on that wait for it. @throws AppError limit_not_found */
@@ -67,6 +71,28 @@ export const LIMITS = {
     payloads: "none",
     run: async (context: EngineContext, name: string): Promise<void> => {
       if (name === RUNNING_QUOTA || !(await remove(context, name))) throw limitNotFound(name);
+    },
+  }),
+  /** Lets the keys of ordered limits go on that a dead job blocks. @throws AppError job_not_found, job_not_dead */
+  jobSkip: operation({
+    ...OF_JOB,
+    permission: "jobs:change",
+    payloads: "none",
+    run: async (
+      context: EngineContext,
+      jobId: string,
+    ): Promise<{ readonly wasBlocking: boolean }> => {
+      const { db, namespaceId, announce } = context;
+      checkJobId(jobId);
+      const effects = await withRetry(db, () => skipDeadJob(db, namespaceId, jobId));
+      if (effects !== undefined) {
+        announce(effects);
+        return { wasBlocking: true };
+      }
+      const { state } = await requireJob(context, jobId);
+      if (state === "dead") return { wasBlocking: false };
+      const message = `Cannot skip job ${jobId}: it is ${state}, not dead. To skip an unfinished job, cancel it.`;
+      throw new AppError("job_not_dead", message, { jobId, state });
     },
   }),
 };
@@ -93,6 +119,11 @@ async function put(
       `Limit ${JSON.stringify(limit.name)}`,
       stored?.updatedAt?.toISOString(),
     );
+    if (stored?.ordered === true && limit.ordered === undefined) {
+      const message = `Limit ${JSON.stringify(limit.name)} is ordered. Set ordered to true to keep the order, or to false (--no-ordered) to end it.`;
+      throw new AppError("invalid_argument", message, { field: "ordered" });
+    }
+    await requireOrderKept(tx, [limit]);
     return limitPut(tx, namespaceId, limit, JOB_LIMITS_MAX);
   };
   const written = await withRetry(db, () =>
@@ -101,7 +132,9 @@ async function put(
   if (written === undefined) throw noRoom(limit.name);
   const { id, count = JOB_LIMIT_MAX } = written;
   announce(await withRetry(db, () => lanes.limits.changed(id, count)));
-  await withRetry(db, () => applyLimitsOf(namespaceId, db, lanes, announce));
+  await withRetry(db, () =>
+    applyLimitsOf(namespaceId, db, lanes, announce, limit.ordered === true),
+  );
   return written;
 }
 

@@ -12,6 +12,7 @@ import { isSuspect } from "./jobs/suspect.ts";
 import { isWorkerPaused } from "./pause.ts";
 import { keepersOf } from "./limits/kept-place.ts";
 import { overdueHolderOf } from "./limits/overdue-attempt.ts";
+import { blockerOf } from "./limits/turn.ts";
 
 /** Facts about jobs of one task in one queue. */
 export interface LaneFactsRow extends LaneName {
@@ -199,19 +200,21 @@ export async function limitFacts(
     Omit<LimitFacts, "pause"> & { readonly id: string; readonly pause: PauseJson | null }
   >(
     sql`
-    select job.id, job_limit.name as limit, substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key,
+    select job.id, job_limit.name as limit, substr(taken.key, strpos(taken.key, ':') + 1) as key, turn.blocker,
            job_limit.count, limit_key.in_use + (select count(*)::integer from ${keepersOf(sql`limit_key.key`)}) as "inUse",
            limit_key.opens_at as "opensAt", row_to_json(pause) as pause, ${overdueHolderOf(sql`limit_key.key`)} as overdue
       from baton.job
      cross join lateral json_object_keys(job.permits) as taken(key)
-      join baton.limit_key on limit_key.key = taken.key and (limit_key.key = job.waits_for or limit_key.is_held)
-      join baton.job_limit on job_limit.id = limit_key.limit_id
+     cross join lateral (select ${blockerOf(sql`taken.key`)} as blocker) as turn
+      left join baton.limit_key on limit_key.key = taken.key
+      join baton.job_limit on job_limit.id = split_part(taken.key, ':', 1)::integer
       left join baton.pause
         on limit_key.is_held
        and pause.namespace_id = job_limit.namespace_id and pause.kind = 'key'
        and pause.name in (job_limit.name || '=' || substr(limit_key.key, strpos(limit_key.key, ':') + 1),
                           case when limit_key.key like '%:' then job_limit.name end)
      where job.id = any(${jobIds}::uuid[])
+       and (limit_key.key = job.waits_for or limit_key.is_held or turn.blocker is not null)
      order by job.id, job_limit.name`,
     "limit_facts",
   );

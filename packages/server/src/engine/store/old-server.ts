@@ -20,3 +20,9 @@ export async function hasServerWithoutPins(db: Db): Promise<boolean> {
   const old = sql`select from baton.server where stopped_at is null and not has_pins`;
   return (await db.query(old)).length > 0;
 }
+
+/** They start the jobs of an ordered limit in any order. */
+export async function hasServerWithoutOrder(db: Db): Promise<boolean> {
+  const old = sql`select from baton.server where stopped_at is null and not keeps_order`;
+  return (await db.query(old)).length > 0;
+}

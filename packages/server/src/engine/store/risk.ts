@@ -115,6 +115,9 @@ export function riskList(db: Db): Promise<readonly Risk[]> {
                   and (kind <> 'schedule_undeclared'
                        or (select paused_at is null from baton.schedule
                             where schedule.namespace_id = incident.namespace_id and name = subject))
+                  and (kind <> 'order_undeclared'
+                       or (select definition->>'ordered' = 'true' from baton.job_limit
+                            where job_limit.namespace_id = incident.namespace_id and name = subject))
                 order by at desc
                 limit ${COUNTED_MAX}) as incident
        union all
@@ -125,6 +128,10 @@ export function riskList(db: Db): Promise<readonly Risk[]> {
       (select 'runs_paused', namespace_id, id::text, paused_at from baton.run
         where paused_at is not null and paused_by = 'baton'
         limit ${COUNTED_MAX})
+       union all
+      (select distinct 'key_blocked', namespace_id, job_id::text, baton.clock()
+         from (select key, job_id from baton.job_turn where is_dead limit ${COUNTED_MAX}) as dead
+         join baton.job_limit on job_limit.id = split_part(key, ':', 1)::integer)
        union all
       select risk, 0, subject, at from baton.outbox_risks(${COUNTED_MAX})
        union all

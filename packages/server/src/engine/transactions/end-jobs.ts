@@ -34,6 +34,7 @@ import {
   type JobOwners,
 } from "./job-owner.ts";
 import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "./permits.ts";
+import { passTurns } from "./turns.ts";
 
 /** How an attempt ends, as it was decided. */
 export type AttemptEnd = {
@@ -140,10 +141,12 @@ export async function endIdleJobs(
     return [{ jobId: row.id, attempt: row.attempt, state, owner, result: undefined, error }];
   });
   const endedIds = rows.map((row) => row.id);
+  const ordered = rows.filter((row) => row.has_turn).map(({ id }) => ({ jobId: id, state }));
+  const passed = await passTurns(tx, ordered, false);
   const reaction = await reactToEnds(tx, owners, owned);
   const returning = await replaceInLine(tx, rows);
   const endings = rows.map((row) => ({ laneId: row.lane_id, state }));
-  const effects = [{ changedJobIds: endedIds, endings }, reaction, returning];
+  const effects = [{ changedJobIds: endedIds, endings }, passed, reaction, returning];
   return { endedIds, effects: mergeEffects(effects) };
 }
 
@@ -187,11 +190,9 @@ async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<End
     jobLockRunning(tx, ends.map(keyOf)),
     finish(tx, ends, "limited"),
   ]);
-  const returning = await givePermitsBack(tx, running);
-  return {
-    unmatched,
-    effects: mergeEffects([{ endings: matching(ends, unmatched) }, returning]),
-  };
+  const endings = matching(ends, unmatched);
+  const returning = await givePermitsBack(tx, running, endings);
+  return { unmatched, effects: mergeEffects([{ endings }, returning]) };
 }
 
 /**
@@ -259,9 +260,9 @@ async function endAttended(
   ]);
   const isLimited = running.some(({ permits }) => permits !== null);
   if (isLimited) await keepPlaces(tx, moved.endings);
-  const returning = await givePermitsBack(tx, running);
-  const closing = await closeKeys(tx, matched);
   const endings = [...moved.endings, ...finished];
+  const returning = await givePermitsBack(tx, running, endings);
+  const closing = await closeKeys(tx, matched);
   return {
     unmatched: without(ends.map(keyOf), matched),
     effects: mergeEffects([reaction, moved.effects, returning, closing, { endings }]),

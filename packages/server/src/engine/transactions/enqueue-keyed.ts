@@ -5,12 +5,13 @@ import type { Transaction } from "../../db/transaction.ts";
 import { isFinal } from "../domain/job.ts";
 import { reachedText, type Submitter } from "../domain/when-full.ts";
 import * as store from "../store/jobs/job-enqueue.ts";
-import { jobInsert, type NewJob } from "../store/jobs/job-insert.ts";
+import type { NewJob } from "../store/jobs/job-insert.ts";
 import { receiptInsert, type Receipt } from "../store/jobs/receipt.ts";
 import { decideCapped, settleCapped } from "./admit-capped.ts";
 import { holdDebounced, replaceDebounced, type DebouncedItem } from "./debounce-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { findPlaces, takePlaces } from "./place-shared.ts";
+import { insertInOrder } from "./turns.ts";
 
 /** A job with its keys, on its way in. */
 export interface EnqueueItem extends Submitter, DebouncedItem {
@@ -48,7 +49,7 @@ export async function enqueueAgain(
       .filter((job) => !present.has(job.id))
       // Whether a limit lets them start is decided when they are leased.
       .map((job) => (job.extra?.permits === undefined ? job : { ...job, workerId: undefined }));
-    const rows = await jobInsert(tx, absent, true);
+    const rows = await insertInOrder(tx, absent, true);
     await refuseOvertaken(tx, absent, new Set(rows.map((row) => row.id)));
     await receiptInsert(tx, receipts, true);
     for (const row of rows) present.set(row.id, row.state);
@@ -261,7 +262,7 @@ async function insertFresh(
   results: Map<string, EnqueueResult>,
 ): Promise<void> {
   if (items.length === 0) return;
-  const rows = await jobInsert(
+  const rows = await insertInOrder(
     tx,
     items.map(({ job }) => job),
     true,

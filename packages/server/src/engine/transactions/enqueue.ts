@@ -1,6 +1,7 @@
 import type { Db } from "../../db/db.ts";
-import { jobInsert, type NewJob } from "../store/jobs/job-insert.ts";
+import type { NewJob } from "../store/jobs/job-insert.ts";
 import type { Receipt } from "../store/jobs/receipt.ts";
+import { insertInOrder } from "./turns.ts";
 
 /** Inserts jobs without keys. @returns the state of each, in order */
 export async function enqueuePlain(
@@ -8,7 +9,7 @@ export async function enqueuePlain(
   jobs: readonly NewJob[],
   receipts: readonly Receipt[] = [],
 ): Promise<readonly string[]> {
-  const surprising = await jobInsert(db, jobs, false, receipts);
+  const surprising = await insertInOrder(db, jobs, false, receipts);
   if (surprising.length === 0) return jobs.map(expectedState);
   const byId = new Map(surprising.map((row) => [row.id, row.state]));
   return jobs.map((job) => byId.get(job.id) ?? expectedState(job));

@@ -18,10 +18,12 @@ import type { Receipt } from "../store/jobs/receipt.ts";
 import { limitGet, limitList, type ClockedLimit } from "../store/limits/job-limit.ts";
 import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
 import * as store from "../store/limits/permit.ts";
+import type { TurnEnd } from "../store/limits/turn.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { enqueuePlain } from "./enqueue.ts";
 import { locksOf } from "./key-locks.ts";
 import { findPlaces, takePlaces } from "./place-shared.ts";
+import { isOrdered, passTurns, wakeTurns } from "./turns.ts";
 
 export interface LimitedLease {
   readonly rows: readonly LeaseRow[];
@@ -118,7 +120,8 @@ export function enqueueLimited(
     return workerId === undefined ? [] : [{ job, permits: extra?.permits }];
   });
   const isShared = jobs.some(({ extra }) => extra?.share !== undefined);
-  if (leased.length === 0 && !isShared) return enqueuePlain(database, jobs, receipts);
+  if (leased.length === 0 && !isShared && !jobs.some(isOrdered))
+    return enqueuePlain(database, jobs, receipts);
   return database.transaction(async (tx) => {
     const places = await findPlaces(tx, jobs);
     const keys = await lockKeys(tx, leased);
@@ -175,21 +178,29 @@ export interface Taking {
 /**
  * Takes the permits of attempts back that this transaction ends, and gives them to the next jobs. To be called last: it locks keys, and nothing
  * that others wait for may be locked behind them.
+ *
+ * @param ends what has become of their jobs; none if their leases are undone
  */
-export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise<Effects> {
+export async function givePermitsBack(
+  tx: Db,
+  ended: readonly Taking[],
+  ends: readonly TurnEnd[] = [],
+): Promise<Effects> {
   const freed = sumOf(ended);
   if (freed.size === 0) return NO_EFFECTS;
-  const [, awaited] = await Promise.all([
+  const [, keys] = await Promise.all([
     store.limitKeyLock(tx, locksOf([...freed.keys()])),
     store.limitKeyCount(
       tx,
       Array.from(freed, ([key, permits]) => ({ key, freed: permits })),
     ),
   ]);
-  if (awaited.length === 0) return NO_EFFECTS;
+  const passed = await passTurns(tx, keys.some((key) => key.has_turns) ? ends : [], true);
+  const awaited = keys.filter((key) => key.has_waiting).map(({ key }) => key);
+  if (awaited.length === 0) return passed;
   const wakes = awaited.map((key) => ({ key, freed: 0, wake: freed.get(key) ?? 0 }));
   const [effects] = await Promise.all([changeKeys(tx, wakes), store.limitKeyLook(tx, awaited)]);
-  return effects;
+  return mergeEffects([passed, effects]);
 }
 
 /** Records the places that snoozed jobs keep in their limits, and frees those of jobs whose attempts have failed. */
@@ -344,7 +355,7 @@ export async function wakeWaitingJobs(
   limitId?: number,
   most = LEASE_BATCH_MAX,
 ): Promise<Effects> {
-  const effects: Effects[] = [];
+  const effects = [await wakeTurns(db, limitId)];
   for (let woken = 0; woken < most; woken += LEASE_BATCH_MAX) {
     const round = await wakeOnce(db, limitId);
     if ((round.requeuedLaneIds ?? []).length === 0) break;
@@ -435,6 +446,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     count: limit?.count,
     rate: limit?.rate,
     inUse: row.in_use,
+    firstId: limit?.ordered === true ? (row.first_id ?? undefined) : undefined,
     keptBy: row.kept_by ?? undefined,
     hasWaiting: row.has_waiting,
     nextInMs: row.next_in_ms ?? undefined,

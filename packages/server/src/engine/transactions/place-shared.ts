@@ -45,7 +45,7 @@ export async function takePlaces(
   if (places === undefined) return;
   const joining = jobs.flatMap(({ id, laneId, extra }, index) => {
     const isRunning = states[index] === "running";
-    if (extra?.share === undefined || !(isRunning || states[index] === "queued")) return [];
+    if (extra?.share === undefined || (states[index] ?? "scheduled") === "scheduled") return [];
     return [{ id, laneId, isRunning, ...extra.share }];
   });
   const waiting = new Map<string, number>();

@@ -8,6 +8,7 @@ import {
   CountJobsRequest,
   HoldServiceService,
   JobServiceService,
+  LimitServiceService,
   JobSpec,
   ListErrorsRequest,
   ListJobsRequest,
@@ -259,6 +260,13 @@ export const JOB_CASES = {
       rest("POST /api/v1/jobs/{id}/redrive", { param: deadId }),
       rpc(JobServiceService.redrive, (theirs) => RedriveRequest.fromPartial(dead(theirs))),
       rpc(MasterServiceService.retryFromDlq, dead),
+    ],
+    renew: aDeadJob,
+  },
+  jobSkip: {
+    changes: [
+      rest("POST /api/v1/jobs/{id}/skip", { param: deadId }),
+      rpc(LimitServiceService.skip, dead),
     ],
     renew: aDeadJob,
   },

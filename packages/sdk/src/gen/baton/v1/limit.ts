@@ -20,6 +20,15 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 
+export interface SkipJobRequest {
+  jobId: string;
+}
+
+export interface SkipJobResponse {
+  /** False: the job is dead, and blocked no key. */
+  wasBlocking: boolean;
+}
+
 export interface ListLimitsRequest {
 }
 
@@ -82,6 +91,16 @@ export interface JobLimit {
    * cancelled) or replace (the oldest one is cancelled). "": wait.
    */
   whenFull: string;
+  /** The jobs of a key run one at a time, in the order in which they were accepted. Only false ends the order of a limit. */
+  ordered?:
+    | boolean
+    | undefined;
+  /** With ordered: a dead job makes its key wait (block), or not (skip). Absent: block. */
+  whenDead?:
+    | string
+    | undefined;
+  /** What count and rate count for a batch handler: items or batches. Absent: items. */
+  counts?: string | undefined;
 }
 
 /** At most so many starts in a time, at equal distances but for a burst. */
@@ -102,6 +121,8 @@ export interface LimitKey {
   inUse: number;
   /** Jobs that wait for it, up to 10,000. */
   waitingCount: number;
+  /** The dead job that blocks this ordered key. */
+  blockedBy?: string | undefined;
 }
 
 export interface DeleteLimitRequest {
@@ -110,6 +131,116 @@ export interface DeleteLimitRequest {
 
 export interface DeleteLimitResponse {
 }
+
+function createBaseSkipJobRequest(): SkipJobRequest {
+  return { jobId: "" };
+}
+
+export const SkipJobRequest: MessageFns<SkipJobRequest> = {
+  encode(message: SkipJobRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.jobId !== "") {
+      writer.uint32(10).string(message.jobId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SkipJobRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSkipJobRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SkipJobRequest>, I>>(base?: I): SkipJobRequest {
+    return SkipJobRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SkipJobRequest>, I>>(object: I): SkipJobRequest {
+    const message = createBaseSkipJobRequest();
+    message.jobId = object.jobId ?? "";
+    return message;
+  },
+};
+
+function createBaseSkipJobResponse(): SkipJobResponse {
+  return { wasBlocking: false };
+}
+
+export const SkipJobResponse: MessageFns<SkipJobResponse> = {
+  encode(message: SkipJobResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.wasBlocking !== false) {
+      writer.uint32(8).bool(message.wasBlocking);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SkipJobResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSkipJobResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.wasBlocking = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SkipJobResponse>, I>>(base?: I): SkipJobResponse {
+    return SkipJobResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SkipJobResponse>, I>>(object: I): SkipJobResponse {
+    const message = createBaseSkipJobResponse();
+    message.wasBlocking = object.wasBlocking ?? false;
+    return message;
+  },
+};
 
 function createBaseListLimitsRequest(): ListLimitsRequest {
   return {};
@@ -435,6 +566,9 @@ function createBaseJobLimit(): JobLimit {
     rate: undefined,
     weight: "",
     whenFull: "",
+    ordered: undefined,
+    whenDead: undefined,
+    counts: undefined,
   };
 }
 
@@ -472,6 +606,15 @@ export const JobLimit: MessageFns<JobLimit> = {
     }
     if (message.whenFull !== "") {
       writer.uint32(90).string(message.whenFull);
+    }
+    if (message.ordered !== undefined) {
+      writer.uint32(96).bool(message.ordered);
+    }
+    if (message.whenDead !== undefined) {
+      writer.uint32(106).string(message.whenDead);
+    }
+    if (message.counts !== undefined) {
+      writer.uint32(114).string(message.counts);
     }
     return writer;
   },
@@ -577,6 +720,30 @@ export const JobLimit: MessageFns<JobLimit> = {
             message.whenFull = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.ordered = reader.bool();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.whenDead = reader.string();
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.counts = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -605,6 +772,9 @@ export const JobLimit: MessageFns<JobLimit> = {
     message.rate = (object.rate !== undefined && object.rate !== null) ? JobRate.fromPartial(object.rate) : undefined;
     message.weight = object.weight ?? "";
     message.whenFull = object.whenFull ?? "";
+    message.ordered = object.ordered ?? undefined;
+    message.whenDead = object.whenDead ?? undefined;
+    message.counts = object.counts ?? undefined;
     return message;
   },
 };
@@ -701,7 +871,7 @@ export const JobRate: MessageFns<JobRate> = {
 };
 
 function createBaseLimitKey(): LimitKey {
-  return { key: "", inUse: 0, waitingCount: 0 };
+  return { key: "", inUse: 0, waitingCount: 0, blockedBy: undefined };
 }
 
 export const LimitKey: MessageFns<LimitKey> = {
@@ -714,6 +884,9 @@ export const LimitKey: MessageFns<LimitKey> = {
     }
     if (message.waitingCount !== 0) {
       writer.uint32(24).int32(message.waitingCount);
+    }
+    if (message.blockedBy !== undefined) {
+      writer.uint32(34).string(message.blockedBy);
     }
     return writer;
   },
@@ -755,6 +928,14 @@ export const LimitKey: MessageFns<LimitKey> = {
             message.waitingCount = reader.int32();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.blockedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -775,6 +956,7 @@ export const LimitKey: MessageFns<LimitKey> = {
     message.key = object.key ?? "";
     message.inUse = object.inUse ?? 0;
     message.waitingCount = object.waitingCount ?? 0;
+    message.blockedBy = object.blockedBy ?? undefined;
     return message;
   },
 };
@@ -918,6 +1100,15 @@ export const LimitServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Lets the keys of ordered limits go on that a dead job blocks. The job stays dead. */
+    skip: {
+      name: "Skip",
+      requestType: SkipJobRequest as typeof SkipJobRequest,
+      requestStream: false,
+      responseType: SkipJobResponse as typeof SkipJobResponse,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -965,6 +1156,16 @@ export const LimitServiceService = {
     responseSerialize: (value: DeleteLimitResponse): Buffer => Buffer.from(DeleteLimitResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteLimitResponse => DeleteLimitResponse.decode(value),
   },
+  /** Lets the keys of ordered limits go on that a dead job blocks. The job stays dead. */
+  skip: {
+    path: "/baton.v1.LimitService/Skip" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SkipJobRequest): Buffer => Buffer.from(SkipJobRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SkipJobRequest => SkipJobRequest.decode(value),
+    responseSerialize: (value: SkipJobResponse): Buffer => Buffer.from(SkipJobResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SkipJobResponse => SkipJobResponse.decode(value),
+  },
 } as const;
 
 export interface LimitServiceServer extends UntypedServiceImplementation {
@@ -976,6 +1177,8 @@ export interface LimitServiceServer extends UntypedServiceImplementation {
   put: handleUnaryCall<JobLimit, JobLimit>;
   /** Deletes a limit. Jobs that wait for it go on. */
   delete: handleUnaryCall<DeleteLimitRequest, DeleteLimitResponse>;
+  /** Lets the keys of ordered limits go on that a dead job blocks. The job stays dead. */
+  skip: handleUnaryCall<SkipJobRequest, SkipJobResponse>;
 }
 
 export interface LimitServiceClient extends Client {
@@ -1039,6 +1242,22 @@ export interface LimitServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteLimitResponse) => void,
+  ): ClientUnaryCall;
+  /** Lets the keys of ordered limits go on that a dead job blocks. The job stays dead. */
+  skip(
+    request: SkipJobRequest,
+    callback: (error: ServiceError | null, response: SkipJobResponse) => void,
+  ): ClientUnaryCall;
+  skip(
+    request: SkipJobRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SkipJobResponse) => void,
+  ): ClientUnaryCall;
+  skip(
+    request: SkipJobRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SkipJobResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -89,6 +89,17 @@ export function jobChangeRoutes(app: HttpApp): void {
     handler: (request) => request.operations.redrive(request.params.id),
   });
 
+  route("POST /jobs/:id/skip", {
+    operationId: "skipJob",
+    summary: "Lets the keys of ordered limits go on that a dead job blocks",
+    params: JobParams,
+    calls: ["jobSkip"],
+    body: closed({}),
+    isBodyOptional: true,
+    response: { 200: Type.Object({ wasBlocking: Type.Boolean() }), ...refusals(400, 404, 409) },
+    handler: (request) => request.operations.jobSkip(request.params.id),
+  });
+
   route("POST /jobs/redrive", {
     operationId: "redriveJobs",
     summary: "Redrives dead jobs that match a filter",

@@ -2,7 +2,7 @@ import type { Client } from "@baton/sdk";
 import { Command } from "commander";
 
 import { changeMany, STEP_JOBS, withManyOptions, type ManyFlags } from "../../change-many.ts";
-import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
+import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../../client.ts";
 import { usageError } from "../../failure.ts";
 import {
   filterOf,
@@ -23,7 +23,18 @@ export function createCommand(): Command {
     .description("Lists and redrives jobs in the dead-letter queue.")
     .addCommand(listCommand())
     .addCommand(errorsCommand())
-    .addCommand(redriveCommand());
+    .addCommand(redriveCommand())
+    .addCommand(skipCommand());
+}
+
+function skipCommand(): Command {
+  return clientCommand("skip", "Unblocks the keys of ordered limits that a dead job blocks.")
+    .argument("<job>", "id of the job, which stays dead")
+    .action(async (id: string, flags: ClientFlags) => {
+      const { wasBlocking } = await useClient(flags, (client) => client.limits.skip(id));
+      if (flags.json) return writeJson({ wasBlocking });
+      await writeLine(`Job ${id} ${wasBlocking ? "no longer blocks its key" : "blocks no key"}.`);
+    });
 }
 
 function listCommand(): Command {

@@ -43,7 +43,7 @@ function noneOnOlderServer(error: unknown): readonly StepLimitUse[] {
   throw error;
 }
 
-interface SetFlags extends ClientFlags {
+interface SetFlags extends ClientFlags, Pick<JobLimitView, "ordered" | "whenDead" | "counts"> {
   readonly queue?: string;
   readonly task?: string;
   readonly key?: string;
@@ -71,6 +71,20 @@ function setCommand(): Command {
         "what happens to a new job when unfinished jobs take all permits (default: wait)",
       ).choices(WHEN_FULL),
     )
+    .option("--ordered", "run the jobs of a key one at a time, in order, also through retries")
+    .option("--no-ordered", "end the order of an ordered limit")
+    .addOption(
+      new Option(
+        "--when-dead <choice>",
+        "whether a dead job blocks its ordered key (default: block)",
+      ).choices(["block", "skip"]),
+    )
+    .addOption(
+      new Option(
+        "--counts <choice>",
+        "what it counts for a batch handler (default: items)",
+      ).choices(["items", "batches"]),
+    )
     .option("--queue <queue>", "only for jobs of this queue")
     .option("--task <task>", "only for jobs of this task")
     .option(
@@ -80,10 +94,12 @@ function setCommand(): Command {
     .option("--weight <template>", "keys share their queue by weight, such as 2 or ${input.weight}")
     .option("--permits <template>", "permits that each job takes (default: 1)")
     .action(async (name: string, count: number | undefined, flags: SetFlags) => {
-      const { queue, task, key, permits, weight, burst, windowed: isWindowed, whenFull } = flags;
+      const { queue, task, key, permits, weight, burst, windowed: isWindowed } = flags;
+      const { whenFull, ordered, whenDead, counts } = flags;
+      const choices = { whenFull, ordered, whenDead, counts };
       const rate = flags.rate && { ...flags.rate, burst, isWindowed };
       const limit = await useClient(flags, (client) =>
-        client.limits.set({ name, count, rate, queue, task, key, permits, weight, whenFull }),
+        client.limits.set({ name, count, rate, queue, task, key, permits, weight, ...choices }),
       );
       if (flags.json) return writeView(limitJson(limit));
       const ofKey = key === undefined ? "" : " for each key";
@@ -91,9 +107,13 @@ function setCommand(): Command {
     });
 }
 
-function countText({ count, rate, weight, whenFull }: Partial<JobLimitView>): string {
+function countText(limit: Partial<JobLimitView>): string {
+  const { count, rate, weight, whenFull, ordered, whenDead, counts } = limit;
   const parts = [
     count === undefined ? "" : `${count} at the same time`,
+    ordered === true ? "in order" : "",
+    whenDead === "skip" ? "skipping dead jobs" : "",
+    counts === "batches" ? "counting batches" : "",
     whenFull === undefined ? "" : `then ${whenFull}`,
     rate === undefined ? "" : `${rate.count} in ${durationText(rate.perMs)}`,
     weight === undefined ? "" : `shares by weight ${weight}`,
@@ -109,7 +129,13 @@ const COLUMNS: readonly Column<JobLimitView>[] = [
   { head: "KEY", cell: ({ key }) => key ?? "" },
   {
     head: "IN USE",
-    cell: ({ keys }) => keys.map(({ key, inUse }) => `${key || "all"}: ${inUse}`).join(", "),
+    cell: ({ keys }) =>
+      keys
+        .map(
+          ({ key, inUse, blockedBy }) =>
+            `${key || "all"}: ${blockedBy ? `blocked by ${blockedBy}` : inUse}`,
+        )
+        .join(", "),
     isElastic: true,
   },
 ];

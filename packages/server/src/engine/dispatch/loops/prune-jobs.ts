@@ -10,6 +10,7 @@ import { jobMinutePrune } from "../../store/jobs/job-minute.ts";
 import { receiptPrune } from "../../store/jobs/receipt.ts";
 import { memberPrune } from "../../store/limits/limit-member.ts";
 import { sharePrune } from "../../store/limits/permit.ts";
+import { turnPrune } from "../../store/limits/turn.ts";
 import { workerPausePrune } from "../../store/pause.ts";
 import { serverPrune } from "../../store/server.ts";
 import { undeliveredPrune } from "../../store/undelivered.ts";
@@ -35,6 +36,7 @@ export const pruneJobs: Prune = (db, retention) => {
     server: () => untilDone((limit) => serverPrune(db, days, limit)),
     job_minute: () => untilDone((limit) => jobMinutePrune(db, days, limit)),
     limit_member: () => untilDone((limit) => memberPrune(db, limit)),
+    job_turn: () => untilDone((limit) => turnPrune(db, limit)),
     limit_share: () => untilDone((limit) => sharePrune(db, limit)),
     limit_key: () => forgetUnusedKeys(db),
     bulk_change: () => untilDone((limit) => bulkChangePrune(db, days, limit)),

@@ -40,6 +40,7 @@ import type { JobOwners } from "../../transactions/job-owner.ts";
 import { takeJob } from "../../transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../transactions/secrets.ts";
 import { releaseWorker } from "../../transactions/sweep.ts";
+import { applyLimitsOf } from "../apply-limits.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
@@ -422,6 +423,9 @@ export class WorkerDoor {
     const defined = (isKeeping ? news : hello.tasks).filter(({ name }) => !disputed.has(name));
     const byName = new Map(defined.map((task) => [task.name, task]));
     announce(await withRetry(db, () => lanes.limits.define(namespaceId, [...byName.values()])));
+    // Or it would get the backlog in any order. One that holds jobs must not wait: its lease runs.
+    if (hello.held.length === 0 && defined.some(({ limits }) => limits?.some((one) => one.ordered)))
+      await withRetry(db, () => applyLimitsOf(namespaceId, db, lanes, announce, true));
     await withRetry(db, () => taskPut(db, namespaceId, [...byName.values()]));
     await withRetry(db, () => lanes.refreshTasks(namespaceId, names));
     announce({ changedTasks: [{ namespaceId, names }] });

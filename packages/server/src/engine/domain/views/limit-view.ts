@@ -58,6 +58,24 @@ export const limitOptions = {
         "`job_limit_reached`. `drop`: the job ends at once as cancelled. `replace`: the oldest one is cancelled. Default `wait`.",
     }),
   ),
+  ordered: optional(
+    Type.Boolean({
+      description:
+        "The jobs of a key run one at a time, in the order in which they were accepted. Only `false` ends the order of a limit.",
+    }),
+  ),
+  whenDead: optional(
+    Type.Enum(["block", "skip"], {
+      type: "string",
+      description: "With `ordered`: whether a dead job blocks its key. Default `block`.",
+    }),
+  ),
+  counts: optional(
+    Type.Enum(["items", "batches"], {
+      type: "string",
+      description: "What `count` and `rate` count for a batch handler. Default `items`.",
+    }),
+  ),
 };
 
 export const LimitDefinition = Type.Object(
@@ -76,9 +94,12 @@ export const Limit = resource(
         key: Type.String(),
         inUse: Type.Integer(),
         waitingCount: Type.Integer({ description: "Jobs that wait for it, up to 10,000." }),
+        blockedBy: optional(
+          Type.String({ description: "The dead job that blocks this ordered key." }),
+        ),
       }),
       {
-        description: "The keys with the most permits in use.",
+        description: "The keys that are blocked, and those with the most permits in use.",
       },
     ),
   },

@@ -8,6 +8,7 @@ import { sql } from "../../../db/sql.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import { insertJobEvents } from "../event.ts";
+import { hasTurn } from "../limits/turn.ts";
 import type { NewJob } from "./job-insert.ts";
 
 export interface DebounceClaim {
@@ -120,7 +121,7 @@ export function jobReplace(
                select least(baton.clock() + coalesce((extra->>'delayMs')::bigint, 0) * interval '1 ms',
                             job.created_at + (extra->>'maxDelayMs')::bigint * interval '1 ms') as run_at) as due
        where job.id = any(array(select id from given))
-         and job.state <> 'running'
+         and job.state <> 'running' and not ${hasTurn}
          and (not extra ? 'caps' or job.permits::jsonb = extra->'permits')
        order by job.id
          for no key update of job

@@ -11,6 +11,7 @@ import type { FinalState, JobError, Outcome } from "../../domain/job.ts";
 import { FATAL_TIMEOUT } from "../../domain/retry.ts";
 import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../domain/suspects.ts";
 import { insertJobEvents } from "../event.ts";
+import { hasTurn } from "../limits/turn.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "./owner.ts";
 import { hasCode } from "./suspect.ts";
@@ -177,6 +178,7 @@ export function jobFinish(
 /** A job that ended without an attempt. */
 export interface EndedRow extends AttemptKey, OwnerColumns {
   readonly permits: Permits | null;
+  readonly has_turn: boolean;
   readonly lane_id: number;
   readonly error: JobError | null;
 }
@@ -224,7 +226,7 @@ export function jobEnd(
     ),
     told as (${insertJobEvents(sql`moved`, state)}
     )
-    select id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits from moved`);
+    select id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits, ${hasTurn} as has_turn from moved as job`);
 }
 
 /**

@@ -34,7 +34,7 @@ export interface InsertedJob {
  * Inserts jobs: running when they bring a worker and no pause holds them, scheduled when their start lies ahead,
  * queued otherwise.
  *
- * @returns only the rows whose state the caller may not know: scheduled ones, and those of paused lanes in which a job brought a
+ * @returns only the rows whose state the caller may not know: scheduled and waiting ones, and those of paused lanes in which a job brought a
  *   worker. With `skipConflicts` all inserted rows; those missing lost to another row's id or unique key.
  */
 export function jobInsert(
@@ -64,6 +64,7 @@ export function jobInsert(
     placed as (
       select given.*,
              case ${groups.includes(TIMES) ? sql`when ${RUN_AT} > baton.clock() then 'scheduled'` : NOTHING}
+                  ${groups.includes(WAITS) ? sql`when waits_for is not null then 'waiting'` : NOTHING}
                   when worker_id is null or ${isPaused} then 'queued'
                   else 'running'::baton.job_state
              end as state
@@ -86,7 +87,7 @@ export function jobInsert(
     ${receipts.length === 0 ? NOTHING : sql`, receipted as (${insertReceipts(receipts)})`}
     select id, state
       from inserted
-     ${skipConflicts ? NOTHING : sql`where state = 'scheduled' or (state = 'queued' and ${column.isLone ? sql`${jobs[0]?.workerId !== undefined}` : isPaused})`}`,
+     ${skipConflicts ? NOTHING : sql`where state in ('scheduled', 'waiting') or (state = 'queued' and ${column.isLone ? sql`${jobs[0]?.workerId !== undefined}` : isPaused})`}`,
     nameFor(`${skipConflicts ? "job_insert_skip" : "job_insert"}:${variant}`, jobs),
   );
 }
@@ -171,7 +172,15 @@ const TIMES: ColumnGroup = {
     baton.clock() + deadline_ms * interval '1 ms'`,
 };
 
-const GROUPS: readonly ColumnGroup[] = [OPTIONS, OWNER, KEYS, TIMES];
+const WAITS: ColumnGroup = {
+  name: "waits",
+  isUsed: ({ waitsFor }) => waitsFor !== undefined,
+  given: (text) => sql`${text(({ waitsFor }) => waitsFor)} as waits_for`,
+  columns: sql`waits_for`,
+  values: sql`case when state = 'waiting' then waits_for end`,
+};
+
+const GROUPS: readonly ColumnGroup[] = [OPTIONS, OWNER, KEYS, TIMES, WAITS];
 
 /** The condition that `lane_id` is paused, for the lanes of those jobs that bring a worker. */
 function pausedAmong(jobs: readonly NewJob[]): Statement {

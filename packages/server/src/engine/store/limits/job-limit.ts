@@ -7,6 +7,7 @@ import type { StoredLimit } from "../../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
 import type { JobLimit, JobLimitView, JobRate } from "../../domain/views/limit-view.ts";
 import { noteLimitChange } from "./limit-change.ts";
+import { firstOf } from "./turn.ts";
 
 interface LimitRow {
   readonly id: number;
@@ -14,7 +15,7 @@ interface LimitRow {
   readonly name: string;
   readonly count: number | null;
   readonly rate: JobRate | null;
-  readonly definition: Pick<JobLimit, "queue" | "task" | "key" | "permits" | "weight" | "whenFull">;
+  readonly definition: Omit<JobLimit, "name" | "count" | "rate" | "updatedAt">;
   readonly of_task: string | null;
   readonly updated_at: Date;
 }
@@ -34,10 +35,16 @@ function rateText({ rate }: JobLimit): string | null {
   return rate === undefined ? null : JSON.stringify(rate);
 }
 
-function definitionOf({ whenFull, ...limit }: JobLimit): string {
-  const { queue, task, key, permits, weight } = limit;
-  const choice = whenFull === "wait" ? undefined : whenFull;
-  return JSON.stringify({ queue, task, key, permits, weight, whenFull: choice });
+/** All but its name, count and rate, without defaults. */
+export function definitionOf(limit: JobLimit): string {
+  const { queue, task, key, permits, weight, whenFull, ordered, whenDead, counts } = limit;
+  return JSON.stringify({
+    ...{ queue, task, key, permits, weight },
+    whenFull: whenFull === "wait" ? undefined : whenFull,
+    ordered: ordered || undefined,
+    whenDead: whenDead === "block" ? undefined : whenDead,
+    counts: counts === "items" ? undefined : counts,
+  });
 }
 
 /** Ends the pauses of keys of the limits in `gone`. */
@@ -157,24 +164,30 @@ export async function limitDelete(
 /** Keys shown of each limit. */
 const KEYS_SHOWN_MAX = 10;
 
-/** The keys of each limit that use the most permits, without those that use none. */
+/** The keys of each limit that are blocked, and those that use the most permits. */
 export function limitUse(
   db: Db,
   namespaceId: number,
 ): Promise<readonly (JobLimitView["keys"][number] & { readonly limitId: number })[]> {
   return db.query(sql`
-    select job_limit.id as "limitId", used.key, used.in_use as "inUse",
-           (select count(*) from (select from baton.job where waits_for = used.whole_key limit ${COUNT_MAX}) as job) as "waitingCount"
+    select job_limit.id as "limitId", substr(used.key, strpos(used.key, ':') + 1) as key, used.in_use as "inUse", used.job_id as "blockedBy",
+           (select count(*) from (select from baton.job where waits_for in (used.key, '~' || used.key) limit ${COUNT_MAX}) as job) as "waitingCount"
       from baton.job_limit
      cross join lateral (
-             select substr(limit_key.key, strpos(limit_key.key, ':') + 1) as key, limit_key.in_use, limit_key.key as whole_key
+            (select key, 0 as in_use, job_id
+               from baton.job_turn
+              where is_dead and key >= job_limit.id || ':' and key < job_limit.id || ';' and job_id = ${firstOf(sql`job_turn.key`)}
+              order by key
+              limit ${KEYS_SHOWN_MAX})
+              union all
+            (select key, in_use, null
                from baton.limit_key
-              where limit_key.limit_id = job_limit.id and limit_key.in_use > 0
-              order by limit_key.in_use desc, limit_key.key
-              limit ${KEYS_SHOWN_MAX}
+              where limit_id = job_limit.id and in_use > 0
+              order by in_use desc, key
+              limit ${KEYS_SHOWN_MAX})
            ) as used
      where job_limit.namespace_id = ${namespaceId}
-     order by job_limit.id, used.in_use desc, used.key`);
+     order by job_limit.id, used.job_id, used.in_use desc, used.key`);
 }
 
 /** What limits say of their keys. */

@@ -6,6 +6,7 @@ import type { Permits } from "../../domain/job-limit.ts";
 import { insertJobEvents } from "../event.ts";
 import { isIndexedFor } from "../namespace.ts";
 import { KEY_LOCK } from "./permit.ts";
+import { hasTurn } from "./turn.ts";
 
 /** Notes that limits of a namespace changed. For a `with`. @param isChanged a condition */
 export function noteLimitChange(namespaceId: number, isChanged: Statement): Statement {
@@ -86,6 +87,7 @@ export interface LiveJob {
   readonly tags: readonly string[] | null;
   readonly input_content_type: string | null;
   readonly input_bytes: number;
+  readonly has_turn: boolean;
   readonly permits: Permits | null;
 }
 
@@ -94,7 +96,7 @@ type OtherJob = Pick<LiveJob, "id" | "input_bytes"> & { readonly queue: null };
 
 const liveColumns = sql`job.id, lane.namespace_id, job.lane_id, lane.queue, lane.task, lane.wants,
            job.state = 'running' as is_running, job.tags, job.input_content_type,
-           case when lane.id is null then 0 else octet_length(job.input) end as input_bytes, job.permits`;
+           case when lane.id is null then 0 else octet_length(job.input) end as input_bytes, job.permits, ${hasTurn} as has_turn`;
 
 /**
  * Jobs that did not end, the oldest first. Locks nothing.

@@ -22,6 +22,7 @@ import {
 } from "../jobs/job-lease.ts";
 import { insertBatches } from "../jobs/lease-batch.ts";
 import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
+import { firstOf } from "./turn.ts";
 
 /** A job in line that may need permits. */
 export interface ReadyJob {
@@ -61,6 +62,7 @@ export interface KeyRow {
   readonly key: string;
   readonly limit_id: number;
   readonly in_use: number;
+  readonly first_id: string | null;
   readonly kept_by: readonly string[] | null;
   /** Whether jobs may wait for it. */
   readonly has_waiting: boolean;
@@ -94,7 +96,7 @@ export async function limitKeyLock(tx: Db, locks: readonly number[]): Promise<vo
 export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly KeyRow[]> {
   return tx.query<KeyRow>(
     sql`
-    select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
+    select key, limit_id, in_use, has_waiting, is_held, larger, overtaken, ${firstOf(sql`limit_key.key`)} as first_id,
            case when ${isAnyPlaceKept} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
@@ -131,14 +133,14 @@ export interface KeyChange {
  * Changes permits in use of keys that this transaction has locked.
  *
  * @param blockedKeys those that jobs wait for now
- * @returns those that jobs may wait for
+ * @returns those that jobs may wait for, or that have turns
  */
-export async function limitKeyCount(
+export function limitKeyCount(
   tx: Db,
   changes: readonly Pick<KeyChange, "key" | "freed">[],
   blockedKeys: ReadonlySet<string> = new Set(),
-): Promise<readonly string[]> {
-  const rows = await tx.query<{ readonly key: string }>(
+): Promise<readonly (Pick<KeyRow, "key" | "has_waiting"> & { readonly has_turns: boolean })[]> {
+  return tx.query(
     sql`
     with change as materialized (
       select unnest(${textArray(changes.map(({ key }) => key))}::text[]) collate "C" as key,
@@ -152,12 +154,11 @@ export async function limitKeyCount(
         from change
        where limit_key.key = any(array(select key from change))
          and limit_key.key = change.key
-      returning limit_key.key, limit_key.has_waiting
+      returning limit_key.key, limit_key.has_waiting, ${firstOf(sql`limit_key.key`)} is not null as has_turns
     )
-    select key from counted where has_waiting`,
+    select * from counted where has_waiting or has_turns`,
     "limit_key_count",
   );
-  return rows.map(({ key }) => key);
 }
 
 /** What changes of keys with rates, and of closed ones. */
@@ -430,12 +431,16 @@ export async function readyWait(
 /** Keys that jobs wait for, in their order: all of them, or those of one limit. */
 export function waitingKeys(
   db: Db,
-  { after, limitId }: { readonly after: string; readonly limitId?: number | undefined },
+  {
+    after,
+    limitId,
+    prefix = "",
+  }: { readonly after: string; readonly limitId?: number | undefined; readonly prefix?: string },
   most: number,
 ): Promise<readonly { readonly key: string; readonly opens_later: boolean }[]> {
   // A colon ends the id in each key, and a semicolon is the next character.
-  const end = limitId === undefined ? "~" : `${limitId};`;
-  const begin = limitId !== undefined && after === "" ? `${limitId}:` : after;
+  const end = prefix + (limitId === undefined ? "~" : `${limitId};`);
+  const begin = after || prefix + (limitId === undefined ? "" : `${limitId}:`);
   return db.query(
     sql`
     with recursive waiting as (

@@ -1,0 +1,226 @@
+import assert from "node:assert/strict";
+import { before, beforeEach, describe, it } from "node:test";
+
+import type { Operations } from "../../src/app/operations.ts";
+import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
+import type { Database } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
+import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
+import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
+import type { JobLimit } from "../../src/engine/domain/views/limit-view.ts";
+import { riskList } from "../../src/engine/store/risk.ts";
+import {
+  anEngine,
+  aPlayedWorker,
+  refOf,
+  type PlayedWorker,
+  type StartedEngine,
+} from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+
+const ORDER = { name: "order", task: "t", key: "${input.key}", ordered: true };
+const error = { code: "broken", message: "broken" };
+const spec = (key: string, more: Partial<JobSpec> = {}) => ({
+  task: "t",
+  input: JSON.stringify({ key }),
+  ...more,
+});
+const end = (
+  played: PlayedWorker,
+  job: JobDelivery,
+  kind: "retry" | "failed" | "snoozed" | "lost",
+) => played.connection.outcomes([{ ...refOf(job), kind, error, delayMs: 20, durationMs: 1 }]);
+
+/** Lets so many jobs succeed. @returns their ids */
+async function work(played: PlayedWorker, count: number) {
+  const ids = [];
+  while (ids.length < count) {
+    const job = await played.job();
+    ids.push(job.id);
+    await played.succeed(job);
+  }
+  return ids;
+}
+
+describe("an ordered limit", () => {
+  const cleanup = suiteCleanup();
+  let db: Database;
+  let engine: StartedEngine;
+  let operations: Operations;
+  let namespace = "n";
+  before(async () => {
+    db = await aDatabase(cleanup);
+    engine = await anEngine(db, cleanup);
+  });
+  beforeEach(async () => {
+    namespace += "n";
+    await (await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, namespace)).taskPut({ name: "t" });
+    operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, namespace);
+  });
+
+  const submit = async (...specs: JobSpec[]) =>
+    (await operations.submit(specs)).map(({ jobId }) => jobId);
+  const worker = (...limits: JobLimit[]) =>
+    aPlayedWorker(engine, { namespace, tasks: [{ name: "t", limits }] });
+  const holdOf = async (id: string) => (await operations.jobExplain(id)).holds[0];
+
+  async function aBlockedKey(limit: JobLimit = ORDER) {
+    await operations.limitPut(limit);
+    const played = await worker();
+    const [dead = "", ...later] = await submit(spec("a"), spec("a"), spec("a"));
+    await end(played, await played.job(), "failed");
+    return { played, dead, later };
+  }
+
+  for (const kind of ["retry", "snoozed", "lost"] as const) {
+    it(`lets no job overtake one whose attempt has ended as ${kind}`, async () => {
+      const played = await worker(ORDER);
+      const ids = await submit(spec("a"), spec("a", { priority: 9 }));
+      await end(played, await played.job(), kind);
+      ids.push(...(await submit(spec("a"))), ...(await submit(spec("a", { idempotencyKey: "k" }))));
+
+      assert.deepEqual(await work(played, 4), ids);
+    });
+  }
+
+  it("names the dead job that blocks a key, runs other keys, and resumes with its redrive", async () => {
+    const { played, dead, later } = await aBlockedKey();
+    const others = await submit(spec("b"), spec("b"));
+    assert.deepEqual(await work(played, 2), others);
+    assert.partialDeepStrictEqual(await holdOf(later[1] ?? ""), {
+      kind: "key_blocked",
+      command: `baton dlq redrive ${dead}`,
+    });
+    assert.deepEqual((await operations.limitList())[0]?.keys, [
+      { key: "a", inUse: 0, waitingCount: 2, blockedBy: dead },
+    ]);
+    assert.match(JSON.stringify(await riskList(db)), new RegExp(`key_blocked.*${dead}`));
+
+    await operations.redrive(dead);
+
+    assert.deepEqual(await work(played, 3), [dead, ...later]);
+  });
+
+  const releases = {
+    "is skipped": (dead: string) => operations.jobSkip(dead),
+    "is under a limit that now skips": () => operations.limitPut({ ...ORDER, whenDead: "skip" }),
+    "is under a limit that has lost its order": () =>
+      operations.limitPut({ ...ORDER, count: 1, ordered: false }),
+    "has lost its limit": () => operations.limitDelete("order"),
+    "is skipped after retention has deleted it": async (dead: string) => {
+      await db.query(sql`delete from baton.job_dead where id = ${dead}`);
+      await operations.jobSkip(dead);
+    },
+  };
+  for (const [name, release] of Object.entries(releases)) {
+    it(`goes on when the dead job ${name}`, async () => {
+      const { played, dead, later } = await aBlockedKey();
+      await release(dead);
+      assert.deepEqual(await work(played, 2), later);
+    });
+  }
+
+  it("puts a skipped job last when it is redriven", async () => {
+    const { played, dead, later } = await aBlockedKey({ ...ORDER, whenDead: "skip" });
+    await operations.redrive(dead);
+    assert.deepEqual(await work(played, 3), [...later, dead]);
+  });
+
+  it("waits for a delayed job until it is cancelled", async () => {
+    const played = await worker(ORDER);
+    const [delayed = "", next = ""] = await submit(spec("a", { delayMs: 3_600_000 }), spec("a"));
+    assert.match(
+      (await holdOf(next))?.message ?? "",
+      new RegExp(`${delayed} comes first. It is scheduled`),
+    );
+    await assert.rejects(operations.jobSkip(delayed), { code: "job_not_dead" });
+    await operations.cancel(delayed, undefined);
+    assert.deepEqual(await work(played, 1), [next]);
+  });
+
+  it("is blocked by a job that has expired while it waited", async () => {
+    const played = await worker(ORDER);
+    const [, expired = "", last = ""] = await submit(
+      spec("a"),
+      spec("a", { queueTimeoutMs: 1 }),
+      spec("a"),
+    );
+    await work(played, 1);
+    await until(async () => (await holdOf(last))?.kind === "key_blocked");
+    await operations.redrive(expired);
+    assert.deepEqual(await work(played, 2), [expired, last]);
+  });
+
+  it("keeps a started job first when a concurrent submit commits an earlier position", async () => {
+    const played = await worker(ORDER);
+    const ids = await submit(spec("a"));
+    const started = await played.job();
+    ids.push(...(await submit(spec("a"))));
+    await db.query(sql`update baton.job_turn set position = 1 where job_id = ${ids[1] ?? ""}`);
+    await end(played, started, "retry");
+    assert.deepEqual(await work(played, 2), ids);
+  });
+
+  it("sorts the backlog when it is added, and outlasts a worker with older code", async () => {
+    const ids = await submit(...[1, 2, 3].map((priority) => spec("a", { priority })));
+    await aPlayedWorker(engine, {
+      namespace,
+      queues: ["other"],
+      tasks: [{ name: "t", limits: [ORDER] }],
+    });
+    const older = await worker();
+    await end(older, await older.job(), "retry");
+
+    assert.deepEqual(await work(older, 3), ids);
+    assert.match(JSON.stringify(await riskList(db)), /order_undeclared.*t\/order/);
+    await worker({ ...ORDER, count: 1, ordered: false });
+    assert.doesNotMatch(JSON.stringify(await riskList(db)), /order_undeclared/);
+  });
+
+  it("keeps the order of each of a job's keys under concurrent submits", async () => {
+    const played = await worker(ORDER, { name: "tag", key: "${tags.x}", ordered: true });
+    const bulks = await Promise.all(
+      [2, 3, 4].map(async (step) => {
+        const specs = Array.from({ length: 12 }, (_, n) =>
+          spec(`k${n % step}`, { tags: [`x:${n % 5}`] }),
+        );
+        return { step, ids: await submit(...specs) };
+      }),
+    );
+    const ran = await work(played, 36);
+    for (const { step, ids } of bulks) {
+      const places = ids.map((id) => ran.indexOf(id));
+      assert.ok(
+        places.every((place, n) => place > Math.max(places[n - step] ?? -1, places[n - 5] ?? -1)),
+      );
+    }
+  });
+
+  it("refuses what would break the order", async () => {
+    await operations.limitPut(ORDER);
+    await assert.rejects(
+      submit({ task: "t", input: "{}" }),
+      /ordered by \$\{input.key\}, which this job lacks/,
+    );
+    await assert.rejects(
+      submit(spec("a", { debounce: { key: "k", delayMs: 5 } })),
+      /cannot be debounced/,
+    );
+    await assert.rejects(operations.limitPut({ name: "order", count: 5 }), /is ordered/);
+    await assert.rejects(worker({ ...ORDER, count: 2 }), /task "t".*Remove: count: 2/);
+    await assert.rejects(worker({ ...ORDER, key: "account" }), /Write a template/);
+    await assert.rejects(worker({ name: "l", count: 1, whenDead: "skip" }), /Add: ordered: true/);
+  });
+
+  it("never runs beside an older server", async () => {
+    await operations.limitPut(ORDER);
+    await assert.rejects(
+      db.query(sql`insert into baton.server (name, version) values ('old', '0')`),
+      /too old/,
+    );
+    await db.query(sql`update baton.server set keeps_order = false`);
+    await assert.rejects(worker(ORDER), /Finish the upgrade/);
+  });
+});
