@@ -144,6 +144,7 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
   "limit_reached",
   "slots_busy",
   "crash_suspected",
+  "batch_filling",
   "run_limit_reached",
   "run_awaited",
   "signal_awaited",

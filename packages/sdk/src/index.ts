@@ -116,6 +116,8 @@ export type {
   SubmitStreamResult,
 } from "./jobs/submit-stream.ts";
 export { isTask, task } from "./jobs/task.ts";
+export type { BatchContext, BatchHandler, BatchItem, BatchSettings } from "./batches/batch.ts";
+export type { PlainBatchTaskOptions, SchemaBatchTaskOptions } from "./jobs/task.ts";
 export type { PlainTaskOptions, SchemaTaskOptions, Task, TaskSettings } from "./jobs/task.ts";
 export { VERSION } from "./base/version.ts";
 export type {

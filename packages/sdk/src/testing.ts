@@ -3,9 +3,13 @@ import { randomUUID } from "node:crypto";
 
 import { BatonError } from "./base/errors.ts";
 import { checkOptionNames, optionNames } from "./base/option-names.ts";
+import { invalidInput } from "./base/schema.ts";
+import { callHandler, resultOf } from "./batches/call-handler.ts";
+import { Item } from "./batches/item.ts";
 import type { HandlerJobInfo, HandlerContext } from "./jobs/context.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
+import { stepsOf, type Task } from "./jobs/task.ts";
 import type { LogLevel } from "./jobs/views.ts";
 import { AttemptContext } from "./worker/attempt-context.ts";
 import { Attempt, type StopReason } from "./worker/attempt.ts";
@@ -87,6 +91,31 @@ export function testContext(options: TestContextOptions = {}): TestContext {
       options.namespace ?? "default",
     ),
   );
+}
+
+/**
+ * Calls the handler of a batch task once, without a server.
+ *
+ * @param contexts of the items, to stop them or to read their logs
+ * @returns the outcomes, in the order of the inputs
+ * @throws BatonError invalid_argument: the task has no `batch`
+ */
+export async function testBatch<Input, Output>(
+  task: Task<Input, Output>,
+  inputs: readonly NoInfer<Input>[],
+  contexts?: readonly TestContext[],
+): Promise<PromiseSettledResult<Output>[]>;
+export async function testBatch(task: Task, inputs: readonly unknown[], contexts: readonly TestContext[] = []): Promise<PromiseSettledResult<unknown>[]> {
+  const { validate, handleBatch } = stepsOf(task);
+  if (handleBatch === undefined) throw new BatonError("invalid_argument", `task "${task.name}" has no batch; call its run`);
+  const items = inputs.map(async (input, index) => {
+    const validation = await validate(input);
+    if (validation.kind === "invalid") throw invalidInput(task.name, validation);
+    return new Item(validation.value, contexts[index] ?? testContext({ id: randomUUID(), task: task.name }));
+  });
+  const valid = (await Promise.allSettled(items)).filter((item) => item.status === "fulfilled");
+  const otherwise = await callHandler(handleBatch, valid.map(({ value }) => value));
+  return Promise.allSettled(items.map(async (item) => resultOf((await item).outcome ?? otherwise)));
 }
 
 const OPTION_NAMES = optionNames<HandlerJobInfo>({

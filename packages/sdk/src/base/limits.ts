@@ -72,6 +72,10 @@ export const DELAY_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
 export const WORKER_SLOTS_DEFAULT = 10;
 export const WORKER_SLOTS_MAX = 10_000;
+/** Items of one batch: what one message carries. */
+export const ITEMS_MAX = 1_000;
+/** How long a job can wait for its batch to fill. */
+export const ITEM_WAIT_MS_MAX = 3_600_000;
 export const WORKER_PREFETCH_MAX = 10_000;
 /** Of servers that name no default in their Welcome. */
 export const WORKER_LEASE_MS_DEFAULT = 7_000;

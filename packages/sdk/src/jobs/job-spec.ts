@@ -93,7 +93,7 @@ function validated(
 
 /** The definition of a task as the server keeps it. */
 export function toWireTaskDefinition(definition: Task | TaskDefinition): WireTaskDefinition {
-  const { inputSchema } = definition;
+  const { inputSchema, batch } = definition;
   const { requires, prefers, slots, ...options } = pickOptions(optionsAt("task"), definition);
   return {
     ...WireTaskDefinition.create(),
@@ -106,6 +106,7 @@ export function toWireTaskDefinition(definition: Task | TaskDefinition): WireTas
     inputSchema: Buffer.from(JSON.stringify(inputSchema) ?? ""),
     wants: toWireWants({ requires, prefers, slots }),
     limits: definition.limits?.map(toWireLimit) ?? [],
+    batch: batch && { size: batch.size, waitMs: batch.waitMs ?? 0, key: batch.key },
     notify: [...(definition.notify ?? [])],
   };
 }

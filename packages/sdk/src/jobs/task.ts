@@ -10,6 +10,8 @@ import {
   type Validation,
 } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
+import { readBatch, type BatchContext, type BatchHandler, type BatchSettings } from "../batches/batch.ts";
+import { alone } from "../batches/call-handler.ts";
 import {
   addSchedule,
   readScheduleOptions,
@@ -62,6 +64,21 @@ export interface PlainTaskOptions<Input, Output> extends TaskSettings {
   readonly run: (input: Input, ctx: HandlerContext) => Output | Promise<Output>;
 }
 
+/** A task with a validator whose handler takes many jobs at once. */
+export interface SchemaBatchTaskOptions<Schema extends StandardSchemaV1, Output> extends TaskSettings {
+  /** Of one item. */
+  readonly input: Schema;
+  readonly batch: BatchSettings;
+  readonly run: BatchHandler<StandardSchemaV1.InferOutput<Schema>, Output>;
+}
+
+/** The same without a validator. */
+export interface PlainBatchTaskOptions<Input, Output> extends TaskSettings {
+  readonly input?: undefined;
+  readonly batch: BatchSettings;
+  readonly run: BatchHandler<Input, Output>;
+}
+
 /** Marks tasks, so that they are known even across two copies of this package. */
 const TASK: unique symbol = Symbol.for("@baton/sdk task");
 
@@ -81,6 +98,8 @@ export interface Task<in Input = never, out Output = unknown> extends TaskSettin
    * @throws BatonError invalid_argument: an unknown option, or two schedules with one name
    */
   schedule(schedule: TaskSchedule<Input>): Task<Input, Output>;
+  /** Of a task whose handler takes many jobs at once. */
+  readonly batch?: BatchSettings | undefined;
   readonly [TASK]: TaskSteps;
 }
 
@@ -90,9 +109,18 @@ export interface TaskSteps {
   readonly validate: (input: unknown) => Validation | Promise<Validation>;
   /** Runs the handler on an input that `validate` has returned. */
   readonly handle: (input: unknown, ctx: TaskContext) => unknown;
+  /** Of a batch task, whose `handle` runs a batch of one. */
+  readonly handleBatch?: BatchHandler | undefined;
   readonly schedules: readonly TaskSchedule[];
 }
 
+/** Defines a task whose handler takes many jobs at once, and gives each an outcome. See docs/batches.md. */
+export function task<Schema extends StandardSchemaV1, Output = unknown>(
+  options: SchemaBatchTaskOptions<Schema, Output>,
+): Task<StandardSchemaV1.InferInput<Schema>, Output>;
+export function task<Input = unknown, Output = unknown>(
+  options: PlainBatchTaskOptions<Input, Output>,
+): Task<Input, Output>;
 /**
  * Defines a task.
  *
@@ -115,7 +143,9 @@ export function task<Input = unknown, Output = unknown>(
 export function task(given: LooseTaskOptions): Task {
   const options = readKnownOptions(given, OPTION_NAMES);
   checkOptions(options);
-  const { input: schema, run: handle, ...settings } = options;
+  const { input: schema, run, batch, ...settings } = options;
+  const handleBatch = batch === undefined ? undefined : run;
+  const handle = batch === undefined ? run : alone(run);
   const schedules: TaskSchedule[] = [];
   const steps: TaskSteps =
     schema === undefined
@@ -123,11 +153,13 @@ export function task(given: LooseTaskOptions): Task {
           hasSchema: false,
           validate: (input) => ({ kind: "valid", value: input }),
           handle,
+          handleBatch,
           schedules,
         }
-      : { hasSchema: true, validate: (input) => validate(schema, input), handle, schedules };
+      : { hasSchema: true, validate: (input) => validate(schema, input), handle, handleBatch, schedules };
   const made: Task<unknown> = Object.freeze({
     ...settings,
+    ...(batch !== undefined && { batch: readBatch(settings.name, batch) }),
     ...(settings.retry && { retry: readRetryPolicy(settings.retry) }),
     run: async (input: unknown, ctx: TaskContext) => {
       const validation = await steps.validate(input);
@@ -175,10 +207,11 @@ export function stepsOf(definition: Task): TaskSteps {
 const NAME =
   /^(?!-|.*\$\{)(?=.*[\p{L}\p{N}])[^\p{C}\p{Z}*](?:[^\p{C}\p{Zl}\p{Zp}*]{0,126}[^\p{C}\p{Z}*])?$/u;
 
-/** Both forms of options at once, as the implementation sees them. */
+/** All forms of options at once, as the implementation sees them. */
 interface LooseTaskOptions extends TaskSettings {
   readonly input?: StandardSchemaV1 | undefined;
-  run(this: void, input: unknown, ctx: TaskContext): unknown;
+  readonly batch?: BatchSettings | undefined;
+  run(this: void, input: unknown, ctx: BatchContext): unknown;
 }
 
 const OPTION_NAMES = optionNames<LooseTaskOptions>({
@@ -192,6 +225,7 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   limits: true,
   isolate: true,
   fatal: true,
+  batch: true,
 });
 
 function checkOptions(options: LooseTaskOptions): void {
@@ -209,6 +243,9 @@ function checkOptions(options: LooseTaskOptions): void {
       "invalid_argument",
       `task "${name}" needs a function run(input, ctx), got ${shown(run)}`,
     );
+  }
+  if (options.batch !== undefined && options.isolate !== undefined) {
+    throw new BatonError("invalid_argument", `task "${name}" cannot have both batch and isolate; remove isolate, and give the task a worker of its own`);
   }
   if (input !== undefined && !isStandardSchema(input)) {
     throw new BatonError(

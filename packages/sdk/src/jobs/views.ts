@@ -1,4 +1,5 @@
 /** What the client shows: plain objects. Instants are `Date`, payloads are parsed JSON, absent is `undefined`. */
+import type { BatchSettings } from "../batches/batch.ts";
 import type { JobOptions } from "../gen/options.ts";
 import type { RowsAt } from "./option-table.ts";
 import type { View } from "../base/view.ts";
@@ -143,6 +144,8 @@ export interface TaskDefinition extends Pick<JobOptions, keyof RowsAt<"task">> {
   readonly inputSchema?: Readonly<Record<string, unknown>> | undefined;
   /** How many of its jobs run at the same time. */
   readonly limits?: readonly TaskLimit[] | undefined;
+  /** As the worker that connected last has declared it. Only workers set it. */
+  readonly batch?: BatchSettings | undefined;
   readonly updatedAt?: Date | undefined;
 }
 

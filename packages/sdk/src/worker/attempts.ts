@@ -7,6 +7,8 @@ import {
 } from "../base/limits.ts";
 import { Redactor } from "../base/redactor.ts";
 import { startHandlerSpan } from "../base/tracing.ts";
+import type { HeldBatch } from "../batches/held-batch.ts";
+import { HeldBatches } from "../batches/held-batches.ts";
 import type {
   AttemptRef,
   HeldAttempt,
@@ -57,6 +59,7 @@ export class Attempts {
   readonly #byJob = new Map<string, Attempt>();
   /** What arrived while a lost attempt of its job was unacknowledged. After a restore of the database, that can be a new attempt. */
   readonly #ignored = new WeakMap<Attempt, LeasedJob>();
+  readonly #batches: HeldBatches;
   readonly #knownTasks: readonly string[];
   readonly #blocks = new BlockWatch(() => {
     this.#noteBlock();
@@ -70,6 +73,7 @@ export class Attempts {
 
   constructor(options: AttemptsOptions) {
     this.#options = options;
+    this.#batches = new HeldBatches(options.settings.tasks);
     this.#knownTasks = [...options.settings.tasks.keys()];
     const { settings, clock, outbox, hasLease, values, sink } = options;
     values.transfer = (attempt, work) =>
@@ -83,8 +87,12 @@ export class Attempts {
         hasLease() &&
         outbox.count < OUTCOMES_WAITING_MAX &&
         outbox.bytes < OUTCOME_BYTES_WAITING_MAX,
-      start: (attempt) => this.#start(attempt),
-      giveBack: (attempt) => this.#report(attempt, GIVEN_BACK),
+      start: (attempt) => {
+        const batch = this.#batches.of(attempt);
+        if (batch === undefined) return this.#start(attempt);
+        for (const item of batch.items) this.#start(item, batch);
+      },
+      giveBack: (attempt) => this.#giveBack(attempt),
     });
   }
 
@@ -142,6 +150,7 @@ export class Attempts {
   /** Takes jobs in. One that is held already, or older than what is held, is ignored. */
   accept(jobs: readonly LeasedJob[]): void {
     const { connection } = this.#options.settings;
+    const items: Attempt[] = [];
     for (const job of jobs) {
       const known = this.#byJob.get(job.jobId);
       if (known !== undefined && known.job.attempt >= job.attempt) {
@@ -152,9 +161,19 @@ export class Attempts {
         this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
       const attempt = new Attempt(job, connection.namespace);
       this.#byJob.set(job.jobId, attempt);
-      if (!this.#isTaking || !this.slots.add(attempt)) this.#report(attempt, GIVEN_BACK);
+      if (job.batchId === undefined) this.#admit(attempt);
+      else items.push(attempt);
     }
+    if (items.length > 0) for (const holder of this.#batches.group(items)) this.#admit(holder);
     this.pump();
+  }
+
+  #admit(attempt: Attempt): void {
+    if (!this.#isTaking || !this.slots.add(attempt)) this.#giveBack(attempt);
+  }
+
+  #giveBack(attempt: Attempt): void {
+    for (const item of this.#batches.itemsOf(attempt)) this.#report(item, GIVEN_BACK);
   }
 
   /** Starts what there is room for: free slots, and an outbox that is not full. Without a lease nothing. */
@@ -221,7 +240,8 @@ export class Attempts {
   fence(): number {
     this.#noteBlock();
     const running = this.needingLease();
-    for (const attempt of this.slots.clear()) this.#byJob.delete(attempt.job.jobId);
+    const ready = this.slots.clear().flatMap((attempt) => this.#batches.itemsOf(attempt));
+    for (const { job } of ready) this.#byJob.delete(job.jobId);
     for (const attempt of running) {
       attempt.stop("lease_lost", LEASE_LOST_MESSAGE);
       this.#freeSlots(attempt);
@@ -235,7 +255,7 @@ export class Attempts {
   /** Takes nothing any more; what waits for a slot goes back to its queue at once, without counting as a failure. */
   giveBack(): void {
     this.#isTaking = false;
-    for (const attempt of this.slots.clear()) this.#report(attempt, GIVEN_BACK);
+    for (const attempt of this.slots.clear()) this.#giveBack(attempt);
   }
 
   /** Asks every handler to stop, because the worker does. */
@@ -272,10 +292,16 @@ export class Attempts {
 
   #freeSlots(attempt: Attempt): void {
     this.#runningCount -= 1;
-    this.slots.release(attempt);
+    this.#release(attempt);
   }
 
-  #start(attempt: Attempt): void {
+  #release(attempt: Attempt): void {
+    const batch = this.#batches.of(attempt);
+    if (batch === undefined) this.slots.release(attempt);
+    else if (batch.leave(attempt)) this.slots.release(batch.holder);
+  }
+
+  #start(attempt: Attempt, batch?: HeldBatch): void {
     const { settings, clock, sink, values } = this.#options;
     attempt.phase = "running";
     attempt.startedAt = clock.now();
@@ -284,9 +310,10 @@ export class Attempts {
     const file = settings.isolatedFiles.get(attempt.job.task);
     if (file === undefined) this.#handlerCount += 1;
     const resultBytesMax = values.resultBytesMax(attempt.job, this.#resultBytesMax);
+    const join = batch?.join.bind(batch, attempt);
     const handle = (job: LeasedJob): Promise<Settlement> =>
       file === undefined
-        ? execute(settings.tasks, job, new AttemptContext(attempt, sink, job))
+        ? execute(settings.tasks, job, new AttemptContext(attempt, sink, job), join)
         : runIsolated(attempt, file, { job, settings, sink, resultBytesMax });
     const run = (given: LeasedJob = attempt.job): Promise<Settlement> =>
       settings.runLayers.length === 0
@@ -298,6 +325,7 @@ export class Attempts {
     if (attempt.hasStreams && !attempt.job.task.startsWith(FUNCTION_TASK_PREFIX))
       sink.chunks(attempt).announce();
     const span = startHandlerSpan(attempt.job);
+    if (batch !== undefined) void (span ? span.run(() => batch.begin()) : batch.begin());
     const begin = values.needsOpening(attempt.job) ? () => values.opened(attempt, run) : run;
     void (span === undefined ? begin() : span.run(begin)).then((settlement) => {
       const thrown = thrownBy(settlement);
@@ -360,7 +388,8 @@ export class Attempts {
     });
   }
 
-  #end(attempt: Attempt, ending: Ending, thrown?: Thrown): void {
+  #end(attempt: Attempt, own: Ending, thrown?: Thrown): void {
+    const ending = this.#batches.of(attempt)?.endingOf(attempt, own) ?? own;
     this.#freeSlots(attempt);
     this.#report(attempt, ending);
     this.#options.failures.add(attempt.job, ending);
@@ -382,7 +411,7 @@ export class Attempts {
   #stop(attempt: Attempt, reason: StopReason, order: StopAttempt): void {
     const { graceMs, message } = order;
     if (attempt.phase === "ready") {
-      this.slots.release(attempt);
+      this.#release(attempt);
       this.#report(attempt, endingOfStop(reason, message));
     } else if (attempt.phase === "running" && attempt.stopReason === undefined) {
       const giveUp = (): void => {
@@ -392,11 +421,13 @@ export class Attempts {
       // The process of an isolated handler is killed.
       const keepsPermits = (): boolean =>
         order.holdsPermits === true && attempt.onEnd === undefined;
-      attempt.cancelGrace = this.afterGrace(
-        graceMs,
-        () => (keepsPermits() ? this.#keepOverdue(attempt, giveUp) : giveUp()),
-        [attempt],
-      );
+      const end = (): void => (keepsPermits() ? this.#keepOverdue(attempt, giveUp) : giveUp());
+      const expire = (): void => {
+        const batch = this.#batches.of(attempt);
+        if (batch === undefined) end();
+        else if (!batch.expire(attempt, end)) this.#prolong(attempt, giveUp);
+      };
+      attempt.cancelGrace = this.afterGrace(graceMs, expire, [attempt]);
       attempt.stop(reason, message);
     } else if (attempt.isOverdue && attempt.phase === "running") {
       // Only a new connection repeats a stop.
@@ -411,6 +442,11 @@ export class Attempts {
       "an attempt did not stop in time; it keeps its permits while its handler runs, for up to an hour",
       { jobId, attempt: number, task },
     );
+    this.#prolong(attempt, giveUp);
+  }
+
+  #prolong(attempt: Attempt, giveUp: () => void): void {
+    if (attempt.isOverdue) return;
     attempt.isOverdue = true;
     attempt.cancelGrace = this.afterGrace(OVERDUE_MS_MAX, giveUp, [attempt]);
     this.#options.sink.progress(attempt, undefined);
@@ -418,6 +454,7 @@ export class Attempts {
 
   /** Ends a running attempt in its handler's place and frees its slot. */
   #giveUp(attempt: Attempt, message: string): void {
+    if (this.#batches.of(attempt)?.salvage(attempt) === true) return;
     const { jobId, attempt: number, task } = attempt.job;
     this.#options.settings.logger.warn(
       attempt.onEnd === undefined
@@ -440,7 +477,7 @@ export class Attempts {
     const { jobId, attempt: number, task } = attempt.job;
     const fields = { jobId, attempt: number, task, message };
     this.#options.settings.logger.warn("this worker no longer owns an attempt", fields);
-    this.slots.release(attempt);
+    this.#release(attempt);
     if (attempt.phase === "running") this.#freeSlots(attempt);
     attempt.stop("lease_lost", message);
     attempt.end("over");
@@ -461,6 +498,7 @@ export class Attempts {
       error: "error" in ending ? ending.error : undefined,
       delayMs: "delayMs" in ending ? ending.delayMs : undefined,
       closesLimits: "closesLimits" in ending && ending.closesLimits,
+      isShared: "isShared" in ending || undefined,
       isUnstarted: ending === GIVEN_BACK || undefined,
       durationMs,
     });

@@ -22,12 +22,13 @@ export function execute(
   tasks: ReadonlyMap<string, Task>,
   job: LeasedJob,
   context: TaskContext,
+  handler?: TaskSteps["handle"],
 ): Promise<Settlement> {
   const task = tasks.get(job.task);
   if (task === undefined) return Promise.resolve({ kind: "unknown_task" });
   const input = readInput(job);
   if (input.kind !== "read") return Promise.resolve(input);
-  const steps = stepsOf(task);
+  const steps = handler === undefined ? stepsOf(task) : { ...stepsOf(task), handle: handler };
   try {
     const answer = steps.validate(input.value);
     if (!(answer instanceof Promise)) return handle(steps, answer, context);

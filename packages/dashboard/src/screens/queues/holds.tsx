@@ -129,6 +129,7 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   code_version_missing: "No worker has its code version",
   slots_missing: "No worker has enough slots",
   slots_busy: "All slots are busy",
+  batch_filling: "It waits for its batch to fill",
   crash_suspected: "It runs apart after worker crashes",
   limit_reached: "Its limit is reached",
 };

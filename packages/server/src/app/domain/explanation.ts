@@ -174,6 +174,9 @@ function blockedForecast(holds: readonly Hold[]): Forecast {
   if (holds.every(({ kind }) => kind === "crash_suspected")) {
     return { kind: "unknown", reason: "Not known: it depends on when other jobs end." };
   }
+  if (holds.every(({ kind }) => kind === "batch_filling")) {
+    return { kind: "unknown", reason: "When its batch is full or has waited." };
+  }
   const ends = holds.map(({ until }) => until?.getTime());
   const last = Math.max(...ends.map((end) => end ?? Number.POSITIVE_INFINITY));
   const reason = Number.isFinite(last)

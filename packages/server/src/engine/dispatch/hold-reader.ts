@@ -167,7 +167,7 @@ export class HoldReader {
     names: readonly LaneName[],
     ageMsMax: number,
   ): Promise<ReadonlyMap<string, LaneFacts>> {
-    const { now, onError } = this.#options;
+    const { lanes, now, onError } = this.#options;
     const found = new Map<string, LaneFacts>();
     const missing = new Map<string, LaneName>();
     for (const { queue, task, wants } of names) {
@@ -187,8 +187,9 @@ export class HoldReader {
     if (this.#known.size + rows.length > LANES_KEPT_MAX) this.#known.clear();
     for (const row of rows) {
       const key = laneKey(row);
-      found.set(key, row.facts);
-      this.#known.set(`${namespaceId} ${key}`, { readAtMs: now(), facts: row.facts });
+      const facts = { ...row.facts, batch: lanes.task(namespaceId, row.task)?.batch };
+      found.set(key, facts);
+      this.#known.set(`${namespaceId} ${key}`, { readAtMs: now(), facts });
     }
     return found;
   }

@@ -9,6 +9,7 @@ import { instant, optional, resource, type View } from "../../base/schema.ts";
 import type { JobError, JobState } from "./job.ts";
 import type { Pausable, Pause } from "./pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
+import type { TaskBatch } from "./views/task-view.ts";
 import {
   MISSING_VERSION_REMEDY,
   missingVersionText,
@@ -33,6 +34,7 @@ export const HOLD_KINDS = [
   "crash_suspected",
   "limit_reached",
   "rate_limited",
+  "batch_filling",
   "turn_awaited",
   "key_blocked",
   // Of runs.
@@ -89,6 +91,7 @@ export interface LaneFacts {
   readonly isReserved?: boolean | undefined;
   /** Of this job, if it is a suspect. */
   readonly crashCount?: number | undefined;
+  readonly batch?: TaskBatch | undefined;
 }
 
 /** A limit that is reached, or whose key is paused. */
@@ -334,8 +337,7 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
           "The job starts after those. More workers make that faster.",
       };
     }
-    // The job is on its way to them.
-    if (slotsKept === undefined) return undefined;
+    if (slotsKept === undefined) return batchHold(job, lane);
     return {
       kind: "slots_busy",
       message:
@@ -361,6 +363,16 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
       `${all} of ${workers} for this task ${lane.slotCount === 1 ? "is" : "are"} busy. ` +
       "Start more workers, or give them more slots: baton worker --slots <n>",
     command: "baton worker --slots <n>",
+  };
+}
+
+/** Without one, a job that has free slots is on its way to them. */
+function batchHold({ state }: HeldJob, { batch, pauses }: LaneFacts): Hold | undefined {
+  if (!batch?.waitMs || state !== "queued" || pauses.length > 0) return undefined;
+  const jobs = `${batch.size} jobs${batch.key === undefined ? "" : " with its key"}`;
+  return {
+    kind: "batch_filling",
+    message: `The job's batch starts when ${jobs} are ready, or when one has waited for ${batch.waitMs} ms.`,
   };
 }
 

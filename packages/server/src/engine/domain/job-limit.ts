@@ -166,7 +166,7 @@ function checkWhole(
   };
 }
 
-function checkLimitTemplate(field: string, template: string | undefined): SpecProblem | undefined {
+export function checkLimitTemplate(field: string, template: string | undefined): SpecProblem | undefined {
   if (template === undefined) return undefined;
   if (template === "") return { field, message: `${field} must not be empty` };
   const badText = checkText(field, template, EXPRESSION_CHARACTERS_MAX);
@@ -230,12 +230,7 @@ export class LimitedJobs {
     queue: string,
   ): PermitsOfJob {
     if (this.#limits.length === 0) return NO_PERMITS;
-    const context = {
-      input: this.readsInput && spec.inputContentType === undefined ? jsonOf(spec.input) : null,
-      tags: valuesOf(spec.tags ?? []),
-      queue,
-      task: spec.task,
-    };
+    const context = templateContext(spec, queue, this.readsInput);
     const permits: Record<string, number> = {};
     let problem: SpecProblem | undefined;
     let share: Share | undefined;
@@ -338,6 +333,16 @@ function badKey(value: string): SpecProblem {
     field: "key",
     message: `the key must be at most ${KEY_CHARACTERS_MAX} characters without NUL, got ${value.length}`,
   };
+}
+
+/** What the templates of a job can name. */
+export function templateContext(spec: Pick<JobSpec, "task" | "input" | "inputContentType" | "tags">, queue: string, readsInput: boolean): ExpressionContext {
+  return {
+      input: readsInput && spec.inputContentType === undefined ? jsonOf(spec.input) : null,
+      tags: valuesOf(spec.tags ?? []),
+      queue,
+      task: spec.task,
+    };
 }
 
 /** A template filled in; undefined when one of its references has no value. Equal numbers give the same text. */

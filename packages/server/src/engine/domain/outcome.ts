@@ -1,5 +1,6 @@
 /** What follows from the outcome of an attempt. Pure: the caller brings the policy and the random number. */
 import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
+import { jitterOf, type Membership } from "./batches/membership.ts";
 import type { FinalState, JobError, Outcome } from "./job.ts";
 import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "./retry.ts";
 import { HARMLESS_LOSSES } from "./suspects.ts";
@@ -18,6 +19,7 @@ export interface EndedAttempt {
   readonly retry: RetryPolicy;
   /** The error of an earlier attempt whose handler blocked its worker. Another loss ends the job with it. */
   readonly blockedError?: JobError | undefined;
+  readonly batch?: Membership | undefined;
 }
 
 /** What the worker, or the server in its place, says of the attempt. */
@@ -26,6 +28,8 @@ export interface ReportedOutcome {
   readonly error?: JobError | undefined;
   /** retry: instead of the policy's delay; snoozed: how long. */
   readonly delayMs?: number | undefined;
+  /** retry: the whole batch has failed. */
+  readonly isShared?: boolean | undefined;
 }
 
 export type Decision =
@@ -42,6 +46,7 @@ export type Decision =
       readonly outcome: Outcome;
       /** 0: queued at once. */
       readonly delayMs: number;
+      readonly batchSizeMax?: number;
       readonly failureCount: number;
       readonly lostCount: number;
       readonly error: JobError | undefined;
@@ -90,6 +95,13 @@ export function decideOutcome(
     };
   };
 
+  const { batch } = ended;
+  if (batch !== undefined && batch.size > 1 && mayBeOfOtherItem(reported)) {
+    const backoffMs = retryDelayMs(ended.retry, failureCount + 1, jitterOf(batch));
+    const next = again(reported.kind === "lost" ? 0 : (reported.delayMs ?? backoffMs));
+    return next.kind === "finish" ? next : { ...next, batchSizeMax: Math.ceil(batch.size / 2) };
+  }
+
   switch (reported.kind) {
     case "succeeded":
       return finish("succeeded");
@@ -125,6 +137,12 @@ export function decideOutcome(
       );
     }
   }
+}
+
+/** Whether another item of the batch can have caused it. Then the batch is halved, and nothing is counted. */
+function mayBeOfOtherItem({ kind, error, isShared }: ReportedOutcome): boolean {
+  if (kind === "lost") return !HARMLESS_LOSSES.includes(error?.code ?? "");
+  return kind === "timed_out" || (kind === "retry" && isShared === true);
 }
 
 /** Why the job is over, with the error of its last attempt behind. */

@@ -10,6 +10,7 @@ import {
   WORKER_TASKS_MAX,
 } from "../../base/limits.ts";
 import { show, checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
+import { checkBatch, WORKER_ITEMS_MAX } from "./batches/declaration.ts";
 import { checkDefinition } from "./check-spec.ts";
 import { checkCodeVersion } from "./workers/code-versions.ts";
 import { SOURCE_CHARACTERS_MAX } from "./workers/namesakes.ts";
@@ -68,6 +69,7 @@ export interface WorkerHello {
 
 /** The first problem of a hello, or undefined. */
 export function checkHello(hello: WorkerHello): SpecProblem | undefined {
+  const heldMax = hello.tasks.some(({ batch }) => batch) ? WORKER_ITEMS_MAX : WORKER_SLOTS_MAX;
   return (
     (isUuid(hello.instance) ? undefined : fault("worker_id", "must be a UUID", hello.instance)) ??
     checkRange("connection", hello.connection, 0, CONNECTION_NUMBER_MAX) ??
@@ -76,7 +78,7 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
     checkRange("tasks", hello.tasks.length, 1, WORKER_TASKS_MAX) ??
     checkRange("queues", hello.queues.length, 0, WORKER_QUEUES_MAX) ??
     checkRange("labels", Object.keys(hello.labels).length, 0, WORKER_LABELS_MAX) ??
-    checkRange("held", hello.held.length, 0, 2 * WORKER_SLOTS_MAX + HELD_SLACK) ??
+    checkRange("held", hello.held.length, 0, 2 * heldMax + HELD_SLACK) ??
     (hello.leaseMs === 0
       ? undefined
       : checkRange("lease_ms", hello.leaseMs, LEASE_MS_MIN, LEASE_MS_MAX)) ??
@@ -99,7 +101,7 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
       hello.tasks.map((task) => task.name),
     ) ??
     hello.tasks
-      .map((task) => checkWorkName("task", task.name) ?? checkDefinition(task))
+      .map((task) => checkWorkName("task", task.name) ?? checkDefinition(task) ?? checkBatch(task, hello.slots + hello.prefetch))
       .find(Boolean)
   );
 }

@@ -6,6 +6,7 @@ import { sql } from "../../db/sql.ts";
 import type { LaneFacts, LimitFacts } from "../domain/holds.ts";
 import type { Pause } from "../domain/pause.ts";
 import { ANYWHERE, readWants, type Labels } from "../domain/wants.ts";
+import { handlerCount } from "./batches/membership.ts";
 import { runsWith } from "./jobs/lease-batch.ts";
 import { slotsTaken, type LaneName } from "./lane.ts";
 import { isSuspect } from "./jobs/suspect.ts";
@@ -123,7 +124,7 @@ export async function laneFacts(
     -- Once for all lanes: one worker may serve many of them, and hold thousands of jobs.
     running as materialized (
       select held.worker_id, sum(held.count * ${slotsTaken}) as slots
-        from (select job.worker_id, job.lane_id, count(*) as count
+        from (select job.worker_id, job.lane_id, ${handlerCount} as count
                 from baton.job
                where ${runsWith(sql`array(select unnest(worker_ids) from serving)`)}
                group by job.worker_id, job.lane_id) as held

@@ -8,6 +8,7 @@ import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views/work
 import { splitCodeVersions } from "../domain/workers/code-versions.ts";
 import { VALUES_LABEL } from "../domain/wants.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
+import { handlerCount } from "./batches/membership.ts";
 import { runsWith } from "./jobs/lease-batch.ts";
 import { slotsTaken } from "./lane.ts";
 import { isWorkerPaused } from "./pause.ts";
@@ -354,10 +355,12 @@ export async function workerList(db: Db, namespaceId: number): Promise<readonly 
            least(running.slots, worker.slots) as busy_slots
       from baton.worker
      cross join lateral (
-             select count(*)::int as count, coalesce(sum(${slotsTaken}), 0)::int as slots
-               from baton.job
-               join baton.lane on lane.id = job.lane_id
-              where ${runsWith(sql`array[worker.id]`)}
+             select coalesce(sum(held.count), 0)::int as count, coalesce(sum(held.handlers * ${slotsTaken}), 0)::int as slots
+               from (select job.lane_id, count(*) as count, ${handlerCount} as handlers
+                       from baton.job
+                      where ${runsWith(sql`array[worker.id]`)}
+                      group by job.lane_id) as held
+               join baton.lane on lane.id = held.lane_id
            ) as running
       join baton.server on server.id = worker.server_id
      where worker.namespace_id = ${namespaceId}

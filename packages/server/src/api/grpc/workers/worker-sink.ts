@@ -16,6 +16,7 @@ import type {
   StoppedAttempt,
   WorkerSink,
 } from "../../../engine/dispatch/workers/worker-session.ts";
+import { batchOf } from "../../../engine/domain/batches/membership.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import { inputToBytes } from "../jobs/input-bytes.ts";
 
@@ -149,6 +150,7 @@ export class WorkerStreamSink implements WorkerSink {
 const NO_TAGS: string[] = [];
 
 function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
+  const batch = batchOf(job);
   return {
     jobId: job.id,
     attempt: job.attempt,
@@ -167,6 +169,8 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     resultBytesMax: job.options?.resultBytesMax,
     idempotencyKey: job.options?.effectKey,
     hasStreams: job.options?.hasStreams,
+    batchId: batch?.id,
+    lacksBatchKey: batch?.lacksKey,
     runId: job.owner?.kind === "run" ? job.owner.id : undefined,
   };
 }

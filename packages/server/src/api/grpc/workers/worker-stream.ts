@@ -87,7 +87,7 @@ async function serve(
             namesakes: namesakes && { namesakes: [...namesakes] },
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
-            features: "streams messages ordered step-limits code-versions durable",
+            features: "streams messages ordered step-limits code-versions durable batches",
             valueBytesMax: options.valueBytesMax ?? 0,
           },
         },

@@ -31,6 +31,7 @@ async function printTask(name: string, flags: ClientFlags): Promise<void> {
       ["task", task.name],
       ["description", task.description],
       ...Object.entries(pickOptions(optionsAt("task"), task)).map(optionRow),
+      ["batch", task.batch && JSON.stringify(task.batch)],
       ["limits", task.limits && JSON.stringify(task.limits)],
       ["notify", task.notify?.join(", ")],
       ["input", inputSchema === undefined ? "any JSON" : JSON.stringify(inputSchema, undefined, 2)],

@@ -6,6 +6,7 @@ import type { LoopParts } from "../loops/due-batches.ts";
 import { BadJobs } from "./bad-jobs.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX, LEASE_LANES_MAX } from "../../../base/limits.ts";
+import type { TaskBatch } from "../../domain/views/task-view.ts";
 import {
   jobLease,
   LANE_HEAD,
@@ -23,6 +24,7 @@ import type { WorkerGroup } from "../workers/worker-group.ts";
 import { toDelivery } from "../workers/worker-session.ts";
 import { reservedAhead, reservedSlot, type ReservedSlot } from "../workers/reserved-slot.ts";
 import type { Workers } from "../workers/workers.ts";
+import { BatchLeaser } from "./batch-leaser.ts";
 import { SuspectLeaser } from "./suspect-leaser.ts";
 
 /** Behind a lease that the database refused. */
@@ -43,9 +45,9 @@ export class Leaser {
   readonly #options: LeaserOptions;
   readonly #suspects: SuspectLeaser;
   readonly #bad: BadJobs;
+  readonly #batchLeaser: BatchLeaser;
   readonly #woken = new Set<WorkerGroup>();
   #isScheduled = false;
-  #turn = 0;
   #isStopped = false;
   /** Lanes that are looked at from their heads when these looks have rested. */
   readonly #restingHeads = new Map<Lane, NodeJS.Timeout>();
@@ -54,6 +56,7 @@ export class Leaser {
   constructor(options: LeaserOptions) {
     this.#options = options;
     this.#bad = new BadJobs(options);
+    this.#batchLeaser = new BatchLeaser({ ...options, wake: (lane) => this.wakeLanes([lane]) });
     this.#suspects = new SuspectLeaser({
       ...options,
       lease: (lane, crashCount, slots) => this.#leaseSuspects(lane, crashCount, slots),
@@ -109,6 +112,7 @@ export class Leaser {
     for (const timer of this.#restingHeads.values()) clearTimeout(timer);
     this.#restingHeads.clear();
     await Promise.all([...this.#running, this.#suspects.stop()]);
+    this.#batchLeaser.stop();
   }
 
   #run(): void {
@@ -144,13 +148,16 @@ export class Leaser {
 
   /** @returns whether another pass makes sense */
   async #leaseOnce(group: WorkerGroup): Promise<boolean> {
-    const { workers, now } = this.#options;
+    const { now } = this.#options;
     const turn = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX);
     if (turn === undefined) return false;
-    const looked = this.#inTurn(turn.lanes);
+    const looked = this.#inTurn(group, turn.lanes);
     const slots = turn.workers
       .map((session) => reservedSlot(session, turn.slots))
       .concat(turn.ahead.map(reservedAhead));
+    const [first] = looked;
+    const declared = first && group.batches.get(first.task);
+    if (first && declared) return this.#leaseBatches(first, declared, slots);
     const wakeUps = looked.map((lane) => lane.wakeUps);
     const startMs = now();
     // A worker that polls stands for many clients, which cannot be kept apart.
@@ -170,15 +177,10 @@ export class Leaser {
       shares = await this.#shares(looks, slots.length);
       leased = await this.#lease(shares.rows, slots);
     } catch (error) {
-      workers.unreserve(slots);
-      this.failedCount += 1;
-      if (!isOutage(error) && (await this.#bad.findIn(looked.map(({ id }) => id)))) return true;
-      throw error;
+      return this.#recover(error, looked, slots);
     }
     const { rows } = leased;
-    if (rows.length === 0) this.emptyCount += 1;
-    else this.batches.add(rows.length, now() - startMs);
-    workers.assignSeconds.observe((now() - startMs) / 1_000, rows.length);
+    this.#count(rows.length, now() - startMs);
     const byLane = Map.groupBy(rows, (row) => row.lane_id);
     // The database measures by a clock that may be set: never more than what passed here.
     const searchMs = Math.min(shares.searchMs + leased.searchMs, now() - startMs);
@@ -197,6 +199,33 @@ export class Leaser {
       });
     }
     return true;
+  }
+
+  async #leaseBatches(lane: Lane, declared: TaskBatch, slots: readonly ReservedSlot[]): Promise<boolean> {
+    const { now } = this.#options;
+    const startMs = now();
+    try {
+      const jobCount = await this.#batchLeaser.lease(lane, declared, slots, this.#bad.others);
+      this.#count(jobCount, now() - startMs);
+    } catch (error) {
+      return this.#recover(error, [lane], slots);
+    }
+    if (slots.some(({ session }) => session.isReserved)) this.#suspects.wake();
+    return true;
+  }
+
+  /** Frees the slots of a lease that failed. @throws its error, unless a bad job was the cause */
+  async #recover(error: unknown, lanes: readonly Lane[], slots: readonly ReservedSlot[]): Promise<true> {
+    this.#options.workers.unreserve(slots);
+    this.failedCount += 1;
+    if (!isOutage(error) && (await this.#bad.findIn(lanes.map(({ id }) => id)))) return true;
+    throw error;
+  }
+
+  #count(jobCount: number, tookMs: number): void {
+    if (jobCount === 0) this.emptyCount += 1;
+    else this.batches.add(jobCount, tookMs);
+    this.#options.workers.assignSeconds.observe(tookMs / 1_000, jobCount);
   }
 
   async #leaseSuspects(lane: Lane, crashes: number, slots: readonly ReservedSlot[]): Promise<void> {
@@ -228,22 +257,22 @@ export class Leaser {
   }
 
   /**
-   * A lane that keys share takes turns with the others: places in its line tell nothing of theirs.
+   * A lane that keys share takes turns with the others: places in its line tell nothing of theirs. So does a lane of batches.
    *
    * @returns one such lane, or all others
    */
-  #inTurn(lanes: readonly Lane[]): readonly Lane[] {
+  #inTurn(group: WorkerGroup, lanes: readonly Lane[]): readonly Lane[] {
     const { limits } = this.#options.lanes;
     const shared = lanes.filter(
       ({ isLimited, namespaceId, queue, task }) =>
-        isLimited && limits.of(namespaceId, queue, task).isShared,
+        group.batches.has(task) || (isLimited && limits.of(namespaceId, queue, task).isShared),
     );
     if (shared.length === 0) return lanes;
     const others = lanes.filter((lane) => !shared.includes(lane));
     const turns = shared.map((lane) => [lane]);
     if (others.length > 0) turns.push(others);
-    this.#turn += 1;
-    return turns[this.#turn % turns.length] ?? lanes;
+    group.turnCount += 1;
+    return turns[group.turnCount % turns.length] ?? lanes;
   }
 
   /** Leases jobs of lanes with limits, and jobs of the others for the slots that are left. */

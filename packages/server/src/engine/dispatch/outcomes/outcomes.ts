@@ -2,6 +2,7 @@
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
+import { batchOf } from "../../domain/batches/membership.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import {
@@ -103,8 +104,8 @@ export class Outcomes {
         session.ending.deleteAll([held]);
         continue;
       }
-      // Any other worker could get the same fence again, and would ignore it as a duplicate.
-      if (outcome.isUnstarted === true && session.hasLastJob) {
+      // Any other worker could get the same fence again, and would ignore it as a duplicate. The fence of an item also names its batch.
+      if (outcome.isUnstarted === true && session.hasLastJob && held.shared === undefined) {
         unstarted.push(held);
         continue;
       }
@@ -295,6 +296,7 @@ function endedOf(held: HeldAttempt, { lanes, now }: OutcomesOptions): EndedAttem
     isCancelRequested: held.isCancelRequested,
     deadlineInMs: held.deadlineAtMs === undefined ? undefined : held.deadlineAtMs - now(),
     retry: retryOf(held.options, held.lane, lanes),
+    batch: batchOf(held),
   };
 }
 

@@ -9,6 +9,7 @@ import {
 import { LOCAL_ADMINISTRATOR, type Caller, type Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
+import { declarationsOf } from "../../domain/batches/declaration.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
@@ -208,6 +209,7 @@ export class WorkerDoor {
       labels,
       slots: hello.slots,
       prefetch: hello.prefetch,
+      batches: declarationsOf(hello.tasks),
       prefetched: hello.isPrefetchAutomatic === true ? new PrefetchBuffer(now) : undefined,
       leaseMs,
       isPolling: hello.isPolling,
@@ -242,6 +244,7 @@ export class WorkerDoor {
           ...(this.#options.epoch && { epoch: this.#options.epoch }),
         }),
       );
+      for (const { items } of session.heldBatches.values()) secrets.share([...items]);
       // Declared dead, or shut down, while the worker came in: what it was told does not hold.
       if (bookedAt !== serverId() || !this.isOpen) throw leaseLost();
     } catch (error) {

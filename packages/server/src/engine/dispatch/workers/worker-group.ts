@@ -1,4 +1,5 @@
 /** Connected workers that can run the same lanes: the unit for which jobs are leased. */
+import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
 import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../../domain/scheduling-policy.ts";
 import { hasLabels, type Labels } from "../../domain/wants.ts";
 import type { BacklogCounter, Lane } from "../lane.ts";
@@ -36,10 +37,13 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   readonly labels: Labels;
   /** Of each of its workers; infinite as long as no lane needs to know. */
   readonly slots: number;
+  readonly batches: Declarations;
   readonly lanes: Lane[] = [];
   readonly workers: WorkerSession[] = [];
   /** Whether a lease statement for it is under way. */
   isLeasing = false;
+  /** Leases so far in which lanes took turns. */
+  turnCount = 0;
   /** Workers that may have room for prefetched jobs. */
   readonly #prefetching = new Set<WorkerSession>();
   /** No prefetched job has a lower one. */
@@ -72,7 +76,9 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     onFree: (group: WorkerGroup) => void,
     policy: SchedulingPolicy = "least-loaded",
     slots = Number.POSITIVE_INFINITY,
+    batches: Declarations = NO_DECLARATIONS,
   ) {
+    this.batches = structuredClone(batches);
     this.#policy = policy;
     this.slots = slots;
     this.key = key;
@@ -91,6 +97,11 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
       lane.slots <= this.slots &&
       hasLabels(this.labels, lane.wants.requires)
     );
+  }
+
+  /** Whether its workers get the jobs of a lane in batches, which only the leaser forms. */
+  takesBatches(lane: Lane): boolean {
+    return this.batches.size > 0 && this.batches.has(lane.task);
   }
 
   addLane(lane: Lane): void {
@@ -153,7 +164,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
 
   /** Promises room for one prefetched job, at the worker that has the most of a few. */
   reserveAhead(lane: Lane): WorkerSession | undefined {
-    if (this.#keeper !== undefined || !canPrefetch(lane)) return undefined;
+    if (this.#keeper !== undefined || !canPrefetch(lane) || this.takesBatches(lane)) return undefined;
     let best: WorkerSession | undefined;
     let bestRoom = 0;
     let candidates = 0;
@@ -343,7 +354,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   #reserveAllAhead(lanes: readonly Lane[], most: number): readonly WorkerSession[] {
     // A lease takes jobs of any of these lanes, so the one with the least room counts.
     const lane =
-      lanes.find((one) => !canPrefetch(one)) ?? lanes.find((one) => !one.isFunction) ?? lanes[0];
+      lanes.find((one) => !canPrefetch(one) || this.takesBatches(one)) ?? lanes.find((one) => !one.isFunction) ?? lanes[0];
     const workers: WorkerSession[] = [];
     while (workers.length < most) {
       const worker = lane && this.reserveAhead(lane);

@@ -13,6 +13,7 @@ import {
   type GivenSecret,
   type SecretValue,
 } from "../../../base/secret-text.ts";
+import { batchOf } from "../../domain/batches/membership.ts";
 import type { AttemptRef, JobError, NewLogLine } from "../../domain/job.ts";
 import type { FilledLinks, OwnerLinks } from "../../transactions/job-owner.ts";
 import type { AttemptOutcome } from "../outcomes/outcomes.ts";
@@ -34,6 +35,7 @@ export interface WorkerSecretsOptions {
 
 interface Given {
   readonly attempt: number;
+  readonly secrets: readonly GivenSecret[];
   readonly redactor: Redactor;
 }
 
@@ -61,9 +63,11 @@ export class WorkerSecrets implements WorkerSink {
     const jobs = admits ? leased.filter(admits) : leased;
     if (jobs.length === 0) return;
     if (!jobs.some(needsFilling)) return sink.jobs(jobs);
-    const plain = jobs.filter((job) => !needsFilling(job));
+    // A batch stays in one message.
+    const waits = (job: JobDelivery): boolean => needsFilling(job) || batchOf(job) !== undefined;
+    const plain = jobs.filter((job) => !waits(job));
     if (plain.length > 0) sink.jobs(plain);
-    const others = jobs.filter(needsFilling);
+    const others = jobs.filter(waits);
     const filled = this.#fill(others).finally(() => {
       for (const { id } of others) this.#filling.delete(id);
     });
@@ -101,8 +105,17 @@ export class WorkerSecrets implements WorkerSink {
         const value = values.get(name)?.value;
         return value === undefined ? [] : [{ name, value }];
       });
-      this.#given.set(jobId, { attempt, redactor: this.#redactorFor(input, secrets) });
+      this.#given.set(jobId, this.#givenFor(attempt, input, secrets));
     }
+  }
+
+  /** One handler sees all items of a batch, so what it says of one can contain the secrets of any. */
+  share(items: readonly AttemptRef[]): void {
+    const all = items.flatMap(({ jobId }) => this.#given.get(jobId)?.secrets ?? []);
+    if (all.length === 0) return;
+    const secrets = [...new Map(all.map((secret) => [secret.value, secret])).values()];
+    const redactor = new Redactor(secrets);
+    for (const { jobId, attempt } of items) this.#given.set(jobId, { attempt, secrets, redactor });
   }
 
   /** A redactor for attempts that another server gave out. It is not kept: this server may never hear of their end. */
@@ -162,8 +175,9 @@ export class WorkerSecrets implements WorkerSink {
     return given?.attempt === attempt ? given.redactor : undefined;
   }
 
-  #redactorFor(input: string, secrets: readonly GivenSecret[]): Redactor {
-    return new Redactor([...secrets, ...this.#options.linksIn(input)]);
+  #givenFor(attempt: number, input: string, named: readonly GivenSecret[]): Given {
+    const secrets = [...named, ...this.#options.linksIn(input)];
+    return { attempt, secrets, redactor: new Redactor(secrets) };
   }
 
   async #fill(jobs: readonly JobDelivery[]): Promise<void> {
@@ -173,24 +187,30 @@ export class WorkerSecrets implements WorkerSink {
     const linked = new Map<string, FilledLinks | undefined>();
     try {
       values = await read([...names]);
-      for (const { id, owner, input } of jobs) {
+      for (const { id, owner, input } of jobs.filter(needsFilling)) {
         if (owner?.kind === "run") linked.set(id, await fillLinks(owner.id, input));
       }
     } catch (error) {
       const known = error instanceof AppError;
       const code = known ? error.code : "internal";
       const message = known ? error.message : "The secrets could not be read.";
-      for (const { id, attempt } of jobs) onFailed({ jobId: id, attempt }, { code, message });
+      for (const { id, attempt } of jobs.filter(needsFilling)) onFailed({ jobId: id, attempt }, { code, message });
+      const plain = jobs.filter((job) => !needsFilling(job));
+      if (plain.length > 0) sink.jobs(plain);
       return;
     }
     const ready: JobDelivery[] = [];
     for (const job of jobs) {
+      if (!needsFilling(job)) {
+        ready.push(job);
+        continue;
+      }
       const { id: jobId, attempt } = job;
       const { input, secrets } = linked.get(jobId) ?? { input: job.input, secrets: [] };
       const filled = fillSecrets(input, values, job.lane.task);
       switch (filled.kind) {
         case "filled":
-          this.#given.set(jobId, { attempt, redactor: this.#redactorFor(job.input, filled.given) });
+          this.#given.set(jobId, this.#givenFor(attempt, job.input, filled.given));
           ready.push({ ...job, input: filled.input, secrets: [...filled.given, ...secrets] });
           break;
         case "refused":
@@ -198,6 +218,7 @@ export class WorkerSecrets implements WorkerSink {
           break;
       }
     }
+    this.share(ready.filter(batchOf).map(({ id, attempt }) => ({ jobId: id, attempt })));
     if (ready.length > 0) sink.jobs(ready);
   }
 }

@@ -3,6 +3,8 @@
  * what the worker says comes in by its `WorkerConnection`.
  */
 import type { GivenSecret } from "../../../base/secret-text.ts";
+import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
+import { batchOf } from "../../domain/batches/membership.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { idleSilenceMsMax } from "../../domain/heartbeat.ts";
 import type { Permits } from "../../domain/job-limit.ts";
@@ -67,6 +69,7 @@ export interface WorkerSink {
   readonly isFull: boolean;
   /** Whether the stream has ended: nothing reaches the worker any more. */
   readonly isOver: boolean;
+  /** @param jobs single jobs, or one batch */
   jobs(jobs: readonly JobDelivery[]): void;
   stop(refs: readonly StoppedAttempt[], reason: StopReason, graceMs: number, message: string): void;
   /** Tells the worker to finish what it runs, and to end. Absent: it cannot be told. */
@@ -103,6 +106,14 @@ export interface HeldAttempt {
   logLineCount: number;
   /** It was on its way when the worker had said that it drains: a worker that closes its stream has not seen it. */
   readonly isAfterDrain: boolean;
+  /** Of an item of a batch. */
+  readonly shared?: SharedSlots | undefined;
+}
+
+/** The items of a batch that have not ended. The first takes the slots, and the last frees them. */
+interface SharedSlots {
+  readonly batchId: string;
+  readonly items: Set<HeldAttempt>;
 }
 
 /** Counts the free slots of several workers. */
@@ -127,6 +138,7 @@ export interface WorkerSessionOptions {
   readonly labels?: Labels | undefined;
   readonly slots: number;
   readonly prefetch: number;
+  readonly batches?: Declarations | undefined;
   /** Absent: its prefetch is not automatic. */
   readonly prefetched?: PrefetchBuffer<JobDelivery> | undefined;
   readonly leaseMs: number;
@@ -145,6 +157,8 @@ export class WorkerSession {
   readonly instance: string;
   readonly name: string;
   readonly labels: Labels;
+  readonly batches: Declarations;
+  readonly heldBatches = new Map<string, SharedSlots>();
   readonly slots: number;
   readonly leaseMs: number;
   readonly sink: WorkerSink;
@@ -188,7 +202,7 @@ export class WorkerSession {
   #startedSlots = 0;
   /** Held behind the slots, in the order the worker will start them. */
   readonly #waiting = new StartQueue<HeldAttempt>(
-    (held) => this.held.get(held.jobId) === held && held.startedAtMs === undefined,
+    (held) => (held.shared ? held.shared.items.size > 0 : this.held.get(held.jobId) === held) && held.startedAtMs === undefined,
   );
 
   constructor(options: WorkerSessionOptions) {
@@ -199,6 +213,7 @@ export class WorkerSession {
     this.name = options.name;
     this.labels = options.labels ?? {};
     this.slots = options.slots;
+    this.batches = options.batches ?? NO_DECLARATIONS;
     this.leaseMs = options.leaseMs;
     this.sink = options.sink;
     this.prefetched = options.prefetched;
@@ -378,6 +393,7 @@ export class WorkerSession {
       stop: undefined,
       logLineCount: 0,
       isAfterDrain: this.isDraining,
+      shared: job.options === undefined ? undefined : this.#sharedSlots(job),
     };
     // Given one job after the other, a worker that never answers must not seem to have just begun.
     if (this.held.size === 0 && this.#heardAtMs >= this.#owesAnswerSinceMs) {
@@ -385,6 +401,11 @@ export class WorkerSession {
     }
     this.held.set(job.id, held);
     if (held.crashCount >= SUSPECT_CRASHES && !this.isPolling) this.suspects.add(held);
+    if (held.shared !== undefined) {
+      const [first = held] = held.shared.items.add(held);
+      held.startedAtMs = first.startedAtMs;
+      if (first !== held) return held;
+    }
     const slots = this.#taken(held.lane.slots);
     this.#heldSlots += slots;
     if (slots > 1) this.#largeSlots += slots;
@@ -392,6 +413,14 @@ export class WorkerSession {
     if (this.#waiting.first() === undefined && this.#canStart(held)) this.#start(held, startedAtMs);
     else this.#waiting.push(held);
     return held;
+  }
+
+  #sharedSlots(job: Assignment): SharedSlots | undefined {
+    const batchId = batchOf(job)?.id;
+    if (batchId === undefined) return undefined;
+    const shared = this.heldBatches.get(batchId) ?? { batchId, items: new Set() };
+    this.heldBatches.set(batchId, shared);
+    return shared;
   }
 
   /** The attempt of this fence, if the worker holds it. */
@@ -414,6 +443,11 @@ export class WorkerSession {
     // V8 rehashes an old map into the old generation, where each discarded table keeps its entries alive until a full collection.
     if (this.held.size === 0) this.held = new Map();
     if (held.crashCount > 0) this.suspects.delete(held);
+    if (held.shared !== undefined) {
+      held.shared.items.delete(held);
+      if (held.shared.items.size > 0) return NO_ATTEMPTS;
+      this.heldBatches.delete(held.shared.batchId);
+    }
     const slots = this.#taken(held.lane.slots);
     this.#heldSlots -= slots;
     if (slots > 1) this.#largeSlots -= slots;
@@ -435,7 +469,12 @@ export class WorkerSession {
     while (next !== undefined && this.#canStart(next)) {
       this.#waiting.shift();
       this.#start(next, nowMs);
-      started.push(next);
+      if (next.shared === undefined) started.push(next);
+      else
+        for (const item of next.shared.items) {
+          item.startedAtMs = item.heardAtMs = nowMs;
+          started.push(item);
+        }
       next = this.#waiting.first();
     }
     return started;

@@ -7,6 +7,7 @@ import { DELIVERY_MS_MAX, JOBS_PER_MESSAGE_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
+import { batchOf } from "../../domain/batches/membership.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import type { SchedulingPolicy } from "../../domain/scheduling-policy.ts";
 import { SUSPECT_CRASHES } from "../../domain/suspects.ts";
@@ -264,7 +265,7 @@ export class Workers {
   reserveFor(lane: Lane, priority?: number): ReservedSlot | undefined {
     if (lane.hasBacklog) return undefined;
     for (const group of this.groupsOf(lane)) {
-      if (group.backlogCount > 0) continue;
+      if (group.backlogCount > 0 || group.takesBatches(lane)) continue;
       const session = group.pick(priority, lane.slots);
       if (session === undefined) continue;
       session.reserve(lane.slots);
@@ -415,7 +416,10 @@ export class Workers {
   async #deliverMissing(session: WorkerSession, jobs: readonly SizedAssignment[]): Promise<void> {
     const known = session.fences();
     const missing = jobs.filter(({ id, attempt }) => !known.has(fenceOf(id, attempt)));
-    for (const part of partsOf(missing, JOBS_PER_MESSAGE_MAX, (job) => job.inputBytes)) {
+    const parts = [...Map.groupBy(missing, (job) => batchOf(job)?.id).values()].flatMap((own) =>
+      partsOf(own, JOBS_PER_MESSAGE_MAX, (job) => job.inputBytes),
+    );
+    for (const part of parts) {
       const inputs = await this.#inputs(part);
       if (session.isClosed) return;
       const delivered: JobDelivery[] = [];
@@ -423,7 +427,8 @@ export class Workers {
         const input = inputs.get(job.id);
         // It has ended meanwhile.
         if (input === undefined) continue;
-        if (session.prefetched && canPrefetch(job.lane) && job.crashCount < SUSPECT_CRASHES) {
+        const isOrdinary = job.crashCount < SUSPECT_CRASHES && batchOf(job) === undefined;
+        if (session.prefetched && canPrefetch(job.lane) && isOrdinary) {
           session.prefetch({ ...job, input });
           if (job.isCancelRequested) session.recall();
         } else {
@@ -451,7 +456,7 @@ export class Workers {
   }
 
   #group(
-    { namespaceId, labels: ownLabels, slots: ownSlots, isPolling }: WorkerSession,
+    { namespaceId, labels: ownLabels, slots: ownSlots, isPolling, batches }: WorkerSession,
     tasks: readonly string[],
     queues: readonly string[],
   ): WorkerGroup {
@@ -466,7 +471,7 @@ export class Workers {
     // Who polls asks for jobs, whatever these take.
     const isSized = this.#sizedNamespaces.has(namespaceId) && !isPolling;
     const slots = isSized ? ownSlots : Number.POSITIVE_INFINITY;
-    const key = JSON.stringify([namespaceId, ...names, labels, isSized ? slots : 0]);
+    const key = JSON.stringify([namespaceId, ...names, labels, isSized ? slots : 0, [...batches]]);
     const known = this.#groups.get(key);
     if (known !== undefined) return known;
     const group = new WorkerGroup(
@@ -478,6 +483,7 @@ export class Workers {
       (free) => this.#onFree(free),
       this.#options.schedulingPolicy,
       slots,
+      batches,
     );
     this.#groups.set(key, group);
     for (const lane of this.#options.lanes.all()) {

@@ -28,6 +28,16 @@ export const TaskOptions = Type.Object({
   limits: optional(limits),
 });
 
+const Batch = resource(
+  {
+    size: Type.Integer({ description: "The most items in a batch." }),
+    waitMs: Type.Integer({ description: "How long a job may wait for its batch to fill." }),
+    key: optional(Type.String({ description: "Only jobs with the same value share a batch." })),
+  },
+  { description: "As the worker that connected last has declared it." },
+);
+export type TaskBatch = View<typeof Batch>;
+
 export const Task = resource(
   {
     name: Type.String(),
@@ -35,6 +45,7 @@ export const Task = resource(
     retry: optional(resource(optionSchemas(JOB_OPTIONS.retry.fields))),
     notify: withDefault(notify, []),
     limits: withDefault(limits, []),
+    batch: optional(Batch),
     updatedAt: optional(instant()),
     inputSchema: jsonText("JSON Schema, or null.", { default: null }),
   },

@@ -214,7 +214,7 @@ export function jobRedrive(
         (id, created_at, lane_id, attempt, max_attempts, state, is_in_line, priority, input, input_content_type, unique_key,
          tags, options, error, run_id, step, branch, schedule_id, permits)
       select id, created_at, lane_id, attempt, max_attempts, 'queued', true, priority, input, input_content_type, unique_key,
-             tags, options - 'isSuperseded', error, run_id, step, branch, schedule_id, permits
+             tags, options - 'isSuperseded' - 'batchSizeMax', error, run_id, step, branch, schedule_id, permits
         from gone
        order by id
       returning id, lane_id, attempt

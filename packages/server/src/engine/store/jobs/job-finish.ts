@@ -6,10 +6,12 @@ import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import { LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import type { Membership } from "../../domain/batches/membership.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import type { FinalState, JobError, Outcome } from "../../domain/job.ts";
 import { FATAL_TIMEOUT } from "../../domain/retry.ts";
 import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../domain/suspects.ts";
+import { runningBatch } from "../batches/membership.ts";
 import { insertJobEvents } from "../event.ts";
 import { hasTurn } from "../limits/turn.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
@@ -36,6 +38,8 @@ export interface FinishedAttempt extends SucceededAttempt {
 export interface RescheduledAttempt extends Omit<FinishedAttempt, "state" | "result"> {
   /** 0: queued at once. */
   readonly delayMs: number;
+  /** Set when its batch has failed as a whole. */
+  readonly batchSizeMax?: number;
 }
 
 /**
@@ -238,11 +242,11 @@ export function jobEnd(
 export function jobLockRunning(
   tx: Db,
   fences: readonly AttemptKey[],
-): Promise<readonly (AttemptKey & { readonly permits: Permits | null })[]> {
+): Promise<readonly (AttemptKey & { readonly permits: Permits | null; readonly batch: Membership | null })[]> {
   return tx.query(
     sql`
     with told as (${fenceRows(fences)})
-    select job.id, job.attempt, job.permits
+    select job.id, job.attempt, job.permits, ${runningBatch} as batch
       from told
      cross join baton.job
      where ${runsUnder(sql`told`)}
@@ -297,14 +301,15 @@ export function jobReschedule(
         ${attempts.map((attempt) => attempt.failureCount)}::integer[],
         ${attempts.map((attempt) => attempt.lostCount)}::integer[],
         ${attempts.map((attempt) => attempt.durationMs ?? null)}::integer[],
-        ${attempts.map((attempt) => errorJson(attempt.error))}::json[]
-      ) as ended(id, attempt, outcome, delay_ms, failure_count, lost_count, duration_ms, error)
+        ${attempts.map((attempt) => errorJson(attempt.error))}::json[],
+        ${attempts.map((attempt) => attempt.batchSizeMax ?? null)}::integer[]
+      ) as ended(id, attempt, outcome, delay_ms, failure_count, lost_count, duration_ms, error, batch_size_max)
     ),
     -- The old row, read under its lock: RETURNING of an update shows only the new one before PostgreSQL 18. It carries the
     -- outcome of its own fence, as a later join by job id would also find outcomes of the job's earlier attempts.
     held as (
       select job.id, job.attempt, job.worker_id, job.leased_at, job.cancel_requested_at,
-             ended.outcome, ended.delay_ms, ended.failure_count, ended.lost_count, ended.duration_ms, ended.error
+             ended.outcome, ended.delay_ms, ended.failure_count, ended.lost_count, ended.duration_ms, ended.error, ended.batch_size_max
         from baton.job
         cross join ended
        where ${runsUnder(sql`ended`)} ${condition}
@@ -335,7 +340,10 @@ const moveBack: Statement = sql`
              run_at = case when held.delay_ms > 0 then baton.clock() + held.delay_ms * interval '1 ms' end,
              worker_id = null, leased_at = null, progress = null,
              failure_count = held.failure_count, lost_count = held.lost_count,
+             options = case when held.batch_size_max is null then job.options
+                            else job.options || jsonb_build_object('batchSizeMax', held.batch_size_max) end,
              crash_count = case
+               when held.batch_size_max is not null then job.crash_count
                when held.outcome = 'lost' then job.crash_count + (not ${hasCode(sql`held.error`, ...HARMLESS_LOSSES)})::integer
                -- Given back: it has not run.
                when held.outcome = 'snoozed' and held.delay_ms = 0 then job.crash_count

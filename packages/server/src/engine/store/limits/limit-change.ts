@@ -3,6 +3,7 @@ import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
+import { runningBatch } from "../batches/membership.ts";
 import { insertJobEvents } from "../event.ts";
 import { isIndexedFor } from "../namespace.ts";
 import { KEY_LOCK } from "./permit.ts";
@@ -177,7 +178,8 @@ export function jobPermitsPut(
     moved as (
       update baton.job
          set lane_id = held.lane_id, waits_for = null,
-             permits = case when job.state = 'running' then (coalesce(job.permits::jsonb, '{}') || held.permits::jsonb)::json
+             permits = case when job.state = 'running' then (coalesce(job.permits::jsonb, '{}') || held.permits::jsonb
+                                                             || coalesce(${runningBatch}->'permits', '{}'))::json
                             else held.permits::json end,
              -- What the row says now: the job may have started since it was looked at.
              state = case when job.state = 'waiting' then 'queued' else job.state end,

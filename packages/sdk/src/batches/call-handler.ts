@@ -1,0 +1,56 @@
+/** One call of a batch handler, in a worker or in a test. */
+import type { TaskContext, TaskLog } from "../jobs/context.ts";
+import type { BatchContext, BatchHandler } from "./batch.ts";
+import { failure, Item, type ItemOutcome } from "./item.ts";
+
+/** Never rejects. @returns the outcome of the items that the handler has given none */
+export async function callHandler(handler: BatchHandler, items: readonly Item[]): Promise<ItemOutcome> {
+  try {
+    if (items.length > 0) await handler([...items], contextOf(items));
+    return failure("outcome_missing", "the handler returned without calling item.succeed(result) or item.fail(error)");
+  } catch (error) {
+    return { kind: "threw", error, isShared: items.length > 1 };
+  }
+}
+
+/** The handler of a single job that runs as a batch of one. */
+export function alone(handler: BatchHandler): (input: unknown, ctx: TaskContext) => Promise<unknown> {
+  return async (input, ctx) => {
+    const item = new Item(input, ctx);
+    const otherwise = await callHandler(handler, [item]);
+    return resultOf(item.outcome ?? otherwise);
+  };
+}
+
+/** @throws the error of one that is no success */
+export function resultOf(outcome: ItemOutcome): unknown {
+  if (outcome.kind === "threw") throw outcome.error;
+  return outcome.value;
+}
+
+function contextOf(items: readonly Item[]): BatchContext {
+  let signal: AbortSignal | undefined;
+  const logAt = (level: keyof TaskLog): TaskLog["info"] => (message, fields) => {
+    for (const item of items) item.log[level](message, fields);
+  };
+  return {
+    get signal() {
+      return (signal ??= afterAll(items.map((item) => item.signal)));
+    },
+    log: { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") },
+    heartbeat: () => items.forEach((item) => item.heartbeat()),
+  };
+}
+
+function afterAll(signals: readonly AbortSignal[]): AbortSignal {
+  const controller = new AbortController();
+  let leftCount = signals.length;
+  for (const signal of signals) {
+    const count = (): void => {
+      if ((leftCount -= 1) === 0) controller.abort(signal.reason);
+    };
+    if (signal.aborted) count();
+    else signal.addEventListener("abort", count, { once: true });
+  }
+  return controller.signal;
+}

@@ -1,0 +1,41 @@
+/** The batches of a worker. Toward its slots, the holder of a batch stands for all items. */
+import { stepsOf, type Task } from "../jobs/task.ts";
+import type { Attempt } from "../worker/attempt.ts";
+import { HeldBatch, shareSecrets } from "./held-batch.ts";
+
+export class HeldBatches {
+  readonly #tasks: ReadonlyMap<string, Task>;
+  /** By items and holders. */
+  readonly #batches = new WeakMap<Attempt, HeldBatch>();
+
+  constructor(tasks: ReadonlyMap<string, Task>) {
+    this.#tasks = tasks;
+  }
+
+  of(attempt: Attempt): HeldBatch | undefined {
+    return attempt.job.batchId === undefined ? undefined : this.#batches.get(attempt);
+  }
+
+  /** The items of a holder, or else the attempt itself. */
+  itemsOf(attempt: Attempt): readonly Attempt[] {
+    return [...(this.of(attempt)?.items ?? [attempt])];
+  }
+
+  /** Groups the items of one message. @returns what needs slots */
+  group(attempts: readonly Attempt[]): readonly Attempt[] {
+    const byId = new Map<string | undefined, HeldBatch>();
+    const holders = new Set<Attempt>();
+    for (const attempt of attempts) {
+      const task = this.#tasks.get(attempt.job.task);
+      const handler = task && stepsOf(task).handleBatch;
+      const batch = handler && (byId.get(attempt.job.batchId) ?? new HeldBatch(handler, attempt));
+      holders.add(batch?.holder ?? attempt);
+      if (batch === undefined) continue;
+      batch.add(attempt);
+      byId.set(attempt.job.batchId, batch);
+      this.#batches.set(attempt, batch).set(batch.holder, batch);
+    }
+    for (const { items } of byId.values()) shareSecrets([...items].map(({ job }) => job));
+    return [...holders];
+  }
+}

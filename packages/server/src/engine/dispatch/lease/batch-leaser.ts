@@ -1,0 +1,87 @@
+/** Leases the jobs of batch tasks, one batch for each reserved slot. A lane whose batches only wait to fill counts as empty. */
+import type { Among } from "../../../db/among.ts";
+import type { TaskBatch } from "../../domain/views/task-view.ts";
+import { leaseItems } from "../../transactions/lease-items.ts";
+import type { Lane } from "../lane.ts";
+import type { LoopParts } from "../loops/due-batches.ts";
+import { release, type ReservedSlot } from "../workers/reserved-slot.ts";
+import { toDelivery, type JobDelivery } from "../workers/worker-session.ts";
+import type { Workers } from "../workers/workers.ts";
+import { BatchLine } from "./batch-line.ts";
+
+interface BatchLeaserOptions extends LoopParts {
+  readonly workers: Workers;
+  readonly now: () => number;
+  readonly wake: (lane: Lane) => void;
+}
+
+export class BatchLeaser {
+  readonly #options: BatchLeaserOptions;
+  /** Each group of workers has declarations of its own, so its lines go with it. */
+  readonly #lines = new WeakMap<TaskBatch, Map<Lane, BatchLine>>();
+  readonly #timers = new Map<Lane, { readonly atMs: number; readonly timer: NodeJS.Timeout }>();
+
+  constructor(options: BatchLeaserOptions) {
+    this.#options = options;
+  }
+
+  /** Uses or releases the slots, unless it throws. @returns how many jobs it has leased */
+  async lease(lane: Lane, declared: TaskBatch, slots: readonly ReservedSlot[], among: Among | undefined): Promise<number> {
+    const { db, announce } = this.#options;
+    const line = this.#lineOf(lane, declared);
+    const { wakeUps } = lane;
+    const due = await line.due(slots.length, among);
+    if (due.length === 0) {
+      lane.markEmpty(wakeUps);
+      this.#wakeAt(lane, line.nextAtMs);
+      slots.forEach(release);
+      return 0;
+    }
+    const workerIds = slots.map(({ session }) => session.id);
+    const leased = await leaseItems(db, lane, due, workerIds).catch((error: unknown) => {
+      line.invalidate();
+      throw error;
+    });
+    line.leased(due, leased);
+    slots.forEach((slot, index) => this.#deliver(slot, leased.batches[index]?.map((row) => toDelivery(row, lane)) ?? []));
+    const changedJobIds = leased.batches.flat().map(({ id }) => id);
+    lane.countReady(-changedJobIds.length);
+    announce(leased.effects);
+    announce({ changedJobIds });
+    return changedJobIds.length;
+  }
+
+  stop(): void {
+    for (const { timer } of this.#timers.values()) clearTimeout(timer);
+    this.#timers.clear();
+  }
+
+  #deliver(slot: ReservedSlot, items: readonly JobDelivery[]): void {
+    const { session, reconcileCount } = slot;
+    release(slot);
+    if (items.length === 0) return;
+    const isCurrent = session.isReady && !session.isClosed && reconcileCount === session.reconcileCount;
+    if (isCurrent) this.#options.workers.send(session, items);
+    else this.#options.workers.reconcile(session.id);
+  }
+
+  #lineOf(lane: Lane, declared: TaskBatch): BatchLine {
+    const { db, now } = this.#options;
+    const lines = this.#lines.get(declared) ?? new Map<Lane, BatchLine>();
+    const line = lines.get(lane) ?? new BatchLine(db, lane, declared, now);
+    this.#lines.set(declared, lines.set(lane, line));
+    return line;
+  }
+
+  #wakeAt(lane: Lane, atMs: number): void {
+    const known = this.#timers.get(lane);
+    if (atMs >= (known?.atMs ?? Infinity)) return;
+    clearTimeout(known?.timer);
+    const wake = (): void => {
+      this.#timers.delete(lane);
+      this.#options.wake(lane);
+    };
+    const inMs = Math.max(1, Math.ceil(atMs - this.#options.now()));
+    this.#timers.set(lane, { atMs, timer: setTimeout(wake, inMs).unref() });
+  }
+}

@@ -1,0 +1,111 @@
+/** Statements that find and lease the items of batches. */
+import { OPAQUE_MARKER } from "@baton/sdk/internal";
+
+import { bigintArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { Membership } from "../../domain/batches/membership.ts";
+import { insertJobEvents } from "../event.ts";
+import { isReadyIn, jobColumns, nameFor, openLane, type LaneShare, type LeaseRow } from "../jobs/job-lease.ts";
+import { insertBatches } from "../jobs/lease-batch.ts";
+import type { ReadyJob } from "../limits/permit.ts";
+
+export interface ItemHead {
+  readonly id: string;
+  /** Changes with every update of the row. */
+  readonly version: string;
+  readonly input_bytes: number;
+}
+
+const headColumns = sql`job.id, job.xmin::text as version, octet_length(job.input) as input_bytes`;
+
+/** The first ready jobs of a lane, in their order. Locks nothing. */
+export function itemsReady(db: Db, share: LaneShare): Promise<readonly ItemHead[]> {
+  return db.query(
+    sql`
+    with ${openLane([share])}
+    select ready.id, ready.version, ready.input_bytes
+      from open_lane
+     cross join lateral (
+             select ${headColumns}, job.priority, job.queue_position
+               from baton.job
+              where ${isReadyIn([share])}
+              order by - job.priority, job.queue_position
+              limit open_lane.most
+           ) as ready
+     order by - ready.priority, ready.queue_position`,
+    nameFor([share], "items_ready"),
+  );
+}
+
+export interface ItemRow extends ItemHead {
+  /** JSON, if it was asked for or may refer to stored values. */
+  readonly input: string | null;
+  readonly tags: readonly string[] | null;
+  readonly size_max: number | null;
+  readonly age_ms: number;
+  readonly expires_in_ms: number | null;
+}
+
+/** What decides the batches of these jobs. */
+export function itemsGet(db: Db, ids: readonly string[], withInput: boolean): Promise<readonly ItemRow[]> {
+  return db.query(
+    sql`
+    select ${headColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max,
+           case when (${withInput}::boolean and job.input_content_type is null) or strpos(job.input, ${OPAQUE_MARKER}) > 0
+                then job.input end as input,
+           date_part('epoch', baton.clock() - job.created_at) * 1000 as age_ms,
+           date_part('epoch', least(job.start_by, job.finish_by) - baton.clock()) * 1000 as expires_in_ms
+      from baton.job
+     where job.id = any(${uuidArray(ids)}::uuid[])`,
+    "items_get",
+  );
+}
+
+/** Locks those of these jobs that can start, and that no other transaction has locked. */
+export function itemsLock(tx: Db, laneId: number, ids: readonly string[]): Promise<readonly (ReadyJob & ItemHead & { readonly attempt: number })[]> {
+  return tx.query(
+    sql`
+    select ${headColumns}, job.attempt, job.lane_id, job.queue_position, job.permits
+      from baton.job
+     where job.id = any(${uuidArray(ids)}::uuid[])
+       and job.state = 'queued'
+       and (least(job.start_by, job.finish_by) <= baton.clock()) is not true
+       and not (select is_held from baton.lane where id = ${laneId})
+       for update skip locked`,
+    "items_lock",
+  );
+}
+
+export interface AssignedItem {
+  readonly id: string;
+  readonly workerId: number;
+  readonly batch: Membership;
+}
+
+/** Leases jobs that this transaction has locked. @returns them, in any order */
+export function itemsLease(tx: Db, items: readonly AssignedItem[]): Promise<readonly LeaseRow[]> {
+  return tx.query(
+    sql`
+    with assigned as (
+      select unnest(${uuidArray(items.map(({ id }) => id))}::uuid[]) as id,
+             unnest(${bigintArray(items.map(({ workerId }) => workerId))}::bigint[]) as worker_id,
+             unnest(${textArray(items.map(({ batch }) => JSON.stringify({ batch })))}::text[])::jsonb as options
+    ),
+    leased as (
+      update baton.job
+         set state = 'running', attempt = job.attempt + 1, worker_id = assigned.worker_id, leased_at = baton.clock(), start_by = null,
+             options = coalesce(job.options || assigned.options, assigned.options)
+        from assigned
+       where job.id = any(array(select id from assigned))
+         and job.id = assigned.id
+      returning ${jobColumns}, job.input, job.queue_position, job.worker_id
+    ),
+    held as (${insertBatches(sql`leased`)}
+    ),
+    told as (${insertJobEvents(sql`leased`, "running")}
+    )
+    select leased.* from leased`,
+    "items_lease",
+  );
+}

@@ -1,0 +1,107 @@
+/** Leases batches that were formed without locks, as far as their jobs are unchanged and their limits allow. */
+import { randomBytes } from "node:crypto";
+
+import type { Database, Db } from "../../db/db.ts";
+import { withConflictRetry } from "../../db/retry.ts";
+import type { FormedBatch } from "../domain/batches/form-batches.ts";
+import type { Permits } from "../domain/job-limit.ts";
+import { decidePermits, type PermitKey } from "../domain/permits.ts";
+import { batchPermitTake } from "../store/batches/batch-permit.ts";
+import { itemsLease, itemsLock } from "../store/batches/item.ts";
+import type { LeaseRow } from "../store/jobs/job-lease.ts";
+import type { ReadyJob } from "../store/limits/permit.ts";
+import { NO_EFFECTS, type Effects } from "./effects.ts";
+import { lockKeys, writeDecision } from "./permits.ts";
+
+export interface LeasedItems {
+  /** For each batch its jobs that have started, in order. */
+  readonly batches: readonly (readonly LeaseRow[])[];
+  /** Jobs that have started, or now wait for a limit. */
+  readonly goneIds: readonly string[];
+  /** Jobs that are changed or locked. Nothing of their batches has started. */
+  readonly missedIds: readonly string[];
+  readonly effects: Effects;
+}
+
+interface LockedItem extends ReadyJob {
+  readonly attempt: number;
+  readonly batchId: string;
+  readonly workerId: number;
+  readonly lacksKey: true | undefined;
+}
+
+type Keys = ReadonlyMap<string, PermitKey>;
+
+/** Short, because each item's row keeps it. */
+const ID_BYTES = 9;
+
+/** @param workerIds one for each batch */
+export function leaseItems(
+  database: Database,
+  lane: { readonly id: number; readonly isLimited: boolean },
+  batches: readonly FormedBatch[],
+  workerIds: readonly number[],
+): Promise<LeasedItems> {
+  return withConflictRetry(database, () =>
+    database.transaction(async (tx) => {
+      const { ready, missedIds } = await lock(tx, lane.id, batches, workerIds);
+      const [rows, effects] = lane.isLimited
+        ? await startLimited(tx, ready)
+        : [await start(tx, ready, new Map()), NO_EFFECTS];
+      const byId = new Map(rows.map((row) => [row.id, row]));
+      return {
+        batches: batches.map(({ items }) => items.flatMap(({ id }) => byId.get(id) ?? [])),
+        goneIds: ready.map(({ id }) => id),
+        missedIds,
+        effects,
+      };
+    }),
+  );
+}
+
+async function lock(tx: Db, laneId: number, batches: readonly FormedBatch[], workerIds: readonly number[]) {
+  const ids = batches.flatMap(({ items }) => items.map(({ id }) => id));
+  const rows = new Map((await itemsLock(tx, laneId, ids)).map((row) => [row.id, row]));
+  const missedIds: string[] = [];
+  const ready = batches.flatMap(({ items }, index) => {
+    const batchId = randomBytes(ID_BYTES).toString("base64url");
+    const workerId = workerIds[index] ?? 0;
+    const locked: LockedItem[] = [];
+    for (const { id, version, key } of items) {
+      const row = rows.get(id);
+      if (row?.version !== version) missedIds.push(id);
+      else locked.push(Object.assign(row, { batchId, workerId, lacksKey: key === undefined || undefined }));
+    }
+    return locked.length === items.length ? locked : [];
+  });
+  return { ready, missedIds };
+}
+
+async function startLimited(tx: Db, ready: readonly LockedItem[]) {
+  const keys = await lockKeys(tx, ready);
+  const decision = decidePermits(ready, ready.length, keys);
+  return Promise.all([start(tx, decision.started, keys), writeDecision(tx, decision, keys)]);
+}
+
+async function start(tx: Db, items: readonly LockedItem[], keys: Keys): Promise<readonly LeaseRow[]> {
+  if (items.length === 0) return [];
+  const assigned = [...Map.groupBy(items, ({ batchId }) => batchId).values()].flatMap((own) =>
+    own.map(({ id, workerId, batchId, attempt, permits, lacksKey }) => ({
+      id,
+      workerId,
+      batch: { id: batchId, attempt: attempt + 1, size: own.length, permits: heldTogether(permits, keys), lacksKey },
+    })),
+  );
+  const sharing = assigned.map(({ batch }) => batch).filter(({ permits }) => permits !== undefined);
+  const [rows] = await Promise.all([
+    itemsLease(tx, assigned),
+    sharing.length === 0 ? undefined : batchPermitTake(tx, sharing),
+  ]);
+  return rows;
+}
+
+function heldTogether(permits: Permits | null, keys: Keys): Permits | undefined {
+  if (permits === null) return undefined;
+  const shared = Object.entries(permits).filter(([key]) => keys.get(key)?.countsBatches === true);
+  return shared.length === 0 ? undefined : Object.fromEntries(shared);
+}
