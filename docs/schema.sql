@@ -358,6 +358,19 @@ begin
   end loop;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.server_require_order()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  ordered text := (select min(name) from baton.job_limit where definition->>'ordered' = 'true');
+begin
+  if ordered is not null then
+    raise exception 'This server is too old for the ordered limit "%". Upgrade it, or delete the limit.', ordered;
+  end if;
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.timeline()
  RETURNS text
  LANGUAGE plpgsql
@@ -397,6 +410,14 @@ create table baton.audit (
   constraint audit_pkey PRIMARY KEY (chain, number, at)
 ) partition by range (at);
 CREATE INDEX audit_at ON baton.audit USING btree (at);
+
+create table baton.batch_permit (
+  key text collate "C" not null,
+  batch_id text not null,
+  permits integer not null,
+  item_count integer not null,
+  constraint batch_permit_pkey PRIMARY KEY (key, batch_id)
+);
 
 create table baton.bulk_change (
   id uuid not null,
@@ -760,6 +781,16 @@ create table baton.job_minute (
   constraint job_minute_pkey PRIMARY KEY (namespace_id, minute, queue)
 ) with (fillfactor=70);
 CREATE INDEX job_minute_age ON baton.job_minute USING btree (minute);
+
+create table baton.job_turn (
+  job_id uuid not null,
+  "position" bigint not null,
+  is_dead boolean default false not null,
+  key text collate "C" not null,
+  constraint job_turn_pkey PRIMARY KEY (job_id, key)
+) with (autovacuum_vacuum_scale_factor=0.02);
+CREATE INDEX job_turn_dead ON baton.job_turn USING btree (key) WHERE is_dead;
+CREATE INDEX job_turn_order ON baton.job_turn USING btree (key, "position", job_id);
 
 create table baton.kafka_installation (
   is_only boolean default true not null,
@@ -1356,6 +1387,7 @@ create table baton.server (
   has_messages boolean default false not null,
   lease_ms integer default 5000 not null,
   has_pins boolean default false not null,
+  keeps_order boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
@@ -1713,6 +1745,7 @@ alter table baton.job_ended_default alter column branch set statistics 0;
 alter table baton.job_ended_default alter column schedule_id set statistics 0;
 alter table baton.job_ended_default alter column permits set statistics 0;
 
+alter table baton.batch_permit add constraint batch_permit_key_fkey FOREIGN KEY (key) REFERENCES baton.limit_key(key) ON DELETE CASCADE;
 alter table baton.bulk_change add constraint bulk_change_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.calendar add constraint calendar_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.channel add constraint channel_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
@@ -1749,3 +1782,5 @@ CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR E
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
 
 CREATE TRIGGER delete_entry BEFORE INSERT ON baton.receipt FOR EACH ROW WHEN ((new.request_id >= 'ffffffff-0000-0000-0000-000000000000'::uuid)) EXECUTE FUNCTION baton.outbox_delete_entry();
+
+CREATE TRIGGER require_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.keeps_order)) EXECUTE FUNCTION baton.server_require_order();

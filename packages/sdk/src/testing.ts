@@ -105,16 +105,27 @@ export async function testBatch<Input, Output>(
   inputs: readonly NoInfer<Input>[],
   contexts?: readonly TestContext[],
 ): Promise<PromiseSettledResult<Output>[]>;
-export async function testBatch(task: Task, inputs: readonly unknown[], contexts: readonly TestContext[] = []): Promise<PromiseSettledResult<unknown>[]> {
+export async function testBatch(
+  task: Task,
+  inputs: readonly unknown[],
+  contexts: readonly TestContext[] = [],
+): Promise<PromiseSettledResult<unknown>[]> {
   const { validate, handleBatch } = stepsOf(task);
-  if (handleBatch === undefined) throw new BatonError("invalid_argument", `task "${task.name}" has no batch; call its run`);
+  if (handleBatch === undefined)
+    throw new BatonError("invalid_argument", `task "${task.name}" has no batch; call its run`);
   const items = inputs.map(async (input, index) => {
     const validation = await validate(input);
     if (validation.kind === "invalid") throw invalidInput(task.name, validation);
-    return new Item(validation.value, contexts[index] ?? testContext({ id: randomUUID(), task: task.name }));
+    return new Item(
+      validation.value,
+      contexts[index] ?? testContext({ id: randomUUID(), task: task.name }),
+    );
   });
   const valid = (await Promise.allSettled(items)).filter((item) => item.status === "fulfilled");
-  const otherwise = await callHandler(handleBatch, valid.map(({ value }) => value));
+  const otherwise = await callHandler(
+    handleBatch,
+    valid.map(({ value }) => value),
+  );
   return Promise.allSettled(items.map(async (item) => resultOf((await item).outcome ?? otherwise)));
 }
 

@@ -324,7 +324,7 @@ export type Finding = {
 
 /** A wait reason. */
 export type Hold = {
-  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "turn_awaited" | "key_blocked" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
+  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "batch_filling" | "turn_awaited" | "key_blocked" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
   /** The cause and how to resolve it. */
   readonly message: string;
   readonly since: string | null;
@@ -1522,6 +1522,15 @@ export type Task = {
     /** What `count` and `rate` count for a batch handler. Default `items`. */
     readonly counts?: "items" | "batches" | null;
   })[];
+  /** As the worker that connected last has declared it. */
+  readonly batch: {
+    /** The most items in a batch. */
+    readonly size: number;
+    /** How long a job may wait for its batch to fill. */
+    readonly waitMs: number;
+    /** Only jobs with the same value share a batch. */
+    readonly key: string | null;
+  } | null;
   readonly updatedAt: string | null;
   /** JSON Schema, or null. */
   readonly inputSchema: unknown;
@@ -1593,6 +1602,8 @@ export type Webhook = {
   readonly workflow: string | null;
   /** Sends this signal to the run that uniqueKey, runId, correlationId or idempotencyKey finds. */
   readonly signal: string | null;
+  /** Emits the app event of this name, with the input as its payload. */
+  readonly emit: string | null;
   /** Template of the input, or of the signal's payload. Default: the body. */
   readonly input?: unknown;
   /** Template of the id of the run that gets the signal. */

@@ -21,7 +21,9 @@ export interface BatchItem<Input = unknown, Output = unknown> extends HandlerCon
   readonly input: Input;
   readonly hasOutcome: boolean;
   /** Call it once the effect is committed: it counts even if the handler throws later. */
-  readonly succeed: (...result: undefined extends Output ? [result?: Output] : [result: Output]) => void;
+  readonly succeed: (
+    ...result: undefined extends Output ? [result?: Output] : [result: Output]
+  ) => void;
   /** Ends the attempt like that of a single job whose handler throws this. */
   readonly fail: (error: unknown) => void;
 }
@@ -36,7 +38,10 @@ export interface BatchContext {
 }
 
 /** Its return value is ignored. */
-export type BatchHandler<Input = unknown, Output = unknown> = (items: BatchItem<Input, Output>[], ctx: BatchContext) => unknown;
+export type BatchHandler<Input = unknown, Output = unknown> = (
+  items: BatchItem<Input, Output>[],
+  ctx: BatchContext,
+) => unknown;
 
 /** The server checks the template. @throws BatonError invalid_argument */
 export function readBatch(task: string, given: BatchSettings): BatchSettings {
@@ -44,7 +49,8 @@ export function readBatch(task: string, given: BatchSettings): BatchSettings {
     const { size, waitMs = 0, key } = readOptions(given, ["size", "waitMs", "key"]);
     checkRange("size", size, 1, ITEMS_MAX);
     checkRange("waitMs", waitMs, 0, ITEM_WAIT_MS_MAX);
-    if (key !== undefined && typeof key !== "string") throw new TypeError(`key must be a template, got ${shown(key)}`);
+    if (key !== undefined && typeof key !== "string")
+      throw new TypeError(`key must be a template, got ${shown(key)}`);
     return { size, waitMs, key };
   } catch (error) {
     throw new BatonError(
@@ -57,5 +63,7 @@ export function readBatch(task: string, given: BatchSettings): BatchSettings {
 
 function checkRange(name: string, value: number, least: number, most: number): void {
   if (Number.isInteger(value) && value >= least && value <= most) return;
-  throw new RangeError(`${name} must be a whole number from ${least} to ${most}, got ${shown(value)}`);
+  throw new RangeError(
+    `${name} must be a whole number from ${least} to ${most}, got ${shown(value)}`,
+  );
 }

@@ -4,17 +4,25 @@ import type { BatchContext, BatchHandler } from "./batch.ts";
 import { failure, Item, type ItemOutcome } from "./item.ts";
 
 /** Never rejects. @returns the outcome of the items that the handler has given none */
-export async function callHandler(handler: BatchHandler, items: readonly Item[]): Promise<ItemOutcome> {
+export async function callHandler(
+  handler: BatchHandler,
+  items: readonly Item[],
+): Promise<ItemOutcome> {
   try {
     if (items.length > 0) await handler([...items], contextOf(items));
-    return failure("outcome_missing", "the handler returned without calling item.succeed(result) or item.fail(error)");
+    return failure(
+      "outcome_missing",
+      "the handler returned without calling item.succeed(result) or item.fail(error)",
+    );
   } catch (error) {
     return { kind: "threw", error, isShared: items.length > 1 };
   }
 }
 
 /** The handler of a single job that runs as a batch of one. */
-export function alone(handler: BatchHandler): (input: unknown, ctx: TaskContext) => Promise<unknown> {
+export function alone(
+  handler: BatchHandler,
+): (input: unknown, ctx: TaskContext) => Promise<unknown> {
   return async (input, ctx) => {
     const item = new Item(input, ctx);
     const otherwise = await callHandler(handler, [item]);
@@ -30,9 +38,11 @@ export function resultOf(outcome: ItemOutcome): unknown {
 
 function contextOf(items: readonly Item[]): BatchContext {
   let signal: AbortSignal | undefined;
-  const logAt = (level: keyof TaskLog): TaskLog["info"] => (message, fields) => {
-    for (const item of items) item.log[level](message, fields);
-  };
+  const logAt =
+    (level: keyof TaskLog): TaskLog["info"] =>
+    (message, fields) => {
+      for (const item of items) item.log[level](message, fields);
+    };
   return {
     get signal() {
       return (signal ??= afterAll(items.map((item) => item.signal)));

@@ -120,4 +120,5 @@ function stopOf({ signal }: Attempt): ItemOutcome {
   return { kind: "threw", error: signal.reason };
 }
 
-const LACKS_KEY = "the job runs alone: its batch key is missing, or inside a large or encrypted value; take the key from a tag";
+const LACKS_KEY =
+  "the job runs alone: its batch key is missing, or inside a large or encrypted value; take the key from a tag";

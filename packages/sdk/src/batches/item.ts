@@ -16,36 +16,64 @@ export class Item implements BatchItem {
     this.#ctx = ctx;
   }
 
-  readonly succeed = (result?: unknown): void => this.#give({ kind: "returned", value: snapshotOf(result) });
+  readonly succeed = (result?: unknown): void =>
+    this.#give({ kind: "returned", value: snapshotOf(result) });
   readonly fail = (error: unknown): void => this.#give({ kind: "threw", error });
 
-  get outcome(): ItemOutcome | undefined { return this.#outcome; }
+  get outcome(): ItemOutcome | undefined {
+    return this.#outcome;
+  }
 
-  get hasOutcome(): boolean { return this.#outcome !== undefined; }
+  get hasOutcome(): boolean {
+    return this.#outcome !== undefined;
+  }
 
-  get job(): HandlerContext["job"] { return { namespace: "default", ...this.#ctx.job }; }
+  get job(): HandlerContext["job"] {
+    return { namespace: "default", ...this.#ctx.job };
+  }
 
-  get idempotencyKey(): string { return this.#ctx.idempotencyKey ?? this.#ctx.job.id; }
+  get idempotencyKey(): string {
+    return this.#ctx.idempotencyKey ?? this.#ctx.job.id;
+  }
 
-  get inputText(): HandlerContext["inputText"] { return this.#ctx.inputText; }
+  get inputText(): HandlerContext["inputText"] {
+    return this.#ctx.inputText;
+  }
 
-  get fence(): HandlerContext["fence"] { return this.#ctx.fence; }
+  get fence(): HandlerContext["fence"] {
+    return this.#ctx.fence;
+  }
 
-  get signal(): HandlerContext["signal"] { return this.#ctx.signal; }
+  get signal(): HandlerContext["signal"] {
+    return this.#ctx.signal;
+  }
 
-  get log(): HandlerContext["log"] { return this.#ctx.log; }
+  get log(): HandlerContext["log"] {
+    return this.#ctx.log;
+  }
 
-  get progress(): HandlerContext["progress"] { return this.#ctx.progress; }
+  get progress(): HandlerContext["progress"] {
+    return this.#ctx.progress;
+  }
 
-  get heartbeat(): HandlerContext["heartbeat"] { return this.#ctx.heartbeat; }
+  get heartbeat(): HandlerContext["heartbeat"] {
+    return this.#ctx.heartbeat;
+  }
 
-  get stream(): HandlerContext["stream"] { return this.#ctx.stream; }
+  get stream(): HandlerContext["stream"] {
+    return this.#ctx.stream;
+  }
 
-  get enqueue(): HandlerContext["enqueue"] { return this.#ctx.enqueue; }
+  get enqueue(): HandlerContext["enqueue"] {
+    return this.#ctx.enqueue;
+  }
 
   #give(outcome: ItemOutcome): void {
     this.#outcome = this.hasOutcome
-      ? failure("outcome_conflict", "the handler gave the item two outcomes; check item.hasOutcome first")
+      ? failure(
+          "outcome_conflict",
+          "the handler gave the item two outcomes; check item.hasOutcome first",
+        )
       : outcome;
   }
 }
@@ -74,12 +102,15 @@ function copyOf(given: unknown, parents: readonly object[] = []): unknown {
   if (typeof given !== "object" || given === null) return given;
   if (given instanceof Date) return new Date(given);
   if (parents.includes(given)) throw new TypeError("it contains itself");
-  const value: unknown = "toJSON" in given && typeof given.toJSON === "function" ? given.toJSON() : given;
+  const value: unknown =
+    "toJSON" in given && typeof given.toJSON === "function" ? given.toJSON() : given;
   if (typeof value !== "object" || value === null) return value;
   const path = [...parents, given];
   if (Array.isArray(value)) return value.map((member) => copyOf(member, path));
   const isRaw = "rawJSON" in value && Object.isFrozen(value);
   const isHidden = value.constructor !== Object && Object.keys(value).length === 0;
   if (isRaw || isHidden || value instanceof String) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, copyOf(member, path)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [name, copyOf(member, path)]),
+  );
 }

@@ -10,7 +10,12 @@ import {
   type Validation,
 } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import { readBatch, type BatchContext, type BatchHandler, type BatchSettings } from "../batches/batch.ts";
+import {
+  readBatch,
+  type BatchContext,
+  type BatchHandler,
+  type BatchSettings,
+} from "../batches/batch.ts";
 import { alone } from "../batches/call-handler.ts";
 import {
   addSchedule,
@@ -65,7 +70,10 @@ export interface PlainTaskOptions<Input, Output> extends TaskSettings {
 }
 
 /** A task with a validator whose handler takes many jobs at once. */
-export interface SchemaBatchTaskOptions<Schema extends StandardSchemaV1, Output> extends TaskSettings {
+export interface SchemaBatchTaskOptions<
+  Schema extends StandardSchemaV1,
+  Output,
+> extends TaskSettings {
   /** Of one item. */
   readonly input: Schema;
   readonly batch: BatchSettings;
@@ -156,7 +164,13 @@ export function task(given: LooseTaskOptions): Task {
           handleBatch,
           schedules,
         }
-      : { hasSchema: true, validate: (input) => validate(schema, input), handle, handleBatch, schedules };
+      : {
+          hasSchema: true,
+          validate: (input) => validate(schema, input),
+          handle,
+          handleBatch,
+          schedules,
+        };
   const made: Task<unknown> = Object.freeze({
     ...settings,
     ...(batch !== undefined && { batch: readBatch(settings.name, batch) }),
@@ -245,7 +259,10 @@ function checkOptions(options: LooseTaskOptions): void {
     );
   }
   if (options.batch !== undefined && options.isolate !== undefined) {
-    throw new BatonError("invalid_argument", `task "${name}" cannot have both batch and isolate; remove isolate, and give the task a worker of its own`);
+    throw new BatonError(
+      "invalid_argument",
+      `task "${name}" cannot have both batch and isolate; remove isolate, and give the task a worker of its own`,
+    );
   }
   if (input !== undefined && !isStandardSchema(input)) {
     throw new BatonError(

@@ -21,7 +21,12 @@ export type Ending =
       /** Names a value of the result that JSON did not keep. */
       readonly loss?: string;
     }
-  | { readonly kind: "retry"; readonly error: JobError; readonly delayMs?: number; readonly isShared?: true }
+  | {
+      readonly kind: "retry";
+      readonly error: JobError;
+      readonly delayMs?: number;
+      readonly isShared?: true;
+    }
   | { readonly kind: "failed"; readonly error: JobError }
   | {
       readonly kind: "snoozed";

@@ -316,8 +316,13 @@ class StreamWorker implements Worker {
       this.#settings.logger.error(error.message, { jobId, attempt });
     }
     this.#settings.logger.info("connected", { server: welcome.server });
-    if (!this.#features.includes("batches") && [...this.#settings.tasks.values()].some(({ batch }) => batch))
-      this.#settings.logger.warn("each batch has one item: the server is too old for batches; upgrade it");
+    if (
+      !this.#features.includes("batches") &&
+      [...this.#settings.tasks.values()].some(({ batch }) => batch)
+    )
+      this.#settings.logger.warn(
+        "each batch has one item: the server is too old for batches; upgrade it",
+      );
     // Workflows first: a schedule may start one at once.
     const sent = sendWorkflows(this.#settings);
     this.#registered ??= sent;

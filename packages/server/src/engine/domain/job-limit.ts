@@ -166,7 +166,10 @@ function checkWhole(
   };
 }
 
-export function checkLimitTemplate(field: string, template: string | undefined): SpecProblem | undefined {
+export function checkLimitTemplate(
+  field: string,
+  template: string | undefined,
+): SpecProblem | undefined {
   if (template === undefined) return undefined;
   if (template === "") return { field, message: `${field} must not be empty` };
   const badText = checkText(field, template, EXPRESSION_CHARACTERS_MAX);
@@ -336,13 +339,17 @@ function badKey(value: string): SpecProblem {
 }
 
 /** What the templates of a job can name. */
-export function templateContext(spec: Pick<JobSpec, "task" | "input" | "inputContentType" | "tags">, queue: string, readsInput: boolean): ExpressionContext {
+export function templateContext(
+  spec: Pick<JobSpec, "task" | "input" | "inputContentType" | "tags">,
+  queue: string,
+  readsInput: boolean,
+): ExpressionContext {
   return {
-      input: readsInput && spec.inputContentType === undefined ? jsonOf(spec.input) : null,
-      tags: valuesOf(spec.tags ?? []),
-      queue,
-      task: spec.task,
-    };
+    input: readsInput && spec.inputContentType === undefined ? jsonOf(spec.input) : null,
+    tags: valuesOf(spec.tags ?? []),
+    queue,
+    task: spec.task,
+  };
 }
 
 /** A template filled in; undefined when one of its references has no value. Equal numbers give the same text. */

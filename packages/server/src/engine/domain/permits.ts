@@ -7,6 +7,8 @@ export interface PermitKey {
   /** Absent: any number of jobs. */
   readonly count?: number | undefined;
   readonly inUse: number;
+  /** The items of a batch take its permits once. */
+  readonly countsBatches?: boolean | undefined;
   /** Of an ordered key: the only job that may start. */
   readonly firstId?: string | undefined;
   /** Snoozed jobs in whose places no other job may start. */
@@ -121,7 +123,11 @@ function burstOf({ count, perMs, burst = 1 }: JobRate): number {
  * @param keys those that have a limit: a key that is absent lost its own
  */
 export function decidePermits<
-  Job extends { readonly id?: string; readonly permits?: Permits | null | undefined },
+  Job extends {
+    readonly id?: string;
+    readonly batchId?: string;
+    readonly permits?: Permits | null | undefined;
+  },
 >(
   jobs: readonly Job[],
   slotCount: number,
@@ -132,10 +138,13 @@ export function decidePermits<
   const blocked: { job: Job; key: string }[] = [];
   const taken = new Map<string, number>();
   const overtaken = new Map<string, Pick<PermitKey, "larger" | "overtaken">>();
+  const paid = new Set<string>();
   for (const job of jobs) {
     if (started.length === slotCount) break;
-    const wanted = Object.entries(job.permits ?? {});
-    const early = wanted.find(([name]) => (keys.get(name)?.firstId ?? job.id) !== job.id);
+    const all = Object.entries(job.permits ?? {});
+    const wanted =
+      paid.size === 0 ? all : all.filter(([name]) => !paid.has(`${job.batchId} ${name}`));
+    const early = all.find(([name]) => (keys.get(name)?.firstId ?? job.id) !== job.id);
     if (early !== undefined) {
       blocked.push({ job, key: TURN_PREFIX + early[0] });
       continue;
@@ -160,6 +169,8 @@ export function decidePermits<
       taken.set(name, (taken.get(name) ?? 0) + permits);
       const key = now.get(name);
       if (key === undefined) continue;
+      if (key.countsBatches === true && job.batchId !== undefined)
+        paid.add(`${job.batchId} ${name}`);
       const next = { ...after(key, permits), keptBy: key.keptBy?.filter((id) => id !== job.id) };
       now.set(name, next);
       if (key.larger !== undefined) {

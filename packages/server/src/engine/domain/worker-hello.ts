@@ -101,7 +101,12 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
       hello.tasks.map((task) => task.name),
     ) ??
     hello.tasks
-      .map((task) => checkWorkName("task", task.name) ?? checkDefinition(task) ?? checkBatch(task, hello.slots + hello.prefetch))
+      .map(
+        (task) =>
+          checkWorkName("task", task.name) ??
+          checkDefinition(task) ??
+          checkBatch(task, hello.slots + hello.prefetch),
+      )
       .find(Boolean)
   );
 }

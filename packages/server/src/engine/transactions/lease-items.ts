@@ -59,7 +59,12 @@ export function leaseItems(
   );
 }
 
-async function lock(tx: Db, laneId: number, batches: readonly FormedBatch[], workerIds: readonly number[]) {
+async function lock(
+  tx: Db,
+  laneId: number,
+  batches: readonly FormedBatch[],
+  workerIds: readonly number[],
+) {
   const ids = batches.flatMap(({ items }) => items.map(({ id }) => id));
   const rows = new Map((await itemsLock(tx, laneId, ids)).map((row) => [row.id, row]));
   const missedIds: string[] = [];
@@ -70,7 +75,10 @@ async function lock(tx: Db, laneId: number, batches: readonly FormedBatch[], wor
     for (const { id, version, key } of items) {
       const row = rows.get(id);
       if (row?.version !== version) missedIds.push(id);
-      else locked.push(Object.assign(row, { batchId, workerId, lacksKey: key === undefined || undefined }));
+      else
+        locked.push(
+          Object.assign(row, { batchId, workerId, lacksKey: key === undefined || undefined }),
+        );
     }
     return locked.length === items.length ? locked : [];
   });
@@ -83,13 +91,23 @@ async function startLimited(tx: Db, ready: readonly LockedItem[]) {
   return Promise.all([start(tx, decision.started, keys), writeDecision(tx, decision, keys)]);
 }
 
-async function start(tx: Db, items: readonly LockedItem[], keys: Keys): Promise<readonly LeaseRow[]> {
+async function start(
+  tx: Db,
+  items: readonly LockedItem[],
+  keys: Keys,
+): Promise<readonly LeaseRow[]> {
   if (items.length === 0) return [];
   const assigned = [...Map.groupBy(items, ({ batchId }) => batchId).values()].flatMap((own) =>
     own.map(({ id, workerId, batchId, attempt, permits, lacksKey }) => ({
       id,
       workerId,
-      batch: { id: batchId, attempt: attempt + 1, size: own.length, permits: heldTogether(permits, keys), lacksKey },
+      batch: {
+        id: batchId,
+        attempt: attempt + 1,
+        size: own.length,
+        permits: heldTogether(permits, keys),
+        lacksKey,
+      },
     })),
   );
   const sharing = assigned.map(({ batch }) => batch).filter(({ permits }) => permits !== undefined);

@@ -3,6 +3,7 @@ import type { Among } from "../../db/among.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
+import type { Membership } from "../domain/batches/membership.ts";
 import { limitIdOf, type Permits } from "../domain/job-limit.ts";
 import type { Outcome } from "../domain/job.ts";
 import { splitKeyName } from "../domain/pause.ts";
@@ -12,6 +13,7 @@ import {
   type PermitDecision,
   type PermitKey,
 } from "../domain/permits.ts";
+import { batchPermitLeave } from "../store/batches/batch-permit.ts";
 import type { NewJob } from "../store/jobs/job-insert.ts";
 import { jobTake, type LaneShare, type LeaseRow } from "../store/jobs/job-lease.ts";
 import type { Receipt } from "../store/jobs/receipt.ts";
@@ -73,36 +75,48 @@ function lease(
       const keys = await lockKeys(tx, ready);
       const decision = decidePermits(withinBytes(ready), workerIds.length, keys);
       const { started, blocked } = decision;
-      const [rows, , effects] = await Promise.all([
+      const [rows, effects] = await Promise.all([
         started.length === 0
           ? []
           : store.readyLease(
               tx,
               started.map(({ id }, index) => ({ id, workerId: workerIds[index] ?? 0 })),
             ),
-        blocked.length === 0
-          ? undefined
-          : store.readyWait(
-              tx,
-              blocked.map(({ job, key }) => ({ id: job.id, key })),
-            ),
-        changeKeys(
-          tx,
-          takingChanges(decision),
-          blocked.map(({ key }) => key).filter((key) => keys.get(key)?.hasWaiting !== true),
-        ),
-        noteTimes(tx, decision),
-        noteOvertaken(tx, decision),
-        moveLines(tx, started),
+        writeDecision(tx, decision, keys),
       ]);
       const isEmptied = ready.length < most && started.length + blocked.length === ready.length;
       const inOrder = rows.toSorted(
         (a, b) => b.priority - a.priority || a.queue_position - b.queue_position,
       );
-      const dueInMs = openingInMs(decision);
-      return { rows: inOrder, isEmptied, effects: mergeEffects([effects, { dueInMs }]) };
+      return { rows: inOrder, isEmptied, effects };
     }),
   );
+}
+
+/** Takes the permits of the jobs that start, and puts the blocked ones aside. The caller leases the former. */
+export async function writeDecision(
+  tx: Db,
+  decision: PermitDecision<store.ReadyJob>,
+  keys: ReadonlyMap<string, PermitKey>,
+): Promise<Effects> {
+  const { started, blocked } = decision;
+  const [, effects] = await Promise.all([
+    blocked.length === 0
+      ? undefined
+      : store.readyWait(
+          tx,
+          blocked.map(({ job, key }) => ({ id: job.id, key })),
+        ),
+    changeKeys(
+      tx,
+      takingChanges(decision),
+      blocked.map(({ key }) => key).filter((key) => keys.get(key)?.hasWaiting !== true),
+    ),
+    noteTimes(tx, decision),
+    noteOvertaken(tx, decision),
+    moveLines(tx, started),
+  ]);
+  return mergeEffects([effects, { dueInMs: openingInMs(decision) }]);
 }
 
 /**
@@ -172,6 +186,7 @@ export function takeJob(
 
 /** What ended or left its line, with what it took or would have taken. */
 export interface Taking {
+  readonly batch?: Membership | null;
   readonly permits?: Permits | null | undefined;
 }
 
@@ -186,7 +201,9 @@ export async function givePermitsBack(
   ended: readonly Taking[],
   ends: readonly TurnEnd[] = [],
 ): Promise<Effects> {
-  const freed = sumOf(ended);
+  const freed = ended.some(({ batch }) => batch?.permits)
+    ? await freedByItems(tx, ended)
+    : sumOf(ended);
   if (freed.size === 0) return NO_EFFECTS;
   const [, keys] = await Promise.all([
     store.limitKeyLock(tx, locksOf([...freed.keys()])),
@@ -201,6 +218,22 @@ export async function givePermitsBack(
   const wakes = awaited.map((key) => ({ key, freed: 0, wake: freed.get(key) ?? 0 }));
   const [effects] = await Promise.all([changeKeys(tx, wakes), store.limitKeyLook(tx, awaited)]);
   return mergeEffects([passed, effects]);
+}
+
+/** Permits that a batch holds are free only when its last item ends. */
+async function freedByItems(
+  tx: Db,
+  ended: readonly Taking[],
+): Promise<ReadonlyMap<string, number>> {
+  const items = ended.flatMap(({ batch }) => batch ?? []);
+  const freed = new Map(sumOf(ended));
+  const [, left] = await Promise.all([
+    store.limitKeyLock(tx, locksOf([...freed.keys()])),
+    batchPermitLeave(tx, items),
+  ]);
+  for (const [key, permits] of sumOf(items)) freed.set(key, (freed.get(key) ?? 0) - permits);
+  for (const { key, permits } of left) freed.set(key, (freed.get(key) ?? 0) + permits);
+  return freed;
 }
 
 /** Records the places that snoozed jobs keep in their limits, and frees those of jobs whose attempts have failed. */
@@ -421,7 +454,10 @@ function sumOf(jobs: readonly Taking[]): ReadonlyMap<string, number> {
 }
 
 /** Locks the keys of these jobs. @returns those that have a limit */
-async function lockKeys(tx: Db, jobs: readonly Taking[]): Promise<ReadonlyMap<string, PermitKey>> {
+export async function lockKeys(
+  tx: Db,
+  jobs: readonly Taking[],
+): Promise<ReadonlyMap<string, PermitKey>> {
   const wanted = [...sumOf(jobs).keys()];
   if (wanted.length === 0) return new Map();
   const limitIds = new Set(wanted.map(limitIdOf));
@@ -446,6 +482,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     count: limit?.count,
     rate: limit?.rate,
     inUse: row.in_use,
+    countsBatches: limit?.counts === "batches",
     firstId: limit?.ordered === true ? (row.first_id ?? undefined) : undefined,
     keptBy: row.kept_by ?? undefined,
     hasWaiting: row.has_waiting,

@@ -171,7 +171,20 @@ export interface TaskDefinition {
   limits: JobLimit[];
   /** Channels that are told when its jobs are dead, and rules of notifications that hold for it, too. */
   notify: string[];
-  wants: Wants | undefined;
+  wants:
+    | Wants
+    | undefined;
+  /** In a Hello: this worker gets the jobs of the task in batches. */
+  batch?: TaskBatch | undefined;
+}
+
+export interface TaskBatch {
+  /** The most items in a batch, 1 to 1,000. */
+  size: number;
+  /** How long a job may wait for its batch to fill, up to an hour. */
+  waitMs: number;
+  /** A template, as in limits. Only jobs with the same value share a batch. */
+  key?: string | undefined;
 }
 
 export interface Welcome {
@@ -249,7 +262,15 @@ export interface LeasedJob {
     | string
     | undefined;
   /** Earlier attempts may have written to streams, so this one must announce itself. See docs/protocol.md. */
-  hasStreams?: boolean | undefined;
+  hasStreams?:
+    | boolean
+    | undefined;
+  /** Jobs of one message that have the same value are a batch, which takes the slots of one job. */
+  batchId?:
+    | string
+    | undefined;
+  /** It runs alone, because the key of its task's batches has no value that the server can read. */
+  lacksBatchKey?: boolean | undefined;
 }
 
 export interface JobSecrets {
@@ -293,7 +314,11 @@ export interface Outcome {
     | boolean
     | undefined;
   /** failed: the attempt may have had an effect all the same. */
-  isInDoubt?: boolean | undefined;
+  isInDoubt?:
+    | boolean
+    | undefined;
+  /** retry: the whole batch has failed, and any of its items may be the cause. */
+  isShared?: boolean | undefined;
 }
 
 /** Says that the outcomes with this sequence are durable or refused. */
@@ -323,7 +348,7 @@ export interface ProgressReport {
   isTransferring?:
     | boolean
     | undefined;
-  /** After a stop with `holds_permits`: the handler has outlived its grace period. The server leaves the end to the worker for an hour. */
+  /** After a stop with `holds_permits`, or in a batch: the handler has outlived its grace period. The server leaves the end to the worker for an hour. */
   isOverdue?: boolean | undefined;
 }
 
@@ -1621,6 +1646,7 @@ function createBaseTaskDefinition(): TaskDefinition {
     limits: [],
     notify: [],
     wants: undefined,
+    batch: undefined,
   };
 }
 
@@ -1670,6 +1696,9 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
     }
     if (message.wants !== undefined) {
       Wants.encode(message.wants, writer.uint32(122).fork()).join();
+    }
+    if (message.batch !== undefined) {
+      TaskBatch.encode(message.batch, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -1807,6 +1836,14 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
             message.wants = Wants.decode(reader, reader.uint32());
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.batch = TaskBatch.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1841,6 +1878,88 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
     message.limits = object.limits?.map((e) => JobLimit.fromPartial(e)) || [];
     message.notify = object.notify?.map((e) => e) || [];
     message.wants = (object.wants !== undefined && object.wants !== null) ? Wants.fromPartial(object.wants) : undefined;
+    message.batch = (object.batch !== undefined && object.batch !== null)
+      ? TaskBatch.fromPartial(object.batch)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseTaskBatch(): TaskBatch {
+  return { size: 0, waitMs: 0, key: undefined };
+}
+
+export const TaskBatch: MessageFns<TaskBatch> = {
+  encode(message: TaskBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.size !== 0) {
+      writer.uint32(8).int32(message.size);
+    }
+    if (message.waitMs !== 0) {
+      writer.uint32(16).int32(message.waitMs);
+    }
+    if (message.key !== undefined) {
+      writer.uint32(26).string(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TaskBatch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTaskBatch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.size = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.waitMs = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<TaskBatch>, I>>(base?: I): TaskBatch {
+    return TaskBatch.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TaskBatch>, I>>(object: I): TaskBatch {
+    const message = createBaseTaskBatch();
+    message.size = object.size ?? 0;
+    message.waitMs = object.waitMs ?? 0;
+    message.key = object.key ?? undefined;
     return message;
   },
 };
@@ -2255,6 +2374,8 @@ function createBaseLeasedJob(): LeasedJob {
     runId: undefined,
     idempotencyKey: undefined,
     hasStreams: undefined,
+    batchId: undefined,
+    lacksBatchKey: undefined,
   };
 }
 
@@ -2313,6 +2434,12 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.hasStreams !== undefined) {
       writer.uint32(144).bool(message.hasStreams);
+    }
+    if (message.batchId !== undefined) {
+      writer.uint32(154).string(message.batchId);
+    }
+    if (message.lacksBatchKey !== undefined) {
+      writer.uint32(160).bool(message.lacksBatchKey);
     }
     return writer;
   },
@@ -2474,6 +2601,22 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.hasStreams = reader.bool();
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.batchId = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.lacksBatchKey = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2511,6 +2654,8 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.runId = object.runId ?? undefined;
     message.idempotencyKey = object.idempotencyKey ?? undefined;
     message.hasStreams = object.hasStreams ?? undefined;
+    message.batchId = object.batchId ?? undefined;
+    message.lacksBatchKey = object.lacksBatchKey ?? undefined;
     return message;
   },
 };
@@ -2716,6 +2861,7 @@ function createBaseOutcome(): Outcome {
     closesLimits: false,
     isUnstarted: undefined,
     isInDoubt: undefined,
+    isShared: undefined,
   };
 }
 
@@ -2750,6 +2896,9 @@ export const Outcome: MessageFns<Outcome> = {
     }
     if (message.isInDoubt !== undefined) {
       writer.uint32(80).bool(message.isInDoubt);
+    }
+    if (message.isShared !== undefined) {
+      writer.uint32(88).bool(message.isShared);
     }
     return writer;
   },
@@ -2847,6 +2996,14 @@ export const Outcome: MessageFns<Outcome> = {
             message.isInDoubt = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.isShared = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2876,6 +3033,7 @@ export const Outcome: MessageFns<Outcome> = {
     message.closesLimits = object.closesLimits ?? false;
     message.isUnstarted = object.isUnstarted ?? undefined;
     message.isInDoubt = object.isInDoubt ?? undefined;
+    message.isShared = object.isShared ?? undefined;
     return message;
   },
 };

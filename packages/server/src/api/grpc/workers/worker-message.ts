@@ -47,7 +47,10 @@ export function helloFromMessage(hello: Hello): WorkerHello {
     instance: hello.workerId,
     connection: hello.connection,
     name: hello.name,
-    tasks: hello.tasks.map((task) => ({ ...taskDefinitionFromMessage(task), ...(task.batch && { batch: task.batch }) })),
+    tasks: hello.tasks.map((task) => ({
+      ...taskDefinitionFromMessage(task),
+      ...(task.batch && { batch: task.batch }),
+    })),
     queues: hello.queues,
     slots: hello.slots,
     prefetch: hello.prefetch,
@@ -103,7 +106,15 @@ export function outcomeFromMessage(
     return { ...ref, kind, durationMs, delayMs, isUnstarted: true };
   if (kind !== "succeeded" || message.result === undefined || isEmpty) {
     const closesLimits = message.closesLimits || undefined;
-    return { ...ref, kind, durationMs, delayMs, error, closesLimits, ...(message.isShared === true && { isShared: true }) };
+    return {
+      ...ref,
+      kind,
+      durationMs,
+      delayMs,
+      error,
+      closesLimits,
+      ...(message.isShared === true && { isShared: true }),
+    };
   }
   const result = parseJsonText(message.result, { bytesMax: payloadBytesMax });
   if (result.kind === "ok") return { ...ref, kind, durationMs, result: result.text };

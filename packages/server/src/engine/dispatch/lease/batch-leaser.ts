@@ -26,7 +26,12 @@ export class BatchLeaser {
   }
 
   /** Uses or releases the slots, unless it throws. @returns how many jobs it has leased */
-  async lease(lane: Lane, declared: TaskBatch, slots: readonly ReservedSlot[], among: Among | undefined): Promise<number> {
+  async lease(
+    lane: Lane,
+    declared: TaskBatch,
+    slots: readonly ReservedSlot[],
+    among: Among | undefined,
+  ): Promise<number> {
     const { db, announce } = this.#options;
     const line = this.#lineOf(lane, declared);
     const { wakeUps } = lane;
@@ -43,7 +48,9 @@ export class BatchLeaser {
       throw error;
     });
     line.leased(due, leased);
-    slots.forEach((slot, index) => this.#deliver(slot, leased.batches[index]?.map((row) => toDelivery(row, lane)) ?? []));
+    slots.forEach((slot, index) =>
+      this.#deliver(slot, leased.batches[index]?.map((row) => toDelivery(row, lane)) ?? []),
+    );
     const changedJobIds = leased.batches.flat().map(({ id }) => id);
     lane.countReady(-changedJobIds.length);
     announce(leased.effects);
@@ -60,7 +67,8 @@ export class BatchLeaser {
     const { session, reconcileCount } = slot;
     release(slot);
     if (items.length === 0) return;
-    const isCurrent = session.isReady && !session.isClosed && reconcileCount === session.reconcileCount;
+    const isCurrent =
+      session.isReady && !session.isClosed && reconcileCount === session.reconcileCount;
     if (isCurrent) this.#options.workers.send(session, items);
     else this.#options.workers.reconcile(session.id);
   }

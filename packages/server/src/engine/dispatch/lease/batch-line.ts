@@ -10,7 +10,12 @@ import { namesIn } from "../../../base/expression/template-input.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Among } from "../../../db/among.ts";
 import type { Db } from "../../../db/db.ts";
-import { formBatches, keyOf, type FormedBatch, type Item } from "../../domain/batches/form-batches.ts";
+import {
+  formBatches,
+  keyOf,
+  type FormedBatch,
+  type Item,
+} from "../../domain/batches/form-batches.ts";
 import { templateContext } from "../../domain/job-limit.ts";
 import type { TaskBatch } from "../../domain/views/task-view.ts";
 import { itemsGet, itemsReady, type ItemRow } from "../../store/batches/item.ts";
@@ -48,6 +53,8 @@ export class BatchLine {
   #seenWakeUps = -1;
   #seenAllAtMs = -Infinity;
   #restsUntilMs = -Infinity;
+  /** When a limit last held back a job that was due. Such jobs do not wait again when they return. */
+  #blockedAtMs = -Infinity;
 
   constructor(db: Db, lane: Lane, declared: TaskBatch, now: () => number) {
     this.#db = db;
@@ -87,7 +94,8 @@ export class BatchLine {
   }
 
   /** Notes what has become of due batches. */
-  leased(due: readonly FormedBatch[], { goneIds, missedIds }: LeasedItems): void {
+  leased(due: readonly FormedBatch[], { batches, goneIds, missedIds }: LeasedItems): void {
+    if (batches.flat().length < goneIds.length) this.#blockedAtMs = this.#now();
     for (const id of [...goneIds, ...missedIds]) this.#items.delete(id);
     if (missedIds.length === 0) {
       const gone = new Set(due);
@@ -172,7 +180,7 @@ export class BatchLine {
       sizeMax: Math.min(size, row.size_max ?? size),
       bytes: row.input_bytes + storedBytesOf(input),
       dueAtMs: Math.min(
-        sinceMs + (row.size_max === null ? waitMs : 0),
+        sinceMs + (row.size_max === null && sinceMs > this.#blockedAtMs ? waitMs : 0),
         (sinceMs + expiresAtMs) / 2,
         this.#items.get(row.id)?.dueAtMs ?? Infinity,
       ),

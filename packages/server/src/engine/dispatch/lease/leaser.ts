@@ -201,7 +201,11 @@ export class Leaser {
     return true;
   }
 
-  async #leaseBatches(lane: Lane, declared: TaskBatch, slots: readonly ReservedSlot[]): Promise<boolean> {
+  async #leaseBatches(
+    lane: Lane,
+    declared: TaskBatch,
+    slots: readonly ReservedSlot[],
+  ): Promise<boolean> {
     const { now } = this.#options;
     const startMs = now();
     try {
@@ -215,7 +219,11 @@ export class Leaser {
   }
 
   /** Frees the slots of a lease that failed. @throws its error, unless a bad job was the cause */
-  async #recover(error: unknown, lanes: readonly Lane[], slots: readonly ReservedSlot[]): Promise<true> {
+  async #recover(
+    error: unknown,
+    lanes: readonly Lane[],
+    slots: readonly ReservedSlot[],
+  ): Promise<true> {
     this.#options.workers.unreserve(slots);
     this.failedCount += 1;
     if (!isOutage(error) && (await this.#bad.findIn(lanes.map(({ id }) => id)))) return true;

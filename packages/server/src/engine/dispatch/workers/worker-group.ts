@@ -164,7 +164,8 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
 
   /** Promises room for one prefetched job, at the worker that has the most of a few. */
   reserveAhead(lane: Lane): WorkerSession | undefined {
-    if (this.#keeper !== undefined || !canPrefetch(lane) || this.takesBatches(lane)) return undefined;
+    if (this.#keeper !== undefined || !canPrefetch(lane) || this.takesBatches(lane))
+      return undefined;
     let best: WorkerSession | undefined;
     let bestRoom = 0;
     let candidates = 0;
@@ -354,7 +355,9 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   #reserveAllAhead(lanes: readonly Lane[], most: number): readonly WorkerSession[] {
     // A lease takes jobs of any of these lanes, so the one with the least room counts.
     const lane =
-      lanes.find((one) => !canPrefetch(one) || this.takesBatches(one)) ?? lanes.find((one) => !one.isFunction) ?? lanes[0];
+      lanes.find((one) => !canPrefetch(one) || this.takesBatches(one)) ??
+      lanes.find((one) => !one.isFunction) ??
+      lanes[0];
     const workers: WorkerSession[] = [];
     while (workers.length < most) {
       const worker = lane && this.reserveAhead(lane);

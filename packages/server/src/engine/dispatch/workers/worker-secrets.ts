@@ -194,7 +194,8 @@ export class WorkerSecrets implements WorkerSink {
       const known = error instanceof AppError;
       const code = known ? error.code : "internal";
       const message = known ? error.message : "The secrets could not be read.";
-      for (const { id, attempt } of jobs.filter(needsFilling)) onFailed({ jobId: id, attempt }, { code, message });
+      for (const { id, attempt } of jobs.filter(needsFilling))
+        onFailed({ jobId: id, attempt }, { code, message });
       const plain = jobs.filter((job) => !needsFilling(job));
       if (plain.length > 0) sink.jobs(plain);
       return;

@@ -202,7 +202,9 @@ export class WorkerSession {
   #startedSlots = 0;
   /** Held behind the slots, in the order the worker will start them. */
   readonly #waiting = new StartQueue<HeldAttempt>(
-    (held) => (held.shared ? held.shared.items.size > 0 : this.held.get(held.jobId) === held) && held.startedAtMs === undefined,
+    (held) =>
+      (held.shared ? held.shared.items.size > 0 : this.held.get(held.jobId) === held) &&
+      held.startedAtMs === undefined,
   );
 
   constructor(options: WorkerSessionOptions) {

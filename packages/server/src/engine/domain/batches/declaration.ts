@@ -19,7 +19,10 @@ export function declarationsOf(tasks: readonly TaskDefinition[]): Declarations {
 }
 
 /** @param slots of the worker, with its prefetch */
-export function checkBatch({ name, batch }: TaskDefinition, slots: number): SpecProblem | undefined {
+export function checkBatch(
+  { name, batch }: TaskDefinition,
+  slots: number,
+): SpecProblem | undefined {
   if (batch === undefined) return undefined;
   const task = `task ${JSON.stringify(name)}`;
   const problem =

@@ -55,10 +55,10 @@ const KEYED_TIMES = 10;
 const RETURNING_MAX = 2_000;
 
 /** How many waiting jobs of a lane return to their line when a key has room for so many batches. */
-export function jobsForBatches(batchCount: Statement, laneId: Statement): Statement {
-  return sql`greatest(${batchCount}, (
+export function jobsForBatches(room: Statement, laneId: Statement): Statement {
+  return sql`greatest(${room}, (
     select least(${RETURNING_MAX}::integer,
-                 ${batchCount}::bigint * (batch->>'size')::integer * case when batch->>'key' is null then 1 else ${KEYED_TIMES}::integer end)
+                 ${room}::bigint * (batch->>'size')::integer * case when batch->>'key' is null then 1 else ${KEYED_TIMES}::integer end)
       from baton.lane as own
       join baton.task on (task.namespace_id, task.name) = (own.namespace_id, own.task)
      cross join lateral (select task.definition->'batch' as batch) as declared

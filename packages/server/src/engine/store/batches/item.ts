@@ -6,7 +6,14 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Membership } from "../../domain/batches/membership.ts";
 import { insertJobEvents } from "../event.ts";
-import { isReadyIn, jobColumns, nameFor, openLane, type LaneShare, type LeaseRow } from "../jobs/job-lease.ts";
+import {
+  isReadyIn,
+  jobColumns,
+  nameFor,
+  openLane,
+  type LaneShare,
+  type LeaseRow,
+} from "../jobs/job-lease.ts";
 import { insertBatches } from "../jobs/lease-batch.ts";
 import type { ReadyJob } from "../limits/permit.ts";
 
@@ -48,7 +55,11 @@ export interface ItemRow extends ItemHead {
 }
 
 /** What decides the batches of these jobs. */
-export function itemsGet(db: Db, ids: readonly string[], withInput: boolean): Promise<readonly ItemRow[]> {
+export function itemsGet(
+  db: Db,
+  ids: readonly string[],
+  withInput: boolean,
+): Promise<readonly ItemRow[]> {
   return db.query(
     sql`
     select ${headColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max,
@@ -63,7 +74,11 @@ export function itemsGet(db: Db, ids: readonly string[], withInput: boolean): Pr
 }
 
 /** Locks those of these jobs that can start, and that no other transaction has locked. */
-export function itemsLock(tx: Db, laneId: number, ids: readonly string[]): Promise<readonly (ReadyJob & ItemHead & { readonly attempt: number })[]> {
+export function itemsLock(
+  tx: Db,
+  laneId: number,
+  ids: readonly string[],
+): Promise<readonly (ReadyJob & ItemHead & { readonly attempt: number })[]> {
   return tx.query(
     sql`
     select ${headColumns}, job.attempt, job.lane_id, job.queue_position, job.permits

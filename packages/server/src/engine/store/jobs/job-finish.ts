@@ -242,7 +242,9 @@ export function jobEnd(
 export function jobLockRunning(
   tx: Db,
   fences: readonly AttemptKey[],
-): Promise<readonly (AttemptKey & { readonly permits: Permits | null; readonly batch: Membership | null })[]> {
+): Promise<
+  readonly (AttemptKey & { readonly permits: Permits | null; readonly batch: Membership | null })[]
+> {
   return tx.query(
     sql`
     with told as (${fenceRows(fences)})

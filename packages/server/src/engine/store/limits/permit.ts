@@ -11,6 +11,7 @@ import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/arr
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
+import { jobsForBatches } from "../batches/batch-permit.ts";
 import { insertJobEvents } from "../event.ts";
 import {
   isReadyIn,
@@ -318,13 +319,15 @@ export async function waitingReturn(
     free as materialized (
       select key, (select case when is_held then 0 else job_limit.count - in_use end
                      from baton.job_limit
-                    where job_limit.id = limit_id) as permits
+                    where job_limit.id = limit_id) as permits,
+             (select definition->>'counts' = 'batches' from baton.job_limit where job_limit.id = limit_id) as counts_batches
         from baton.limit_key
        where key = any(array(select key from change))
     ),
     -- A key without a limit, as that was deleted, lets all go on: least() ignores null.
     room as materialized (
-      select change.key, least(change.wake, free.permits) as wake from change left join free on free.key = change.key
+      select change.key, least(change.wake, free.permits) as wake, free.counts_batches
+        from change left join free on free.key = change.key
     ),
     returning_job as materialized (
       select next.id
@@ -349,7 +352,7 @@ export async function waitingReturn(
                  from baton.job
                 where job.waits_for = room.key and job.lane_id = lane.lane_id
                 order by - job.priority, job.queue_position
-                limit greatest(0, room.wake)
+                limit greatest(0, case when room.counts_batches then ${jobsForBatches(sql`room.wake`, sql`lane.lane_id`)} else room.wake end)
                   for update skip locked
              ) as next
        where room.wake > 0
