@@ -218,6 +218,7 @@ describe("client.enqueue", () => {
       traceParent: "",
       wants: undefined,
       waitedMs: undefined,
+      isInOrder: undefined,
       debounce: undefined,
     });
   });

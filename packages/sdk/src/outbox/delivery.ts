@@ -6,6 +6,8 @@
  * later, and the user's own keys stay free for the user. Claims only save work: two relays may send the same entry.
  *
  * Before an entry is set aside, `Recover` either finds that an earlier attempt was accepted, or makes the request id void.
+ *
+ * Only Baton knows which jobs are ordered. It refuses those with `order_required`, and they are sent again behind all earlier jobs.
  */
 import { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
@@ -13,7 +15,7 @@ import type { WorkerLogger } from "../base/logger.ts";
 import type { ClientValues } from "../values/client-values.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
-import { entryFail, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
+import { entryFail, jobsUpTo, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
 
 export type EntryRequest = Awaited<
   ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry>
@@ -32,6 +34,7 @@ export interface Route<Entry extends ClaimedEntry = ClaimedEntry> {
   finish(ids: readonly string[]): Promise<void>;
 }
 
+const OUT_OF_ORDER = "order_required";
 const RETRY_MS_MAX = 30_000;
 /** About a day of retries. */
 const UNKNOWN_ATTEMPTS_MAX = 2_880;
@@ -63,12 +66,51 @@ const UNKNOWN_CODES: ReadonlySet<string> = new Set([
 export async function deliverDue<Entry extends ClaimedEntry>(
   route: Route<Entry>,
 ): Promise<string[] | undefined> {
-  const { pool, logger } = route;
   // The wall clock, which also counts the time for which the machine is suspended.
   const claimedAtMs = Date.now();
   const entries = await route.claim();
   if (entries.length === 0) return undefined;
   const outcomes = await Promise.all(entries.map((entry) => deliver(route, entry, claimedAtMs)));
+  const done = await settle(route, entries, outcomes);
+  const early = entries.flatMap(({ id }, index) =>
+    outcomes[index]?.code === OUT_OF_ORDER ? id : [],
+  );
+  if (early.length > 0)
+    done.push(...(await deliverInOrder(route, await jobsUpTo(route.pool, early), claimedAtMs)));
+  return done;
+}
+
+/** Stops at the first that is not accepted. Several relays can do this at once: none gets ahead of an entry. */
+async function deliverInOrder(
+  route: Route,
+  line: readonly ClaimedEntry[],
+  claimedAtMs: number,
+): Promise<string[]> {
+  const outcomes: (Failure | undefined)[] = [];
+  for (const entry of line) {
+    const failure = await deliver(route, entry, claimedAtMs);
+    if (failure?.isRequestVoid === false) {
+      // Its own retries record the error.
+      route.logger.warn("outbox entry not accepted; later ones wait", {
+        id: entry.id,
+        name: entry.name,
+        code: failure.code,
+      });
+      break;
+    }
+    outcomes.push(failure);
+    if (failure?.retryInMs !== undefined) break;
+  }
+  return settle(route, line.slice(0, outcomes.length), outcomes);
+}
+
+/** @returns the request ids of the entries that were deleted */
+async function settle(
+  route: Route,
+  entries: readonly ClaimedEntry[],
+  outcomes: readonly (Failure | undefined)[],
+): Promise<string[]> {
+  const { pool, logger } = route;
   const accepted = entries.filter((_, index) => outcomes[index] === undefined);
   const failures = entries.flatMap(({ id, requestId, name, attempts }, index) => {
     const failure = outcomes[index];
@@ -81,7 +123,8 @@ export async function deliverDue<Entry extends ClaimedEntry>(
   // Without the message, which can quote the input.
   for (const { id, name, code, retryInMs, attempts } of failures) {
     if (retryInMs === undefined) logger.error("outbox entry set aside", { id, name, code });
-    else if (attempts === 1) logger.warn("outbox entry not accepted; retrying", { id, name, code });
+    else if (attempts === 1 && code !== OUT_OF_ORDER)
+      logger.warn("outbox entry not accepted; retrying", { id, name, code });
   }
   return accepted.map(({ requestId }) => requestId);
 }

@@ -84,6 +84,45 @@ export async function entryClaim<Entry extends ClaimedEntry>(
   );
 }
 
+/**
+ * The first pending jobs up to the last of these entries, in their order, whoever has claimed them. Jobs of other tasks are left out if
+ * their refusal shows that they have no order to keep.
+ */
+export function jobsUpTo(
+  pool: OutboxPool,
+  ids: readonly string[],
+): Promise<readonly ClaimedEntry[]> {
+  return inOrder(
+    pool,
+    `with given as materialized (
+       select min(namespace) as namespace, max(position) as last, array_agg(distinct name) as names
+         from baton_outbox.entry where id = any($1::uuid[])
+     )
+     select id, position, octet_length(input) as bytes
+       from given join baton_outbox.entry using (namespace)
+      where kind = 'job' and due_at is not null and debounce_id is null and position <= last
+        and (name = any(names) or coalesce(error_code, '') not in ('task_not_found', 'permission_denied', 'job_limit_reached'))`,
+    ids,
+  );
+}
+
+/** As many as a claim takes. @param line selects `id`, `position` and `bytes` */
+function inOrder(pool: OutboxPool, line: string, value: unknown): Promise<readonly ClaimedEntry[]> {
+  return rowsOf<ClaimedEntry>(
+    pool,
+    `with first as materialized (
+       select id, sum(bytes) over (order by position) - bytes as earlier_bytes
+         from (${line} order by position limit ${CLAIM_ENTRIES_MAX}) as line
+     )
+     select id::text, kind, name, input, options::text, request_id::text as "requestId", greatest(attempts, 1) as attempts, true as "isInOrder",
+            greatest(0, floor(extract(epoch from now() - created_at) * 1000))::float8 as "waitedMs"
+       from baton_outbox.entry
+      where id = any(array(select id from first where earlier_bytes < ${CLAIM_BYTES_MAX}))
+      order by position`,
+    [value],
+  );
+}
+
 /** The commit is durable whatever the session's setting: an entry must not come back after its receipt was released. */
 export async function entryDelete(pool: OutboxPool, ids: readonly string[]): Promise<void> {
   await pool.query(

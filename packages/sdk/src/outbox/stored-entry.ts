@@ -24,6 +24,7 @@ export interface StoredEntry {
   /** JSON text. */
   readonly options: string;
   readonly waitedMs: number;
+  readonly isInOrder?: boolean;
 }
 
 /** @throws BatonError invalid_argument or whatever a value of the wrong type causes */
@@ -34,7 +35,7 @@ export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
   const spec = await toJobSpec({ task: entry.name, input, options });
   // Not parsed, so that numbers keep all digits.
   if (isText) spec.input = Buffer.from(entry.input);
-  const job = { ...spec, traceParent, waitedMs: entry.waitedMs };
+  const job = { ...spec, traceParent, waitedMs: entry.waitedMs, isInOrder: entry.isInOrder };
   // What cannot be encoded would look like a broken connection, and be retried for ever.
   JobSpec.encode(job);
   return job;

@@ -63,6 +63,7 @@ export const ERRORS = {
   approval_link_invalid: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   approval_not_waiting: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   job_limit_reached: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: true },
+  order_required: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: true },
   run_limit_reached: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: true },
   plugin_refused: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   plugin_failed: { http: 500, rpc: Rpc.INTERNAL, isRetryable: false },

@@ -26,8 +26,8 @@ export function aroundSubmit(plugins: readonly RunningPlugin[]): AroundSubmit | 
         changed.map((job, index) => {
           const [spec, text] = [specs[index], textOf(job)];
           if (spec !== undefined && text === before[index]) return spec;
-          const { traceParent, fallback, waitedMs } = spec ?? {};
-          return { ...jobOfBody(Buffer.from(text)), traceParent, fallback, waitedMs };
+          const { traceParent, fallback, waitedMs, isInOrder } = spec ?? {};
+          return { ...jobOfBody(Buffer.from(text)), traceParent, fallback, waitedMs, isInOrder };
         }),
       ),
     );
@@ -55,7 +55,7 @@ function isMalformed({ input, inputContentType }: JobSpec): boolean {
   }
 }
 
-function toPendingJob({ task, input, ...others }: JobSpec): PendingJob {
+function toPendingJob({ task, input, isInOrder: _order, ...others }: JobSpec): PendingJob {
   const { traceParent: _trace, fallback: _fallback, waitedMs: _waited, ...options } = others;
   const isJson = options.inputContentType === undefined || hasOpaqueForm(input);
   return {

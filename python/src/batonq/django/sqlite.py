@@ -4,7 +4,15 @@ import json
 import time
 from collections.abc import Sequence
 
-from ..outbox.store import CLAIM_BYTES_MAX, CLAIM_ENTRIES_MAX, LEASE_SECONDS, Entry, Refusal, Store
+from ..outbox.store import (
+    CLAIM_BYTES_MAX,
+    CLAIM_ENTRIES_MAX,
+    JOBS_UP_TO,
+    LEASE_SECONDS,
+    Entry,
+    Refusal,
+    Store,
+)
 
 SCHEMA = (
     """create table if not exists baton_outbox_entry (
@@ -43,6 +51,12 @@ _CLAIM = """
      where id in (select value from json_each(%s)) and due_at <= %s
     returning id, kind, name, input, options, request_id, attempts,
               max(0, cast((%s - created_at) * 1000 as integer))"""
+_JOBS_UP_TO = JOBS_UP_TO.format(
+    table="baton_outbox_entry",
+    among="in (select value from json_each(%s))",
+    size="length(input)",
+    waited="max(0, %s - created_at)",
+)
 _DELETE = "delete from baton_outbox_entry where id in (select value from json_each(%s))"
 _FAIL = """
     update baton_outbox_entry set error_code = %s, error = %s, due_at = %s + %s, request_id = %s
@@ -64,6 +78,10 @@ class SqliteStore(Store):
         rows = self._run(_CLAIM, now + LEASE_SECONDS, json.dumps(list(is_followed)), now, now)
         entries = (Entry(*row) for row in rows)
         return [one._replace(waited_ms=0) if is_followed[one.id] else one for one in entries]
+
+    def jobs_up_to(self, namespace: str, ids: Sequence[str]) -> list[Entry]:
+        rows = self._run(_JOBS_UP_TO, json.dumps(ids), namespace, time.time())
+        return [Entry(*row) for row in rows]
 
     def delete(self, ids: Sequence[str]) -> None:
         self._run(_DELETE, json.dumps(ids))

@@ -5,7 +5,15 @@ from pathlib import Path
 from typing import Any
 
 from ..errors import BatonError
-from .store import CLAIM_BYTES_MAX, CLAIM_ENTRIES_MAX, LEASE_SECONDS, Entry, Refusal, Store
+from .store import (
+    CLAIM_BYTES_MAX,
+    CLAIM_ENTRIES_MAX,
+    JOBS_UP_TO,
+    LEASE_SECONDS,
+    Entry,
+    Refusal,
+    Store,
+)
 
 OUTBOX_SQL: str = Path(__file__).with_name("schema.sql").read_text("utf-8")
 """Creates the outbox in your database, as `baton outbox install` does. Safe to run again."""
@@ -35,6 +43,12 @@ _CLAIM = f"""
               case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
               end::bigint as waited_ms"""
+_JOBS_UP_TO = JOBS_UP_TO.format(
+    table="baton_outbox.entry",
+    among="= any(%s::uuid[])",
+    size="octet_length(input)",
+    waited="greatest(0, extract(epoch from now() - created_at))",
+)
 _DURABLY = """
     with changed as ({})
     select set_config('synchronous_commit',
@@ -56,14 +70,20 @@ _TIMEOUTS = {
 
 class PostgresStore(Store):
     def claim(self, namespace: str) -> list[Entry]:
-        rows = self._run(_CLAIM, namespace)
-        return [Entry(**row) if isinstance(row, Mapping) else Entry(*row) for row in rows]
+        return _entries(self._run(_CLAIM, namespace))
+
+    def jobs_up_to(self, namespace: str, ids: Sequence[str]) -> list[Entry]:
+        return _entries(self._run(_JOBS_UP_TO, list(ids), namespace))
 
     def delete(self, ids: Sequence[str]) -> None:
         self._run(_DELETE, list(ids))
 
     def fail(self, entry: Entry, refusal: Refusal) -> None:
         self._run(_FAIL, *refusal, entry.id, entry.request_id)
+
+
+def _entries(rows: Sequence[Any]) -> list[Entry]:
+    return [Entry(**row) if isinstance(row, Mapping) else Entry(*row) for row in rows]
 
 
 def connector_of(url: str) -> Callable[[], Any]:

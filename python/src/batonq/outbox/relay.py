@@ -16,7 +16,7 @@ from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse
 from ..values import Codec, read_codec
 from .postgres import PostgresStore, connector_of
-from .store import Store
+from .store import Entry, Refusal, Store
 
 if TYPE_CHECKING:
     from .delivery import Sender
@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 _POLL_SECONDS = 0.1
 _OUTAGE_PAUSE_SECONDS = 1
 _CONCURRENT_CALLS_MAX = 32
+# Only Baton knows which jobs are ordered. It refuses them until they follow all earlier ones.
+_EARLY = "order_required"
 
 _log = logging.getLogger("batonq.outbox")
 
@@ -111,9 +113,30 @@ class Relay:
         entries = self._store.claim(self._endpoint.namespace)
         refusals = threads.map(lambda entry: sender.deliver(entry, claimed_at), entries)
         outcomes = list(zip(entries, refusals, strict=True))
+        self._settle(outcomes)
+        if early := [one.id for one, refusal in outcomes if refusal and refusal.code == _EARLY]:
+            line = self._store.jobs_up_to(self._endpoint.namespace, early)
+            self._relay_in_order(sender, line, claimed_at)
+        return bool(entries)
+
+    def _relay_in_order(self, sender: Sender, line: list[Entry], claimed_at: float) -> None:
+        """Stops at the first that is not accepted. Its own retries record the error."""
+        outcomes = []
+        for entry in line:
+            refusal = sender.deliver(entry, claimed_at)
+            if refusal and refusal.next_request_id == entry.request_id:
+                facts = entry.id, entry.name, refusal.code
+                _log.warning("outbox entry %s (%s) not accepted; later ones wait: %s", *facts)
+                break
+            outcomes.append((entry, refusal))
+            if refusal and refusal.retry_seconds is not None:
+                break
+        self._settle(outcomes)
+
+    def _settle(self, outcomes: list[tuple[Entry, Refusal | None]]) -> None:
         if accepted := [entry for entry, refusal in outcomes if refusal is None]:
             self._store.delete([entry.id for entry in accepted])
-            self._unreleased = [entry.request_id for entry in accepted]
+            self._unreleased += [entry.request_id for entry in accepted]
         for entry, refusal in outcomes:
             if refusal is None:
                 continue
@@ -121,6 +144,5 @@ class Relay:
             facts = entry.id, entry.name, refusal.code  # The message can quote the input.
             if refusal.retry_seconds is None:
                 _log.error("outbox entry %s (%s) quarantined: %s", *facts)
-            elif entry.attempts == 1:
+            elif entry.attempts == 1 and refusal.code != _EARLY:
                 _log.warning("outbox entry %s (%s) not accepted; retrying: %s", *facts)
-        return bool(entries)

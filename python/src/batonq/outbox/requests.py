@@ -21,7 +21,7 @@ from .store import Entry
 
 Seal = Callable[[Payload], bytes]
 
-_NOT_OPTIONS = {"task", "workflow", "definition", "input", "wants", "waitedMs"}
+_NOT_OPTIONS = {"task", "workflow", "definition", "input", "wants", "waitedMs", "isInOrder"}
 _RFC_3339 = (
     r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?"
     r"(?:Z|UTC|GMT|(?:UTC|GMT)?([-+]\d\d):?(\d\d)?)"
@@ -58,7 +58,9 @@ def rpc_of(entry: Entry, seal: Seal) -> Rpc:
 
 
 def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
-    job = wire.JobSpec(task=entry.name, waited_ms=entry.waited_ms)
+    job = wire.JobSpec(
+        task=entry.name, waited_ms=entry.waited_ms, is_in_order=bool(entry.is_in_order) or None
+    )
     _check_names(options.keys() & {"wants"}, set())
     options = with_wants(options)
     if wants := options.pop("wants", None):

@@ -12,6 +12,26 @@ CLAIM_ENTRIES_MAX = 100
 # A claim ends with the entry that exceeds this.
 CLAIM_BYTES_MAX = 8 * 1024 * 1024
 
+# Jobs of other tasks are left out if their refusal shows that they have no order to keep.
+JOBS_UP_TO = f"""
+    with given as (select name, position from {{table}} where id {{among}}),
+    line as (
+      select id, position, {{size}} as size
+        from {{table}}
+       where namespace = %s and kind = 'job' and due_at is not null and debounce_id is null
+         and position <= (select max(position) from given)
+         and (name in (select name from given) or coalesce(error_code, '')
+              not in ('task_not_found', 'permission_denied', 'job_limit_reached'))
+       order by position
+       limit {CLAIM_ENTRIES_MAX}
+    )
+    select cast(id as text), kind, name, input, cast(options as text), cast(request_id as text),
+           attempts, cast({{waited}} * 1000 as bigint) as waited_ms, true as is_in_order
+      from (select id, sum(size) over (order by position) - size as earlier from line) as sized
+      join {{table}} using (id)
+     where earlier < {CLAIM_BYTES_MAX}
+     order by position"""
+
 
 class Entry(NamedTuple):
     """A claimed entry. Its options are unchecked JSON text: the SQL function takes any."""
@@ -24,6 +44,7 @@ class Entry(NamedTuple):
     request_id: str
     attempts: int
     waited_ms: int
+    is_in_order: bool = False
 
 
 class Refusal(NamedTuple):
@@ -53,6 +74,10 @@ class Store(ABC):
         Entries with one debounce key go one after the other, so that the last input wins. All but
         the last get their full delay, so that a backlog still becomes one job.
         """
+
+    def jobs_up_to(self, namespace: str, ids: Sequence[str]) -> list[Entry]:
+        """The first pending jobs up to the last of these, in order, whoever has claimed them."""
+        raise NotImplementedError("this store cannot relay the jobs of ordered limits")
 
     @abstractmethod
     def delete(self, ids: Sequence[str]) -> None:

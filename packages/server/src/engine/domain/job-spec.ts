@@ -15,6 +15,8 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
   readonly input: string;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
+  /** Its outbox has no earlier job left. */
+  readonly isInOrder?: boolean | undefined;
   readonly retry?: RetryPolicy | undefined;
   /** What counts when neither the job nor its task says. It is not checked here. */
   readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;

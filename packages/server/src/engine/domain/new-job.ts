@@ -160,6 +160,7 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
     // What is left away means the same as its default.
     const filled = {
       ...rest,
+      isInOrder: undefined,
       input,
       tags: tags?.length === 0 && spec.tags?.length === 1 ? undefined : tags,
       queue: spec.queue ?? DEFAULT_QUEUE,

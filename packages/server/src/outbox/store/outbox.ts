@@ -54,7 +54,7 @@ export function poolOf(db: Db, name?: string): OutboxPool {
 
 export interface TakenEntry extends ClaimedEntry {
   /** Its id, if its job can have that. */
-  readonly jobId: string | null;
+  readonly jobId?: string | null;
 }
 
 /** Does not wait for the disk: a claim only saves work. */

@@ -90,7 +90,11 @@ export interface JobSpec {
     | number
     | undefined;
   /** Not together with delay_ms, run_at or unique_key. */
-  debounce: Debounce | undefined;
+  debounce:
+    | Debounce
+    | undefined;
+  /** With waited_ms: the outbox has no earlier job left. Without it, the job of an ordered limit gets order_required. */
+  isInOrder?: boolean | undefined;
 }
 
 /** Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job. */
@@ -603,6 +607,7 @@ function createBaseJobSpec(): JobSpec {
     wants: undefined,
     waitedMs: undefined,
     debounce: undefined,
+    isInOrder: undefined,
   };
 }
 
@@ -673,6 +678,9 @@ export const JobSpec: MessageFns<JobSpec> = {
     }
     if (message.debounce !== undefined) {
       Debounce.encode(message.debounce, writer.uint32(178).fork()).join();
+    }
+    if (message.isInOrder !== undefined) {
+      writer.uint32(184).bool(message.isInOrder);
     }
     return writer;
   },
@@ -866,6 +874,14 @@ export const JobSpec: MessageFns<JobSpec> = {
             message.debounce = Debounce.decode(reader, reader.uint32());
             continue;
           }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.isInOrder = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -909,6 +925,7 @@ export const JobSpec: MessageFns<JobSpec> = {
     message.debounce = (object.debounce !== undefined && object.debounce !== null)
       ? Debounce.fromPartial(object.debounce)
       : undefined;
+    message.isInOrder = object.isInOrder ?? undefined;
     return message;
   },
 };

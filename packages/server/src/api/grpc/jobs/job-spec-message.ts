@@ -29,6 +29,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
   // Only what is set: the checks visit every field.
   if (isJson && inputContentType !== "") spec.inputContentType = undefined;
   if (waitedMs !== undefined) spec.waitedMs = waitedMs;
+  if (message.isInOrder === true) spec.isInOrder = true;
   if (traceParent !== "") spec.traceParent = traceParent;
   return wants === undefined ? spec : { ...spec, ...wantsFromMessage(wants) };
 }

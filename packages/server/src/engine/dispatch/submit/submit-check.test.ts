@@ -99,7 +99,10 @@ describe("SubmitCheck", () => {
   /** What each extra comes from: the types say when one is missing here. */
   const extras: Readonly<
     Record<
-      Exclude<keyof NewJobExtra, "owner" | "attemptsBefore" | "permits" | "share" | "caps" | "orderedKeys" | "waitsFor">,
+      Exclude<
+        keyof NewJobExtra,
+        "owner" | "attemptsBefore" | "permits" | "share" | "caps" | "orderedKeys" | "waitsFor"
+      >,
       Partial<JobSpec>
     >
   > = {
