@@ -108,6 +108,14 @@ webhooks list
 webhooks get push
 webhooks deliveries push
 webhooks delete push
+SUBSCRIPTION=id app-events subscribe placed --task absent --filter payload>0 --input 1
+app-events subscriptions
+emit placed 1 --id first
+app-events list
+app-events get placed first
+app-events dismiss placed --all
+app-events retry placed first
+app-events unsubscribe $SUBSCRIPTION
 
 workflows validate order.json
 workflows validate invalid.json

@@ -42,6 +42,11 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     why: "it finds runs, and changes them through the pipeline",
   },
   {
+    files: ["app-events"],
+    only: [...CORE, "app-events", "workflows"],
+    why: "it starts, cancels and signals runs in the transaction of an event",
+  },
+  {
     files: ["streams"],
     only: [...CORE, "streams", "workflows/domain"],
     why: "it names the steps that write",
@@ -55,7 +60,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
   {
     files: ["app"],
-    only: [...MODULES, "webhooks", "streams", "config", "app"],
+    only: [...MODULES, "app-events", "webhooks", "streams", "config", "app"],
     why: "it knows no API",
   },
   {

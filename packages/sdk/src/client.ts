@@ -37,8 +37,10 @@ import type { Middleware } from "./middleware/middleware.ts";
 import type { Channels } from "./notifications/channels.ts";
 import type { Undelivered } from "./notifications/undelivered.ts";
 import type { Webhooks } from "./webhooks/webhooks.ts";
+import type { AppEvents } from "./app-events/app-events.ts";
+import type { EmitOptions, EmittedAppEvent } from "./app-events/emit.ts";
 import type { OutboxResultHandle } from "./outbox/result-handle.ts";
-import type { InTransaction } from "./outbox/transaction.ts";
+import type { InTransaction, OutboxHandle } from "./outbox/transaction.ts";
 import type { Calendars, Schedules } from "./schedules/schedules.ts";
 import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
@@ -197,6 +199,16 @@ export interface Client {
   readonly undelivered: Undelivered;
   /** The chunks that handlers and steps write. */
   readonly streams: Streams;
+  /** Writes an app event to the outbox. */
+  emit(
+    name: string,
+    payload: unknown,
+    options: EmitOptions & InTransaction,
+  ): Promise<OutboxHandle & { readonly id: string }>;
+  /** Emits an app event, which starts, cancels and signals its subscribers. @throws BatonError idempotency_conflict */
+  emit(name: string, payload?: unknown, options?: EmitOptions): Promise<EmittedAppEvent>;
+  /** App events and their subscriptions. */
+  readonly appEvents: AppEvents;
   /** Incoming webhooks. */
   readonly webhooks: Webhooks;
   /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. @param name of a job or a run its id */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 
 import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/access.ts";
 import { makeAudit } from "./access/audit.ts";
+import { makeAppEvents, makeEmit } from "./app-events/app-events.ts";
 import { lacksDefinition } from "./base/errors.ts";
 import {
   CALL_TIMEOUT_MS_DEFAULT,
@@ -184,6 +185,8 @@ export class BatonClient implements Client {
   readonly undelivered: Client["undelivered"];
   readonly streams: Client["streams"];
   readonly webhooks: Client["webhooks"];
+  readonly emit: Client["emit"];
+  readonly appEvents: Client["appEvents"];
   readonly holds: Client["holds"];
   readonly secrets: Client["secrets"];
   readonly limits: Client["limits"];
@@ -256,6 +259,8 @@ export class BatonClient implements Client {
     this.undelivered = makeUndelivered(calls);
     this.streams = makeStreams(calls);
     this.webhooks = makeWebhooks(calls);
+    this.emit = refusingTransactions({ emit: makeEmit(calls) }).emit;
+    this.appEvents = makeAppEvents(calls);
     this.holds = makeHolds(calls);
     this.secrets = makeSecrets(calls);
     this.limits = makeJobLimits(calls);

@@ -1,4 +1,10 @@
 /** `@baton/sdk/fetch`: a client for runtimes without gRPC. Nothing that it imports may import Node or a package. See docs/fetch.md. */
+import {
+  asEmitted,
+  encodeEvent,
+  type EmitOptions,
+  type EmittedAppEvent,
+} from "./app-events/emit.ts";
 import { refuse } from "./base/errors.ts";
 import type { JsonOf } from "./base/json-type.ts";
 import { checkSecretsInText } from "./base/secret.ts";
@@ -48,6 +54,7 @@ export interface FetchClient {
     input?: unknown,
     options?: EnqueueOptions,
   ): Promise<FetchJobHandle<Output>>;
+  emit(name: string, payload?: unknown, options?: EmitOptions): Promise<EmittedAppEvent>;
   job<Output = unknown>(id: string): FetchJobHandle<Output>;
   getJob<Output = unknown>(id: string): Promise<Job<Output>>;
   readonly runs: FetchRuns;
@@ -87,6 +94,11 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       input?: unknown,
       own?: EnqueueOptions,
     ) => enqueue<Output>(http, { task, input, secretsInText }, own),
+    emit: async (name, value, own = {}) => {
+      const { id, payload } = encodeEvent(name, value, own);
+      const call = { body: bodyOf({ name, id }, { payload }), isCompared: own.id !== undefined };
+      return asEmitted(await http.call("POST", "/app-events", call), own);
+    },
     job,
     getJob: async <Output>(id: string) => job<Output>(id).get(),
     runs: makeFetchRuns(http),

@@ -26,6 +26,16 @@ export type {
 export type { Undelivered, UndeliveredItem } from "./notifications/undelivered.ts";
 export type { Webhook, WebhookDelivery, Webhooks, WebhookView } from "./webhooks/webhooks.ts";
 export type {
+  AppEvent,
+  AppEventDelivery,
+  AppEventFilter,
+  AppEvents,
+  AppSubscription,
+  AppSubscriptionSpec,
+} from "./app-events/app-events.ts";
+export type { CancelOn, EventSettings, SignalOn, StartOn } from "./app-events/declarations.ts";
+export type { EmitOptions, EmittedAppEvent } from "./app-events/emit.ts";
+export type {
   BulkOptions,
   CancelManyOptions,
   Client,

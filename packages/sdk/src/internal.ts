@@ -82,3 +82,4 @@ export async function loadOutboxDelivery() {
   const { deliverDue } = await import("./outbox/delivery.ts");
   return deliverDue;
 }
+export { subscriptionsOf } from "./app-events/subscriptions-of.ts";

@@ -1,5 +1,6 @@
 /** The server from start to stop. Reads as a table of contents; the steps are in startup/. */
 import { accessModule } from "./access/module.ts";
+import { appEventModule } from "./app-events/module.ts";
 import { makeFirstKey } from "./access/transactions/make-credential.ts";
 import { openPrivateDoor } from "./api/grpc/workers/private-door.ts";
 import type { FreePort } from "./api/http/startup-listener.ts";
@@ -98,7 +99,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   const app: App = startApp(
     engine,
     access,
-    [...others, webhooks, streams, outbox, values],
+    [...others, appEventModule(engine, workflows), webhooks, streams, outbox, values],
     options.retention,
   );
   return app;

@@ -1,6 +1,7 @@
 /** The options of a durable function, and its definition. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { readDeclared, type EventSettings } from "../app-events/declarations.ts";
 import { refuse } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import { isStandardSchema } from "../base/schema.ts";
@@ -23,6 +24,7 @@ export interface DurableSettings
       WorkflowDefinition,
       "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure" | "pin"
     >,
+    EventSettings,
     OptionsAt<"function"> {
   /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
   readonly renamed?: Readonly<Record<string, string>> | undefined;
@@ -80,6 +82,7 @@ const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...DEFINITION_FIELDS,
   ...JOB_ROWS,
   ...{ strict: true, renamed: true, removed: true },
+  ...{ on: true, cancelOn: true, signalOn: true },
 });
 
 /** With `function:` before it, it is the name of a task. */
@@ -132,17 +135,20 @@ export function defineFunction(
   const task = functionTask(code, pickOptions(optionsAt("task"), ofJobs));
   // Runs can start before a worker has defined the task.
   const job = { task: task.name, ...ofJobs };
+  const declared = readDeclared("workflow", settings);
   const definition = {
     name,
     ...pickOptions(DEFINITION_FIELDS, settings),
     inputSchema: schema && stableSchemaOf(schema),
     steps: {},
     function: job,
+    ...declared?.rules,
   };
   return {
     definition,
     extras: {
       schema,
+      declared,
       function: { task, removed, check: (...replayed) => checkRun(code, ...replayed) },
     },
   };

@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { readDeclared, type Declared, type EventSettings } from "../app-events/declarations.ts";
 import { BatonError } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import {
@@ -31,7 +32,7 @@ import { optionsAt } from "./option-table.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
 /** Everything of a task but its input and its code. Workers with the task take jobs from its `queue`. */
-export interface TaskSettings extends OptionsAt<"task"> {
+export interface TaskSettings extends OptionsAt<"task">, Pick<EventSettings, "on"> {
   /** 1 to 128 characters without `*`, such as `send-mail`; what jobs are enqueued for. */
   readonly name: string;
   /** For people. */
@@ -120,6 +121,7 @@ export interface TaskSteps {
   /** Of a batch task, whose `handle` runs a batch of one. */
   readonly handleBatch?: BatchHandler | undefined;
   readonly schedules: readonly TaskSchedule[];
+  readonly declared?: Declared | undefined;
 }
 
 /** Defines a task whose handler takes many jobs at once, and gives each an outcome. See docs/batches.md. */
@@ -150,6 +152,7 @@ export function task<Input = unknown, Output = unknown>(
 ): Task<Input, Output>;
 export function task(given: LooseTaskOptions): Task {
   const options = readKnownOptions(given, OPTION_NAMES);
+  const declared = readDeclared("task", given);
   checkOptions(options);
   const { input: schema, run, batch, ...settings } = options;
   const handleBatch = batch === undefined ? undefined : run;
@@ -188,7 +191,7 @@ export function task(given: LooseTaskOptions): Task {
     get inputSchema() {
       return options.inputSchema ?? (schema === undefined ? undefined : jsonSchemaOf(schema));
     },
-    [TASK]: steps,
+    [TASK]: { ...steps, declared },
   });
   if (settings.isolate !== undefined) shared[COLLECTED]?.set(settings.name, made);
   return made;
@@ -240,6 +243,7 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   isolate: true,
   fatal: true,
   batch: true,
+  on: true,
 });
 
 function checkOptions(options: LooseTaskOptions): void {

@@ -14,11 +14,19 @@ import { RECOVERY_MS_MAX } from "../base/limits.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import type { ClientValues } from "../values/client-values.ts";
 import { messageOf } from "../worker/job-error.ts";
-import { jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
-import { entryFail, jobsUpTo, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
+import { eventOfEntry, jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
+import {
+  entriesBehind,
+  entryFail,
+  jobsUpTo,
+  type ClaimedEntry,
+  type Failure,
+  type OutboxPool,
+} from "./store.ts";
+import { EVENT_ENTRY } from "./transaction.ts";
 
 export type EntryRequest = Awaited<
-  ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry>
+  ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry | typeof eventOfEntry>
 >;
 
 /** The way of one namespace's entries to Baton: from a relay, or within a server. Calls of Baton throw only BatonError. */
@@ -70,8 +78,13 @@ export async function deliverDue<Entry extends ClaimedEntry>(
   const claimedAtMs = Date.now();
   const entries = await route.claim();
   if (entries.length === 0) return undefined;
+  // An app event takes those behind it along: a claim for each would read the whole backlog each time.
+  const event = entries.find(isEvent);
+  const behind = event === undefined ? [] : await entriesBehind(route.pool, event.id);
   const outcomes = await Promise.all(entries.map((entry) => deliver(route, entry, claimedAtMs)));
   const done = await settle(route, entries, outcomes);
+  if (event !== undefined && done.includes(event.requestId))
+    done.push(...(await deliverInOrder(route, behind, claimedAtMs)));
   const early = entries.flatMap(({ id }, index) =>
     outcomes[index]?.code === OUT_OF_ORDER ? id : [],
   );
@@ -129,6 +142,10 @@ async function settle(
   return accepted.map(({ requestId }) => requestId);
 }
 
+function isEvent({ kind, name }: ClaimedEntry): boolean {
+  return kind === "run" && name === EVENT_ENTRY;
+}
+
 /** @returns undefined when Baton has the entry, from this attempt or an earlier one */
 async function deliver(
   route: Route,
@@ -169,9 +186,8 @@ function mayPrecedeStart({ kind, name, attempts }: ClaimedEntry, code: string): 
 }
 
 async function send(route: Route, entry: ClaimedEntry, claimedAtMs: number): Promise<void> {
-  const given = await { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry }[entry.kind](
-    entry,
-  );
+  const readers = { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry };
+  const given = await (isEvent(entry) ? eventOfEntry : readers[entry.kind])(entry);
   await route.values.sendOne(given, async (request) => {
     // Another relay may have finished the entry meanwhile, and a released receipt expires.
     if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX) {

@@ -20,9 +20,9 @@ const SHAPES = [
 const DEPTH_MAX = 3;
 /** The names of methods that change something and take no transaction. */
 const CHANGES =
-  /^(apply|approve|backfill|cancel|create|delete|dismiss|pause|put|redrive|rerun|restart|resume|retry|revoke|set|skip|trigger|undo|update)([A-Z]|$)/;
+  /^(apply|approve|backfill|cancel|create|delete|dismiss|pause|put|redrive|rerun|restart|resume|retry|revoke|set|skip|(un)?subscribe|trigger|undo|update)([A-Z]|$)/;
 /** Those that check their first three arguments themselves. */
-const SUBMITS = /^((enqueue|start)(Many)?|signal|send)$/;
+const SUBMITS = /^((enqueue|start)(Many)?|signal|send|emit)$/;
 
 function holdsTransaction(value: unknown): boolean {
   try {
@@ -77,6 +77,6 @@ export function refusingTransactions<Api extends object>(api: Api): Api {
 
 function refusal(problem: string): BatonError {
   const way =
-    "pass { tx } as the options, after the input, of client.enqueue, enqueueMany, runs.start, runs.startMany, runs.send or runs.signal";
+    "pass { tx } as the options, after the input, of client.enqueue, enqueueMany, emit, runs.start, runs.startMany, runs.send or runs.signal";
   return new BatonError("invalid_argument", `${problem}; ${way}`, { option: "tx" });
 }

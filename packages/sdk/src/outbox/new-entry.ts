@@ -1,5 +1,6 @@
 /** From requests to outbox entries. An entry's options are those of the SDK, and `traceParent`. */
 import { BatonError } from "../base/errors.ts";
+import type { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import type { JobSpec } from "../gen/baton/v1/job.ts";
 import type {
   SendMessageRequest,
@@ -8,7 +9,7 @@ import type {
 } from "../gen/baton/v1/workflow.ts";
 import { isJson } from "../jobs/from-wire.ts";
 import { optionsOfSpec } from "../middleware/client-middleware.ts";
-import type { NewEntry } from "./transaction.ts";
+import { EVENT_ENTRY, type NewEntry } from "./transaction.ts";
 
 export function entryOfJob(spec: JobSpec, namespace: string): NewEntry {
   const input = isJson(spec.inputContentType || undefined)
@@ -59,4 +60,21 @@ export function entryOfMessage(
     input: payload.toString(),
     options,
   };
+}
+
+/**
+ * An app event is a run of a name that no workflow can have, so the table needs no change. Relays of earlier releases get
+ * `workflow_not_found` for it, and retry it. The debounce key keeps the events of a namespace in order.
+ */
+export function entryOfEvent(
+  { event, id, payload, traceParent }: EmitRequest,
+  namespace: string,
+): NewEntry {
+  const options = {
+    correlationId: event,
+    idempotencyKey: id,
+    debounce: { key: "order", delayMs: 1 },
+    traceParent: traceParent || undefined,
+  };
+  return { namespace, kind: "run", name: EVENT_ENTRY, input: payload.toString(), options };
 }

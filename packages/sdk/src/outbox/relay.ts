@@ -60,6 +60,8 @@ function routeOf({ pool, services, logger }: Relay): Route {
     send: async (request, entry) => {
       const options = { ...CALL, requestId: entry.requestId };
       if ("task" in request) await callUnary(services, services.jobs.submit, request, options);
+      else if ("event" in request)
+        await callUnary(services, services.appEvents.emit, request, options);
       else if ("runId" in request)
         await callUnary(services, services.runs.signal, request, options);
       else if ("payload" in request)

@@ -106,6 +106,17 @@ export function jobsUpTo(
   );
 }
 
+/** The first other pending entries with the debounce key of this one, in their order. */
+export function entriesBehind(pool: OutboxPool, id: string): Promise<readonly ClaimedEntry[]> {
+  return inOrder(
+    pool,
+    `select id, position, octet_length(input) as bytes
+       from baton_outbox.entry
+      where debounce_id = (select debounce_id from baton_outbox.entry where id = $1::uuid) and id <> $1::uuid and isfinite(due_at) is not null`,
+    id,
+  );
+}
+
 /** As many as a claim takes. @param line selects `id`, `position` and `bytes` */
 function inOrder(pool: OutboxPool, line: string, value: unknown): Promise<readonly ClaimedEntry[]> {
   return rowsOf<ClaimedEntry>(

@@ -1,6 +1,7 @@
 /** From outbox entries to requests. */
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
+import type { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import {
   StartRunRequest,
@@ -83,6 +84,15 @@ export async function signalOfEntry(
       options: JSON.stringify(to.start),
     });
   return { to: address, name, payload: Buffer.from(entry.input), id: signalId };
+}
+
+/** @throws as {@link jobOfEntry} */
+export async function eventOfEntry(entry: StoredEntry): Promise<EmitRequest> {
+  const options: StartRunOptions & Traced = optionsOf(entry);
+  checkOptionNames(options, ["correlationId", "idempotencyKey", "debounce", "traceParent"]);
+  const { correlationId: event = "", idempotencyKey: id = entry.id, traceParent = "" } = options;
+  for (const [name, text] of Object.entries({ event, id, traceParent })) checkText(name, text);
+  return { event, id, traceParent, payload: Buffer.from(entry.input) };
 }
 
 /** The table guarantees an object. The callers check its members, as those of a call from plain JavaScript. */

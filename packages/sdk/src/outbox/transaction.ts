@@ -28,6 +28,9 @@ export interface OutboxHandle {
   readonly outboxId: string;
 }
 
+/** The name of the entries that are app events, see `entryOfEvent`. */
+export const EVENT_ENTRY = "*app event";
+
 /** The arguments of `baton_outbox.enqueue`. */
 export interface NewEntry {
   readonly namespace: string;

@@ -17,6 +17,7 @@ import { valueCalls } from "./value-calls.ts";
 const SERVICES = {
   access: wire.AccessServiceService,
   bulkChanges: wire.BulkChangeServiceService,
+  appEvents: wire.AppEventServiceService,
   calendars: wire.CalendarServiceService,
   channels: wire.ChannelServiceService,
   holds: wire.HoldServiceService,

@@ -194,7 +194,7 @@ async function sealField(field: PayloadField, sealing: Sealing): Promise<void> {
   const json = isBytes ? Buffer.from(`"${bytes.toString("base64")}"`) : bytes;
   const isPlain = sealing.codec?.keyId === undefined;
   if (isBytes && isPlain && json.length - 2 <= sealing.payloadBytesMax) return escapeFields(holder);
-  const isCompared = Boolean(Reflect.get(holder, "idempotencyKey"));
+  const isCompared = Boolean(Reflect.get(holder, "idempotencyKey")) || "event" in holder;
   setField(
     field,
     await seal(name, json, { isCompared, namesSecrets: "task" in holder, ...sealing }),

@@ -26,6 +26,8 @@ export interface Webhook {
   readonly workflow?: string | undefined;
   /** Sends this signal to the run that `uniqueKey`, `runId`, `correlationId` or `idempotencyKey` finds. */
   readonly signal?: string | undefined;
+  /** Emits the app event of this name, with the input as its payload. */
+  readonly emit?: string | undefined;
   /** Template of the input, or of the signal's payload. @default the body */
   readonly input?: unknown;
   /** Template of the id of the run that gets the signal. */

@@ -1,4 +1,5 @@
 /** Tells the server of the workflows that a worker brings along. */
+import { refusalOfDeclared } from "../app-events/register.ts";
 import { jsonText } from "../base/json-text.ts";
 import { openServices } from "../transport/services.ts";
 import { callUnary, REPEATED } from "../transport/unary.ts";
@@ -8,10 +9,13 @@ import type { WorkerSettings } from "./options.ts";
 /**
  * Never rejects: a workflow that the server refuses is told to the author, and the worker goes on with its jobs. A definition
  * that any version had changes nothing, so that old and new workers do not replace each other's during a rollout.
+ *
+ * @returns the first refusal of a workflow that declares app events
  */
-export async function sendWorkflows(settings: WorkerSettings): Promise<void> {
+export async function sendWorkflows(settings: WorkerSettings): Promise<Error | undefined> {
   const { connection, workflows, logger, onError } = settings;
-  if (workflows.length === 0) return;
+  if (workflows.length === 0) return undefined;
+  let refusal: Error | undefined;
   const services = openServices(connection);
   try {
     for (const one of workflows) {
@@ -31,9 +35,11 @@ export async function sendWorkflows(settings: WorkerSettings): Promise<void> {
         const reason = error instanceof Error ? error.message : String(error);
         logger.error(`the workflow was refused: ${reason}`, { workflow: one.name });
         onError(error, undefined);
+        refusal ??= refusalOfDeclared(one, error);
       }
     }
   } finally {
     services.close();
   }
+  return refusal;
 }

@@ -48,6 +48,11 @@ import { sendWorkflows } from "./send-workflows.ts";
 import { Session, type SessionEnd, type SessionEvents } from "./session.ts";
 import { WorkerFigures, workerMetricsText } from "./worker-figures.ts";
 import type { Worker, WorkerState } from "./worker.ts";
+import { isTransient, sendSubscriptions } from "../app-events/register.ts";
+import { subscriptionsOf } from "../app-events/subscriptions-of.ts";
+import { pause } from "../base/timeout.ts";
+
+const REGISTER_RETRY_MS = 1_000;
 
 /** What a worker depends on beside its options. */
 export interface WorkerEnvironment {
@@ -91,6 +96,7 @@ class StreamWorker implements Worker {
   #features: readonly string[] = [];
   #isWelcomed = false;
   #wasEverWelcomed = false;
+  #hasStarted = false;
   #registered: Promise<void> | undefined;
   #failures = 0;
   #connectionCount = 0;
@@ -323,16 +329,34 @@ class StreamWorker implements Worker {
       this.#settings.logger.warn(
         "each batch has one item: the server is too old for batches; upgrade it",
       );
-    // Workflows first: a schedule may start one at once.
-    const sent = sendWorkflows(this.#settings);
-    this.#registered ??= sent;
-    void sent.then(() => sendSchedules(this.#settings));
+    void this.#register();
     if (this.#phase !== "running") this.#session?.drain();
-    // Its caller may start a workflow by its name next.
-    if (this.#settings.workflows.length > 0) void sent.then(this.#started.resolve);
-    else this.#started.resolve();
     this.#attempts.pump();
     this.#planFlush();
+  }
+
+  /** The start waits for workflows and subscriptions: its caller may start a run by name, or emit, next. */
+  async #register(): Promise<void> {
+    const [settings, connection] = [this.#settings, this.#connectionCount];
+    const subscribes = subscriptionsOf(settings.tasks.values(), settings.workflows).length > 0;
+    if (!subscribes && settings.workflows.length === 0) this.#started.resolve();
+    // Workflows first: a schedule or an event may start one at once.
+    const sent = sendWorkflows(settings);
+    this.#registered ??= sent.then(() => undefined);
+    let refusal = await sent;
+    void sendSchedules(settings);
+    if (subscribes) refusal ??= await sendSubscriptions(settings);
+    else if (this.#features.includes("app-events")) void sendSubscriptions(settings);
+    if (refusal === undefined) {
+      this.#hasStarted = true;
+      this.#started.resolve();
+    } else if (isTransient(refusal)) {
+      await pause(REGISTER_RETRY_MS, undefined);
+      if (this.#phase === "running" && connection === this.#connectionCount) void this.#register();
+    } else if (!this.#hasStarted) {
+      this.#started.reject(refusal);
+      void this.drain();
+    }
   }
 
   #onContact(sentAt: number, leaseMs: number): void {

@@ -1,6 +1,7 @@
 /** What `workflow()` returns. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import type { Declared } from "../app-events/declarations.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { Task } from "../jobs/task.ts";
 import type { WorkflowSchedule } from "../schedules/schedule-options.ts";
@@ -28,6 +29,7 @@ export interface Workflow<in Input = never, out Output = unknown> extends Workfl
     readonly schema: StandardSchemaV1 | undefined;
     /** Absent in a workflow that an older copy of this package made. */
     readonly schedules?: readonly WorkflowSchedule[];
+    readonly declared?: Declared | undefined;
     /** Of a durable function: the task that runs it, and a replay that runs no step. */
     readonly function?:
       | {

@@ -1,6 +1,7 @@
 /** Workflows in TypeScript: `workflow()` runs the author's functions once, and keeps the definition that they describe. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { readDeclared, type EventSettings } from "../app-events/declarations.ts";
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
@@ -45,10 +46,13 @@ type RunInput<Schema extends StandardSchemaV1> = JsonOf<
     : StandardSchemaV1.InferInput<Schema>
 >;
 
-interface WorkflowSettings<Input> extends Omit<
-  WorkflowDefinition,
-  "steps" | "function" | "finally" | "output" | "inputSchema"
-> {
+interface WorkflowSettings<Input>
+  extends
+    Omit<
+      WorkflowDefinition,
+      "steps" | "function" | "finally" | "output" | "inputSchema" | keyof EventSettings
+    >,
+    EventSettings {
   /** Steps that run at the end, whatever happened. */
   readonly finally?: ((flow: Flow, context: FinallyContext<Input>) => void) | undefined;
 }
@@ -107,7 +111,16 @@ export function workflow(options: LooseOptions | LooseFunctionOptions): Workflow
 }
 
 function graphOf(options: LooseOptions): Workflow {
-  const { steps: addSteps, finally: addLast, input: schema, ...settings } = options;
+  const {
+    steps: addSteps,
+    finally: addLast,
+    input: schema,
+    on,
+    cancelOn,
+    signalOn,
+    ...settings
+  } = options;
+  const declared = readDeclared("workflow", { name: settings.name, on, cancelOn, signalOn });
   const inputSchema = schema === undefined ? undefined : inputSchemaOf(settings.name, schema);
   const draft = new Draft(settings.name);
   const { converted } = draft.templates;
@@ -138,9 +151,10 @@ function graphOf(options: LooseOptions): Workflow {
     steps,
     finally: last,
     output,
+    ...declared?.rules,
   };
   // References become texts.
-  return workflowOf(withoutMarks(jsonText("workflow", definition)), { schema });
+  return workflowOf(withoutMarks(jsonText("workflow", definition)), { schema, declared });
 }
 
 /** @param definition JSON text */
@@ -155,7 +169,12 @@ export function workflowOf(definition: string, extras: Workflow[typeof WORKFLOW]
       addSchedule(schedules, schedule, { kind: "workflow", name: plain.name });
       return made;
     },
-    [WORKFLOW]: { schema: extras.schema, function: extras.function, schedules },
+    [WORKFLOW]: {
+      schema: extras.schema,
+      function: extras.function,
+      declared: extras.declared,
+      schedules,
+    },
   };
   // Its enumerable fields are a definition.
   return Object.freeze(Object.defineProperty(made, "schedule", { enumerable: false }));

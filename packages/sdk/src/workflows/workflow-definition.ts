@@ -1,4 +1,5 @@
 /** A workflow as JSON or YAML says it. docs/workflow-reference.md explains each field. */
+import type { CancelOn, SignalOn } from "../app-events/declarations.ts";
 import type { OptionsAt } from "../jobs/enqueue-options.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
 import type { Duration, Durations } from "../time/duration.ts";
@@ -29,6 +30,10 @@ export interface WorkflowDefinition extends Durations<"timeout"> {
   readonly onFailure?: string | undefined;
   /** Of a function: a run stays on the code version that began it, until it is moved. @default false */
   readonly pin?: boolean | undefined;
+  /** App events that cancel its runs. */
+  readonly cancelOn?: readonly CancelOn[] | undefined;
+  /** App events that signal its runs. */
+  readonly signalOn?: readonly SignalOn[] | undefined;
 }
 
 export interface WorkflowLimit {

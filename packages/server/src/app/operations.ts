@@ -1,5 +1,6 @@
 /** The one set of operations behind all APIs. An API translates names and shapes, and calls one of them. */
 import { ACCESS_OPERATIONS } from "../access/module.ts";
+import { APP_EVENT_OPERATIONS } from "../app-events/module.ts";
 import type { AppError } from "../base/errors.ts";
 import type { Bound } from "../base/operation.ts";
 import { ENGINE_OPERATIONS } from "../engine/module.ts";
@@ -18,6 +19,7 @@ export const DECLARATIONS = {
   ...VALUES,
   ...CHANNELS,
   ...WEBHOOKS,
+  ...APP_EVENT_OPERATIONS,
   ...STREAMS,
   ...ACCESS_OPERATIONS,
   ...APP_OPERATIONS,

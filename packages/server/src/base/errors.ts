@@ -32,6 +32,8 @@ export const ERRORS = {
   calendar_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   channel_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   webhook_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
+  app_event_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
+  subscription_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   task_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   workflow_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   run_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },

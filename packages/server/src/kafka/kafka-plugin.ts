@@ -9,6 +9,7 @@ import {
   type SourceContext,
 } from "@baton/sdk";
 
+import { parseBrokerEvent } from "../api/rest/app-events/broker-event.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import type { KafkaSettings } from "../config/config.ts";
 import type { Database } from "../db/db.ts";
@@ -130,7 +131,7 @@ function exporter(topic: string, sender: KafkaSender): EventListener {
   };
 }
 
-/** Each message is a job as `POST /api/v1/jobs` takes it. */
+/** Each message is a job as `POST /api/v1/jobs` takes it, or an app event. */
 function jobSource(
   config: KafkaSettings,
   name: string,
@@ -142,7 +143,10 @@ function jobSource(
       offsetsOf(config, (await topicGroup(db, name)) ?? SHARED_GROUP, topic),
     onJoined: (group) => topicGroupPut(db, name, group),
     submitsOf: ({ value }, key, namespace) => [
-      { run: () => enqueue(value ?? Buffer.alloc(0), { key, namespace }) },
+      {
+        run: () => enqueue(value ?? Buffer.alloc(0), { key, namespace }),
+        isOrdered: parseBrokerEvent(value) !== undefined,
+      },
     ],
   };
 }

@@ -39,6 +39,8 @@ export interface Submit {
   readonly namespace?: string | undefined;
   /** Safe to repeat. */
   readonly run: () => Promise<unknown>;
+  /** It waits until the earlier ordered ones of its partition are accepted or refused. */
+  readonly isOrdered?: boolean;
 }
 
 export interface TopicConsumerOptions {
@@ -102,10 +104,19 @@ export class TopicConsumer {
     const turns = batch.wasTried ? [...batch.open].map((one) => [one]) : [[...batch.open]];
     batch.wasTried = true;
     const failures: unknown[] = [];
+    const lasts = new Map<string, Promise<void>>();
+    const inOrder = (submit: Submit, message: Message): Promise<void> => {
+      const run = (): Promise<void> => this.#submit(batch, submit, message);
+      if (submit.isOrdered !== true) return run();
+      const partition = `${message.topic}/${message.partition}`;
+      const last = lasts.get(partition)?.then(run) ?? run();
+      lasts.set(partition, last);
+      return last;
+    };
     for (const turn of turns) {
       await Promise.all(
         turn.map(([submit, message]) =>
-          this.#submit(batch, submit, message).catch((error: unknown) => failures.push(error)),
+          inOrder(submit, message).catch((error: unknown) => failures.push(error)),
         ),
       );
       if (failures.length >= FAILURES_MAX) break;

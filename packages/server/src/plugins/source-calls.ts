@@ -2,6 +2,7 @@
 import { escapeOpaque } from "@baton/sdk/internal";
 import type { SourceContext, SourceMessage } from "@baton/sdk";
 
+import { brokerEventOf } from "../api/rest/app-events/broker-event.ts";
 import type { Entrance } from "../app/entrance.ts";
 import type { Operations } from "../app/operations.ts";
 import { AppError, ERRORS } from "../base/errors.ts";
@@ -15,7 +16,7 @@ export function sourceCalls(
 ): Pick<SourceContext, "enqueue" | "startRun" | "signalRun" | "isRefusal"> {
   const caller: Caller = {
     name: plugin,
-    permissions: new Set(["jobs:submit", "runs:start", "runs:change"]),
+    permissions: new Set(["jobs:submit", "runs:start", "runs:change", "app_events:emit"]),
   };
   const enter = async (message: SourceMessage | undefined): Promise<Operations> => {
     if (typeof message?.key === "string" && message.key !== "")
@@ -28,6 +29,8 @@ export function sourceCalls(
       error instanceof AppError && !ERRORS[error.code].isRetryable && ERRORS[error.code].http < 500,
     enqueue: async (job, message) => {
       const operations = await enter(message);
+      const event = brokerEventOf(job, message.key);
+      if (event !== undefined) return (await operations.appEventEmit(event)).id;
       const given = jobOfBody(job);
       const spec = { ...given, input: escapeOpaque(given.input) };
       const idempotencyKey = spec.idempotencyKey ?? message.key;

@@ -29,6 +29,7 @@ export interface BusyTenant extends Tenant {
   readonly deadId: string;
   readonly valueId: string;
   readonly undeliveredId: string;
+  readonly subscriptionId: string;
   /** Of its error. */
   readonly fingerprint: string;
   readonly bulkChangeId: string;
@@ -118,6 +119,7 @@ async function aBusyTenant(
   await operations.limitPut({ name: "their-limit", task: "other", count: 1, key: SECRET });
   await operations.secretPut({ name: "their-secret", value: marked("secretValue") });
   await haveWebhook(operations);
+  const subscriptionId = await haveAppEvent(operations);
   await undeliveredKeep(db, {
     loop: "theirs",
     item: "message 1",
@@ -143,6 +145,7 @@ async function aBusyTenant(
     ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
     ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
     valueId,
+    subscriptionId,
     undeliveredId: present((await operations.undeliveredList({})).items[0]).id,
     fingerprint: present((await operations.errorList({})).groups[0]).fingerprint,
     unresolvedKey: await unresolvedKeyOf(operations, runIds.unresolved),
@@ -260,6 +263,16 @@ export async function haveWebhook(operations: Operations): Promise<void> {
   await assert.rejects(operations.webhookReceive(request), { code: "signature_invalid" });
 }
 
+export const APP_EVENT = { name: "their-event", id: "1" };
+
+/** An app event with a quarantined delivery, which a retry skips. @returns the id of its subscription */
+export async function haveAppEvent(operations: Operations): Promise<string> {
+  const spec = { event: APP_EVENT.name, task: "t", input: markerJson("scheduleInput") };
+  await operations.appSubscriptionPut({ ...spec, filter: "payload.missing" });
+  await operations.appEventEmit({ ...APP_EVENT, payload: JSON.stringify(marked("jobInput")) });
+  return (await operations.appSubscriptionPut({ ...spec, filter: `event.id == "${SECRET}"` })).id;
+}
+
 /** Submits a job of the task `t`. @returns its id */
 export async function aJob({ operations }: Tenant, queue: string): Promise<string> {
   const job = { task: "t", queue, input: markerJson("jobInput"), maxAttempts: 1 };
@@ -295,6 +308,8 @@ export async function contentsOf({ operations }: Tenant): Promise<string> {
     operations.secretList(),
     operations.undeliveredList({}),
     operations.webhookList(),
+    operations.appEventList({}),
+    operations.appSubscriptionList(),
     operations.errorList({}).then(({ groups }) => groups.map(({ known }) => known)),
     operations.refusalList(),
     operations.limitList(),

@@ -304,6 +304,29 @@ describe("one bad item", { concurrency: 3 }, () => {
     await heals(hasEnded("bad"));
   });
 
+  it("does not stop the app events of other runs", async (t) => {
+    const [bad, good] = [crypto.randomUUID(), crypto.randomUUID()];
+    const { db, hasSetAside, heals } = await aBench(t, async (before, trap) => {
+      await before.query(sql`
+        with event as (
+          insert into baton.app_event (uuid, namespace_id, subscriber_count, name, id, emitted_by, payload)
+          values (gen_random_uuid(), 1, 2, 'e', '1', 'test', 'null') returning number, uuid)
+        insert into baton.app_delivery (event_number, subscription_id, state, action, run_id)
+        select number, uuid, 'pending', 'cancel', unnest(${[bad, good]}::uuid[]) from event`);
+      await trap.set("app_delivery", bad);
+    });
+    const isSettled = (id: string) => async () =>
+      (
+        await db.query(
+          sql`select from baton.app_delivery where run_id = ${id} and state = 'pending'`,
+        )
+      ).length === 0;
+
+    await until(isSettled(good));
+    await hasSetAside("app_events", bad);
+    await heals(isSettled(bad));
+  });
+
   describe("of schedules", () => {
     const hourly = (name: string, input = "1") => ({
       name,

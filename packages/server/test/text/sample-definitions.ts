@@ -83,6 +83,8 @@ export const WORKFLOWS = [
     function: { task: "t", queue: "q", priority: 1, cancelGraceMs: 1, ...placement },
     timeoutMs: 1,
     pin: true,
+    cancelOn: [{ event: "e", key: "${payload}", runKey: "${input}", filter: "true" }],
+    signalOn: [{ event: "e", key: "${payload}", runKey: "${input}", filter: "true", signal: "s" }],
   },
 ];
 

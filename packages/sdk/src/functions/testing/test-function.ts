@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { inspect, isDeepStrictEqual } from "node:util";
 
+import type { CancelOn } from "../../app-events/declarations.ts";
 import { BatonError } from "../../base/errors.ts";
 import { jsonText } from "../../base/json-text.ts";
 import type { JsonOf } from "../../base/json-type.ts";
@@ -20,6 +21,7 @@ import { isOutgoing, type StepSpec } from "../core/step.ts";
 import type { ActivationEnd, Execution, ExecutionHost } from "../execution.ts";
 import { codeOf, newExecution } from "../function-task.ts";
 import type { DurableFunction } from "../open-program.ts";
+import { matchesEvent } from "./match-event.ts";
 import { MemoryHistory } from "./memory-history.ts";
 import type { TestFunctionOptions, TestRun, TestStep } from "./test-run.ts";
 import { checkRunMessage, type RunMessage } from "../../workflows/run-address.ts";
@@ -74,6 +76,7 @@ class MemoryRun implements TestRun<never> {
   readonly #sent = new Map<string, unknown>();
   readonly #replies = new Map<string, Promise<Buffer | undefined>>();
   readonly #isPinned: boolean;
+  readonly #eventRules: readonly (CancelOn & { readonly signal?: string })[];
   #code: DurableFunction;
   /** The code of the next generation. */
   #deployed: DurableFunction;
@@ -91,6 +94,7 @@ class MemoryRun implements TestRun<never> {
     [this.#deployed, this.#isPinned] = [this.#code, workflow.pin === true];
     this.#server = new MemoryHistory(nowMs, (...call) => this.#call(...call));
     this.#timeoutMs = workflow.timeoutMs ?? Infinity;
+    this.#eventRules = [...(workflow.cancelOn ?? []), ...(workflow.signalOn ?? [])];
     this.#timeoutAtMs = nowMs + this.#timeoutMs;
   }
 
@@ -139,6 +143,20 @@ class MemoryRun implements TestRun<never> {
       this.#sent.set(id, content);
       this.#replies.set(id, this.#server.message(name, bytes));
     });
+  }
+
+  async emit(name: string, given: unknown = null): Promise<boolean> {
+    const payload: unknown = parseTrusted(jsonText("payload", given), "payload");
+    const values = { payload, input: parseTrusted(this.#value, "input") };
+    const rules = this.#eventRules.filter(
+      (rule) => this.#isLive && rule.event === name && matchesEvent(rule, values),
+    );
+    for (const { signal } of rules) {
+      if (!this.#isLive) break;
+      if (signal !== undefined) await this.send({ name: signal, payload });
+      else if (!this.#server.history.steps.has(STOP)) await this.cancel();
+    }
+    return rules.length > 0;
   }
 
   async ask<Reply>({ id = randomUUID(), ...message }: RunMessage): Promise<Reply> {

@@ -43,6 +43,8 @@ export interface TestRun<Output = unknown> {
   result(): Promise<Output>;
   signal(name: string, payload?: unknown): Promise<void>;
   send(message: RunMessage): Promise<void>;
+  /** Applies `cancelOn` and `signalOn`. It rejects for a filter, or a key that is not one field. @returns whether any matched */
+  emit(name: string, payload?: unknown): Promise<boolean>;
   /** Settles when the function has replied, which may take further commands. @throws BatonError no_reply */
   ask<Reply = unknown>(message: RunMessage): Promise<Reply>;
   /** The value of the latest `ctx.publish` of this name. */

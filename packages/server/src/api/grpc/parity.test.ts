@@ -37,6 +37,12 @@ import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
 import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
+import {
+  AppEvent,
+  AppEventDelivery,
+  AppSubscription,
+  EmittedAppEvent,
+} from "../../app-events/domain/app-event.ts";
 import { WaitingApproval } from "../../workflows/domain/approvals/approval-view.ts";
 import { Dismissals, UnresolvedPage } from "../../workflows/domain/repairs/dismissal.ts";
 import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
@@ -86,6 +92,10 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   StreamInfo,
   Webhook,
   WebhookDelivery,
+  AppEvent,
+  AppEventDelivery,
+  AppSubscription,
+  EmittedAppEvent,
   Worker,
   Workflow,
 };

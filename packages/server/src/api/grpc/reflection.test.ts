@@ -9,6 +9,7 @@ import {
 } from "@bufbuild/protobuf/wkt";
 import {
   AccessServiceService,
+  AppEventServiceService,
   BulkChangeServiceService,
   CalendarServiceService,
   CallServiceService,
@@ -52,6 +53,7 @@ const SERVICES = [
   ["baton.v1.ServerService", ServerServiceService],
   ["baton.v1.NamespaceService", NamespaceServiceService],
   ["baton.v1.AccessService", AccessServiceService],
+  ["baton.v1.AppEventService", AppEventServiceService],
   ["baton.v1.BulkChangeService", BulkChangeServiceService],
   ["baton.v1.ChannelService", ChannelServiceService],
   ["baton.v1.WebhookService", WebhookServiceService],

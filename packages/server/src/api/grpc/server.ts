@@ -40,6 +40,7 @@ import { taskMethods } from "./tasks.ts";
 import { listenWithTls } from "./tls-listener.ts";
 import { type WorkerConnect, workerMethods } from "./workers/workers.ts";
 import { runMethods, workflowMethods } from "./workflows.ts";
+import { appEventMethods } from "./app-events/app-events.ts";
 
 /** Idle time after which a connection gets a ping, so that streams of dead clients end. */
 const KEEPALIVE_MS = 30_000;
@@ -205,6 +206,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     accessMethods(context),
     channelMethods(context),
     webhookMethods(context),
+    appEventMethods(context, payloadBytesMax),
     streamMethods(context),
     limitMethods(context),
     valueMethods(context),

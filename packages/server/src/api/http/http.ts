@@ -51,6 +51,7 @@ import { undeliveredRoutes } from "../rest/undelivered.ts";
 import { streamRoutes } from "../streams/stream-routes.ts";
 import { valueRoutes } from "../rest/values.ts";
 import { webhookRoutes } from "../rest/webhooks.ts";
+import { appEventRoutes } from "../rest/app-events/app-events.ts";
 import { workerRoutes } from "../rest/workers.ts";
 import { workflowRoutes } from "../rest/workflows.ts";
 import type { ServerTls } from "../server-tls.ts";
@@ -261,6 +262,7 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   calendarRoutes(app);
   channelRoutes(app);
   webhookRoutes(app);
+  appEventRoutes(app);
   streamRoutes(app, options);
   workerRoutes(app);
   undeliveredRoutes(app);

@@ -51,6 +51,12 @@ import {
 import { Problem } from "../http/problem.ts";
 import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
+import {
+  AppEvent,
+  AppEventDelivery,
+  AppSubscription,
+  EmittedAppEvent,
+} from "../../app-events/domain/app-event.ts";
 import { Channels, Delivery } from "./channels.ts";
 import { JobBody } from "./jobs/job-body.ts";
 import { Submitted } from "./jobs/job-submit.ts";
@@ -76,6 +82,10 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   StreamInfo,
   Webhook,
   WebhookDelivery,
+  AppEvent,
+  AppEventDelivery,
+  AppSubscription,
+  EmittedAppEvent,
   Delivery,
   Diagnosis,
   UndeliveredItem,

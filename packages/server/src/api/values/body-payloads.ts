@@ -37,7 +37,7 @@ declare module "fastify" {
 export type WithPayloads = Pick<FastifyRequest, "payloads" | "bodyText">;
 
 const WITH_PAYLOADS =
-  /^\/api\/v1\/(?:(?:jobs|runs)(?:\/bulk)?|(?:live\/)?messages(?:\/ask)?|runs\/.*\/(?:signals\/.*|restart|rerun))$/;
+  /^\/api\/v1\/(?:(?:jobs|runs)(?:\/bulk)?|app-events|(?:live\/)?messages(?:\/ask)?|runs\/.*\/(?:signals\/.*|restart|rerun))$/;
 /** A shorter payload stays in the body. */
 const ASIDE_BYTES_MIN = 128;
 const TURN_BYTES = 256 * 1024;

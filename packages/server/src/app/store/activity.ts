@@ -19,6 +19,7 @@ export async function activityRead(db: Db): Promise<Activity> {
              or exists (select from baton.set_aside where retry_at is not null)
              or exists (select from baton.schedule_backfill)
              or exists (select from baton.pending_tick)
+             or (select min(event_number) from baton.app_delivery where state = 'pending') is not null
              or exists (select from baton.step_claim where line is not null)
              or exists (select from baton.function_rollout where is_mixed)
              or exists (select from baton.undelivered where resend_at is not null)

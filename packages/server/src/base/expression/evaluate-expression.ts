@@ -23,6 +23,9 @@ export class OpaqueError extends ExpressionError {
 /** What references can name: JSON values by name. */
 export type ExpressionContext = Readonly<Record<string, unknown>>;
 
+/** In a context with this key, a missing field is an error, except in a comparison with null. */
+export const STRICT = Symbol("strict");
+
 /**
  * The value of an expression. A reference below a known name gives null for what does not exist; an unknown name is an error.
  * Numbers are compared by value, with all digits. Values are compared with their types: `1 == "1"` is false, and `1 < "2"` an error. For `!`, `&&` and `||`, null is false.
@@ -49,8 +52,14 @@ export function evaluateExpression(expression: Expression, context: ExpressionCo
     case "<=":
     case ">":
     case ">=": {
-      const left = evaluateExpression(expression.left, context);
-      const right = evaluateExpression(expression.right, context);
+      const isNullTest =
+        STRICT in context &&
+        [expression.left, expression.right].some(
+          (one) => one.kind === "literal" && one.value === null,
+        );
+      const own = isNullTest ? Object.fromEntries(Object.entries(context)) : context;
+      const left = evaluateExpression(expression.left, own);
+      const right = evaluateExpression(expression.right, own);
       if (hides(left, right)) throw new OpaqueError(expression.left);
       if (hides(right, left)) throw new OpaqueError(expression.right);
       return compare(expression.kind, left, right, expression.position);
@@ -88,6 +97,8 @@ export function resolveReference(
   }
   let value: unknown = context[name] ?? null;
   for (const key of path) {
+    if (STRICT in context && !(isNested(value) && (Object.hasOwn(value, key) || isOpaque(value))))
+      throw new ExpressionError(position, `${[name, ...path].join(".")} is missing`);
     if (!isNested(value)) return null;
     if (isOpaque(value)) throw new OpaqueError({ kind: "reference", name, path, position });
     value = Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;

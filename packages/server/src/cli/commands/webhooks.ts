@@ -74,6 +74,7 @@ function putCommand(): Command {
       "start a run of this workflow; with --signal, only its runs get it",
     )
     .option("--signal <name>", "send this signal to a run")
+    .option("--emit <name>", "emit this app event")
     .option("--input <json>", "template of the input or payload (default: the body)")
     .option("--run-id <template>", "id of the run to signal")
     .option("--correlation-id <template>", "of the run to start or to signal")
@@ -103,7 +104,7 @@ function putCommand(): Command {
       const webhook = await useClient(flags, (client) =>
         client.webhooks.put({
           ...{ name, scheme, secrets, filter, task, workflow, signal, input },
-          ...{ uniqueKey, startInput, replyTimeoutMs },
+          ...{ uniqueKey, startInput, replyTimeoutMs, emit: flags.emit },
           ...{ runId, correlationId, idempotencyKey, trustsDeliveryHeader: trustDeliveryHeader },
         }),
       );
@@ -137,7 +138,8 @@ const COLUMNS: readonly Column<WebhookView>[] = [
   { head: "SCHEME", cell: ({ scheme }) => scheme },
   {
     head: "TARGET",
-    cell: ({ task, workflow, signal }) => {
+    cell: ({ task, workflow, signal, emit }) => {
+      if (emit !== undefined) return `app event ${emit}`;
       if (task !== undefined) return `task ${task}`;
       return signal === undefined ? `workflow ${workflow}` : `signal ${signal}`;
     },
@@ -157,6 +159,6 @@ const DELIVERY_COLUMNS: readonly Column<WebhookDelivery>[] = [
   {
     head: "RESULT",
     cell: ({ error, jobId, runId }) =>
-      error ?? (jobId === undefined ? `run ${runId}` : `job ${jobId}`),
+      error ?? (jobId && `job ${jobId}`) ?? (runId && `run ${runId}`) ?? "app event",
   },
 ];

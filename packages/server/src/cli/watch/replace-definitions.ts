@@ -1,4 +1,5 @@
-import { createClient, type ClientOptions, type Workflow } from "@baton/sdk";
+import { createClient, type ClientOptions, type Task, type Workflow } from "@baton/sdk";
+import { subscriptionsOf } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { note } from "../output/output.ts";
@@ -10,8 +11,10 @@ import { note } from "../output/output.ts";
 export async function replaceDefinitions(
   connection: ClientOptions,
   workflows: readonly Workflow[],
+  tasks: readonly Task[],
 ): Promise<void> {
-  if (workflows.length === 0) return;
+  const subscriptions = subscriptionsOf(tasks, workflows);
+  if (workflows.length + subscriptions.length === 0) return;
   const client = createClient(connection);
   for (const workflow of workflows) {
     const { name, pin } = workflow;
@@ -21,5 +24,9 @@ export async function replaceDefinitions(
     if (pin === true)
       note(`"${name}" is pinned: its runs of earlier code versions wait for baton runs move.`);
   }
+  for (const { subject, spec } of subscriptions)
+    await client.appEvents.subscribe(spec).catch((error: unknown) => {
+      note(`The subscription of ${subject} was not updated: ${reasonOf(error)}`);
+    });
   client.close();
 }

@@ -32,6 +32,21 @@ export const RISKS = {
     remedy:
       "Fix the cause that `baton webhooks deliveries` shows, and redeliver them at the sender. GitHub does not retry.",
   },
+  app_event_quarantined: {
+    what: "App events have quarantined deliveries",
+    remedy:
+      "Fix the cause that `baton app-events get` shows, and run `baton app-events retry` or `dismiss`.",
+  },
+  subscription_undeclared: {
+    what: "Subscriptions to app events are in force although the last worker to start declares them differently, or not at all",
+    remedy:
+      "If that worker has the current code, remove or replace them: see `baton app-events subscriptions`.",
+  },
+  run_unsubscribed: {
+    what: "App events cannot cancel or signal runs whose keys could not be computed",
+    remedy:
+      "Read the run's warnings. Correct runKey or the input, and cancel or signal these runs by their ids.",
+  },
   publish_unroutable: {
     what: "AMQP exchanges dropped messages that no queue was bound to",
     remedy: "Bind a queue, or correct the routing key. Then rerun the EVENT tasks.",

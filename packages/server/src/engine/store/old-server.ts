@@ -1,4 +1,5 @@
 /** Servers of earlier releases, which may run beside this one during a rolling upgrade. */
+import { AppError } from "../../base/errors.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 
@@ -25,4 +26,16 @@ export async function hasServerWithoutPins(db: Db): Promise<boolean> {
 export async function hasServerWithoutOrder(db: Db): Promise<boolean> {
   const old = sql`select from baton.server where stopped_at is null and not keeps_order`;
   return (await db.query(old)).length > 0;
+}
+
+/** They subscribe no runs, and delete the stored values of app events. @param what continues "Cannot" @throws AppError unavailable */
+export async function requireAppEvents(db: Db, what: string): Promise<void> {
+  const old = await db.query(
+    sql`select from baton.server where stopped_at is null and not has_app_events`,
+  );
+  if (old.length === 0) return;
+  throw new AppError(
+    "unavailable",
+    `Cannot ${what} while a server of an older release is running. Finish the upgrade.`,
+  );
 }

@@ -103,6 +103,27 @@ const deadlockedRuns = sql`
    where run_id in (select run_id from reached where run_id = target_id)
    group by namespace_id, run_id`;
 
+/** Whether a row of `run_rule` belongs to the latest version of its workflow. */
+export const isLatestRule: Statement = sql`(
+  select program_id from baton.workflow
+   where workflow.namespace_id = run_rule.namespace_id and name = run_rule.workflow
+   order by version desc limit 1) = any(program_ids)`;
+
+const appEventRisks = sql`
+  (select 'app_event_quarantined', namespace_id, name || ' ' || id, at from baton.app_event
+    where number = any(array(select distinct event_number from baton.app_delivery where state = 'quarantined' limit ${COUNTED_MAX})))
+   union all
+  (select 'subscription_undeclared', namespace_id, coalesce(definition ->> 'task', definition ->> 'workflow') || ' on ' || event, null::timestamptz
+     from baton.app_subscription where is_undeclared limit ${COUNTED_MAX})
+   union all
+  (select 'subscription_undeclared', namespace_id, workflow || ' on ' || event, null::timestamptz
+     from baton.run_rule where is_undeclared and ${isLatestRule} limit ${COUNTED_MAX})
+   union all
+  (select distinct 'run_unsubscribed', namespace_id, run_id::text, null::timestamptz
+     from baton.run_rule
+    cross join lateral (select run_id from baton.run_subscription where rule_id = id and key is null limit ${COUNTED_MAX}) as keyless
+    limit ${COUNTED_MAX})`;
+
 /** The risks that last, and those of the last day. */
 export function riskList(db: Db): Promise<readonly Risk[]> {
   return db.query(sql`
@@ -134,6 +155,8 @@ export function riskList(db: Db): Promise<readonly Risk[]> {
          join baton.job_limit on job_limit.id = split_part(key, ':', 1)::integer)
        union all
       select risk, 0, subject, at from baton.outbox_risks(${COUNTED_MAX})
+       union all
+      (${appEventRisks})
        union all
       (${deadlockedRuns})
     )

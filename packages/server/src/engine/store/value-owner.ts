@@ -56,6 +56,7 @@ function isOfTasks(caller: Caller): Statement {
                      where id = coalesce((select lane_id from baton.job where id = owner_id),
                                          (select lane_id from baton.job_finished where id = owner_id limit 1))) as task,
                    exists (select from baton.run where id = owner_id offset 0)
+                   or exists (select from baton.app_event where uuid = owner_id offset 0)
                    or exists (select from baton.run_finished where id = owner_id offset 0) as is_run,
                    exists (select from baton.job join baton.lane on lane.id = job.lane_id
                             where job.run_id = owner_id and ${isOwn} offset 0) as has_own_job

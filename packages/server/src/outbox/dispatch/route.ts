@@ -8,6 +8,7 @@ import {
   type Route,
 } from "@baton/sdk/internal";
 
+import { eventOf } from "../../api/grpc/app-events/app-events.ts";
 import { jobSpecFromMessage } from "../../api/grpc/jobs/job-spec-message.ts";
 import { messageOf } from "../../api/grpc/messages.ts";
 import { runRequest, signalOf } from "../../api/grpc/workflows.ts";
@@ -94,6 +95,7 @@ function send(
     const spec = jobSpecFromMessage(asReceived(JobSpec, request), bytesMax);
     return operations.submit([spec], [], requestId, jobId ?? undefined);
   }
+  if ("event" in request) return operations.appEventEmit(eventOf(request, bytesMax), requestId);
   if ("runId" in request)
     return operations.runSignal(request.runId, signalOf(request, bytesMax), requestId);
   if ("payload" in request)

@@ -20,6 +20,10 @@ import type { Asked, AskOptions, Message, Sent } from "../../workflows/domain/me
 
 /** The operations that webhooks call. */
 interface Targets {
+  appEventEmit(
+    event: { name: string; payload: string; id: string },
+    requestId: string,
+  ): Promise<unknown>;
   submit(
     specs: readonly JobSpec[],
     unread: [],
@@ -57,11 +61,13 @@ interface TargetAnswer {
 /** The permissions that a webhook has, and that saving it needs. */
 export function permissionsOf({
   task,
+  emit,
   signal,
   startInput,
   replyTimeoutMs,
 }: WebhookDefinition): readonly Permission[] {
   if (task !== undefined) return ["jobs:submit"];
+  if (emit !== undefined) return ["app_events:emit"];
   if (signal === undefined) return ["runs:start"];
   const needed: Permission[] = ["runs:change"];
   if (startInput !== undefined) needed.push("runs:start");
@@ -109,6 +115,16 @@ export async function callTarget(
   const input = inputOf(webhook, delivery, payloadBytesMax);
   const operations = await enter(parts, scope, webhook);
   const keys = runKeysOf(webhook, delivery);
+  if (webhook.emit !== undefined) {
+    const event = { name: webhook.emit, payload: input, id: keys.idempotencyKey ?? requestId };
+    try {
+      await operations.appEventEmit(event, requestId);
+      return { outcome: "accepted" };
+    } catch (error) {
+      if (!(error instanceof AppError) || error.code !== "idempotency_conflict") throw error;
+      return { outcome: "discarded", reason: error.message };
+    }
+  }
   if (signal === undefined) {
     const { correlationId, idempotencyKey, uniqueKey } = keys;
     try {

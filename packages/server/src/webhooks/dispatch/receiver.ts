@@ -165,7 +165,8 @@ export class Receiver {
     }
     await withRetry(db, () => requireReplicated(db));
     const isJob = first.delivery_id === null ? webhook.task !== undefined : first.job_id !== null;
-    const ids = isJob ? { jobId: first.id } : { runId: first.id };
+    const isRun = first.delivery_id === null ? webhook.emit === undefined : first.run_id !== null;
+    const ids = isJob ? { jobId: first.id } : isRun && { runId: first.id };
     await note({ outcome: "accepted", ...ids });
     return { outcome: "duplicate", ...ids };
   }

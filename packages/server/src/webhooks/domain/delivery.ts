@@ -2,10 +2,8 @@
 import { Buffer, isUtf8 } from "node:buffer";
 
 import { AppError } from "../../base/errors.ts";
-import { evaluateExpression } from "../../base/expression/evaluate-expression.ts";
-import { ExpressionError, parseExpression } from "../../base/expression/parse-expression.ts";
-import { fillText, templateInput } from "../../base/expression/template-input.ts";
-import { exactJson, isJsonNumber, isJsonObject, readJson } from "../../base/json/exact-json.ts";
+import { fillInput, fillKey, passesFilter } from "../../base/expression/trigger.ts";
+import { exactJson, isJsonObject, readJson } from "../../base/json/exact-json.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { asData } from "../../base/json/opaque-json.ts";
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
@@ -58,7 +56,7 @@ export function readDelivery(
   } as const;
   const [field, id] = sources[scheme];
   if (typeof id !== "string" || id === "")
-    throw invalid(field, `${field} must be the delivery's id`);
+    throw new AppError("invalid_argument", `${field} must be the delivery's id`, { field });
   refuse(checkText(field, id, KEY_CHARACTERS_MAX));
   // GitHub signs neither an id nor a time, so only the body can tell a replay.
   const isByBody = scheme === "github" && trustsDeliveryHeader !== true;
@@ -87,11 +85,7 @@ export function reasonToIgnore(
   { values }: Delivery,
 ): string | undefined {
   if (scheme === "github" && values.headers["x-github-event"] === "ping") return "It is a ping.";
-  if (filter === undefined) return undefined;
-  const value = inField("filter", () => evaluateExpression(parseExpression(filter), values));
-  if (value === true) return undefined;
-  if (value === false || value === null) return "The filter is false.";
-  throw invalid("filter", "filter must give true or false. Compare the value, as with != null.");
+  return passesFilter(filter, values) ? undefined : "The filter is false.";
 }
 
 /** The input or payload, as JSON text. The sender cannot name secrets in it. */
@@ -100,61 +94,16 @@ export function inputOf(
   { values }: Delivery,
   bytesMax: number,
 ): string {
-  const filled = templateInput(readJson(input), values, {
-    charactersMax: bytesMax,
-    // Runs escape references to secrets when they make the input of a job.
-    isPlainData: task === undefined,
-  });
-  if (filled.kind === "problem") {
-    const { field, message } = filled.problem;
-    throw message.includes(`at most ${bytesMax} `)
-      ? inputTooLarge(bytesMax)
-      : invalid(field, message);
-  }
-  const text = JSON.stringify(filled.input);
-  const bytes = Buffer.byteLength(text);
-  if (bytes <= bytesMax) return text;
-  throw inputTooLarge(bytesMax, bytes);
-}
-
-function inputTooLarge(bytesMax: number, bytes?: number): AppError {
-  return new AppError(
-    "payload_too_large",
-    `input must be at most ${bytesMax} bytes, got ${bytes ?? "more"}. ` +
-      "Let the webhook's input take only a part of the body, or raise BATON_PAYLOAD_BYTES_MAX.",
-    { field: "input", bytesMax, ...(bytes !== undefined && { bytes }) },
-  );
+  return fillInput(input, values, { bytesMax, isForJob: task !== undefined });
 }
 
 export const KEY_FIELDS = ["runId", "correlationId", "idempotencyKey", "uniqueKey"] as const;
 export type RunKeys = Pick<WebhookDefinition, (typeof KEY_FIELDS)[number]>;
 
-/** A missing value is an error: as the text `null` it would give unrelated deliveries one key. */
 export function runKeysOf(webhook: WebhookDefinition, { values }: Delivery): RunKeys {
   const fill = (field: keyof RunKeys): string | undefined => {
     const template = webhook[field];
-    if (template === undefined) return undefined;
-    const evaluate: Parameters<typeof fillText>[1] = (expression) => {
-      const value = evaluateExpression(expression, values);
-      if (isJsonNumber(value) || (typeof value === "string" && value !== "")) return value;
-      throw invalid(field, `${field}: the delivery has no text or number for ${template}`);
-    };
-    const key = inField(field, () => fillText(template, evaluate, true));
-    refuse(checkText(field, key, KEY_CHARACTERS_MAX));
-    return key;
+    return template === undefined ? undefined : fillKey(field, template, values);
   };
   return Object.fromEntries(KEY_FIELDS.map((field) => [field, fill(field)]));
-}
-
-/** Names the field in the error of an expression. */
-export function inField<Value>(field: string, work: () => Value): Value {
-  try {
-    return work();
-  } catch (error) {
-    throw error instanceof ExpressionError ? invalid(field, `${field}: ${error.message}`) : error;
-  }
-}
-
-function invalid(field: string, message: string): AppError {
-  return new AppError("invalid_argument", message, { field });
 }

@@ -23,6 +23,7 @@ import type {
 import { deliveryList, type DeliveryRow } from "../store/delivery.ts";
 import * as store from "../store/webhook.ts";
 import { requireNewServers } from "../../workflows/store/run-key.ts";
+import { requireAppEvents } from "../../engine/store/old-server.ts";
 
 export interface WebhookContext extends EngineContext {
   readonly receiver: Receiver;
@@ -121,6 +122,8 @@ async function putWebhook(
   const { db, secretKeys, namespaceId, caller } = context;
   const { name, task, secrets: names } = definition;
   checkWebhook(definition);
+  if (definition.emit !== undefined)
+    await withRetry(db, () => requireAppEvents(db, "emit from a webhook"));
   if ((definition.uniqueKey ?? definition.replyTimeoutMs) !== undefined)
     await withRetry(db, () => requireNewServers(db));
   if (task !== undefined && (await systemJobNeeds(context, [{ task }])).length > 0)

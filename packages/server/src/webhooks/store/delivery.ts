@@ -41,7 +41,7 @@ export function deliveryNote(
   );
 }
 
-export interface CommittedRow extends Pick<DeliveryRow, "delivery_id" | "job_id"> {
+export interface CommittedRow extends Pick<DeliveryRow, "delivery_id" | "job_id" | "run_id"> {
   /** Of the job or run. The other fields are null until the delivery is listed. */
   readonly id: string;
 }
@@ -54,7 +54,7 @@ export async function deliveryCommitted(
 ): Promise<CommittedRow | undefined> {
   const [row] = await db.query<CommittedRow>(
     sql`
-    select receipt.ids[1] as id, delivery.delivery_id, delivery.job_id
+    select receipt.ids[1] as id, delivery.delivery_id, delivery.job_id, delivery.run_id
       from baton.receipt
       left join baton.webhook_delivery as delivery
         on delivery.namespace_id = receipt.namespace_id and delivery.key = receipt.request_id and delivery.outcome = 'accepted'

@@ -2,6 +2,7 @@ import { checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { compileWorkflow } from "./compile-workflow.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import { readDefinition } from "./read-definition.ts";
+import { ruleProblems } from "./messages/event-rules.ts";
 
 export type CheckedWorkflow =
   | {
@@ -24,6 +25,7 @@ export function checkWorkflow(value: unknown): CheckedWorkflow {
   const problems = [
     ...(badName === undefined ? [] : [badName]),
     ...ofShape,
+    ...(ofShape.length === 0 ? ruleProblems(definition) : []),
     ...ofMeaning.filter(({ field }) => ofShape.length === 0 || field !== "steps"),
   ];
   if (problems.length === 0 && compiled.kind === "program")

@@ -33,6 +33,7 @@ import { jobOf } from "./step-job.ts";
 import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
 import { OUTLINE_CONDITION } from "./interpreter.ts";
 import { FUNCTION_NAME } from "./functions/function-state.ts";
+import { rulesOf } from "./messages/event-rules.ts";
 
 const ITERATIONS_MAX_DEFAULT = 1_000;
 /** Names that templates can use in every step. */
@@ -171,6 +172,7 @@ class Compiler {
       ...(definition.origin !== undefined && { origin: definition.origin }),
       ...(this.#outerNames.size > 0 && { isPart: true }),
       ...(isInSaga && { isInSaga }),
+      ...(rulesOf(definition).length > 0 && { eventRules: rulesOf(definition) }),
     };
   }
 
@@ -425,6 +427,8 @@ class Compiler {
       const compiler = new Compiler(this.parts);
       const program = compiler.compile(definition.definition);
       this.#addProblems(compiler, `${field}.definition`);
+      if (program.eventRules)
+        this.#problem(`${field}.definition`, "cannot have cancelOn or signalOn");
       const programHash = hashOf(program);
       this.parts.set(programHash, program);
       return { kind: "run", workflow: { programHash, name: workflow }, input, ...options };

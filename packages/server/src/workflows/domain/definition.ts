@@ -197,6 +197,14 @@ const FunctionJob: z.ZodType<StepDefinition> = fields({
   "Of a durable function, in place of steps: the task whose jobs run it. The SDK writes it.",
 );
 
+const EVENT_RULES_MAX = 20;
+const EVENT_RULE = {
+  event: shape.plainName,
+  key: text.describe("Template of the event's key."),
+  runKey: text.describe("Template of the run's key."),
+  filter: text.optional().describe("A condition on payload and event."),
+};
+
 export const WORKFLOW_FIELDS = {
   name: z.string({
     error: ({ input }) => (input === undefined ? "is missing" : mustBe("text", input)),
@@ -234,6 +242,12 @@ export const WORKFLOW_FIELDS = {
   /** The definition that this one was translated from, as it was sent. Runs show it, and failure workflows of Conductor are read from it. */
   origin: translated(anything),
   pin: flag.describe("Of a function: a run stays on the code version that began it."),
+  cancelOn: shape
+    .list(fields(EVENT_RULE), EVENT_RULES_MAX)
+    .describe("App events that cancel the runs with their key."),
+  signalOn: shape
+    .list(fields({ ...EVENT_RULE, signal: text }), EVENT_RULES_MAX)
+    .describe("App events that signal the runs with their key."),
 };
 
 /** Marks a field that people do not write. */

@@ -58,6 +58,17 @@ export interface Program {
   readonly isPinned?: boolean | undefined;
   /** It is a part of a workflow that has compensations anywhere. */
   readonly isInSaga?: boolean | undefined;
+  /** Absent: none. */
+  readonly eventRules?: readonly EventRule[] | undefined;
+}
+
+/** An entry of `signalOn`, or without a signal of `cancelOn`. */
+export interface EventRule {
+  readonly event: string;
+  readonly key: string;
+  readonly runKey: string;
+  readonly filter?: string | undefined;
+  readonly signal?: string | undefined;
 }
 
 /** Of new programs. It also keeps their hashes apart from those of equal programs with other rules. */

@@ -15,6 +15,7 @@ import { OF_WORKER, withoutOutput } from "../../engine/operations/job-policy.ts"
 import { codeVersionQueues } from "../../engine/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
+import { keylessWarning } from "../domain/messages/event-rules.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
 import type {
   RunLogLine,
@@ -25,6 +26,7 @@ import type {
   StepWorkView,
 } from "../domain/run-view.ts";
 import * as runs from "../store/run-read.ts";
+import { runSubscriptionList } from "../store/run-subscription.ts";
 import { runOutcome } from "../store/run.ts";
 import { runNotFound } from "../transactions/change-runs.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
@@ -237,7 +239,11 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
     steps,
     stepCount: steps.length,
     unresolved: state.unresolved ?? [],
-    warnings: [...(state.warnings ?? []), ...(await pinWarnings(context, summary))],
+    warnings: [
+      ...(state.warnings ?? []),
+      ...(await pinWarnings(context, summary)),
+      ...(program.eventRules ? await keyWarnings(context, summary.id) : []),
+    ],
     uniqueKey: state.uniqueKey,
     unreadCount: state.mailbox?.count || undefined,
   };
@@ -266,4 +272,9 @@ async function placedRuns(
     const program = programs.get(row.program_id);
     return program === undefined ? [] : [{ row, program }];
   });
+}
+
+async function keyWarnings({ db }: WorkflowContext, runId: string): Promise<readonly string[]> {
+  const rules = await withRetry(db, () => runSubscriptionList(db, runId));
+  return rules.flatMap(({ key, definition }) => (key === null ? keylessWarning(definition) : []));
 }

@@ -152,6 +152,11 @@ async function programOf(context: WorkflowContext, request: RunRequest): Promise
     return { programId: known.program_id, workflow, workflowVersion: known.version };
   }
   const definition = readDefinition(context, request.definition);
+  if ((definition.cancelOn ?? definition.signalOn) !== undefined)
+    refuse({
+      field: "definition",
+      message: "cancelOn and signalOn need a saved workflow. Put it, and start it by its name.",
+    });
   const programId = await withRetry(db, () => keepNewProgram(db, definition));
   return { programId, workflow: definition.name, workflowVersion: undefined };
 }

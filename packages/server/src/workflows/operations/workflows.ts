@@ -1,4 +1,5 @@
 /** Operations on the definitions of workflows. */
+import { isJsonObject } from "../../base/json/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { checkWorkName } from "../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
@@ -49,6 +50,8 @@ export const WORKFLOWS = {
   workflowPut: operation({
     ...DEFINES,
     permission: "workflows:change",
+    alsoNeeds: (_context, given) =>
+      isJsonObject(given) && (given["cancelOn"] ?? given["signalOn"]) ? ["app_events:change"] : [],
     object: itsName,
     payloads: "none",
     run: async (

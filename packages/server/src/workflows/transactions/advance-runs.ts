@@ -23,6 +23,7 @@ import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
 import { closeMailbox } from "./messages/settle-messages.ts";
+import { subscribeRuns } from "./messages/subscribe-runs.ts";
 
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */
 export async function startRuns(
@@ -50,6 +51,7 @@ export async function startRuns(
     inserted.push({ ...ROOT, ...start, depth: row.depth, state: run.stateText });
   }
   await store.runInsert(tx.unawaited(), inserted);
+  await subscribeRuns(tx, parts, starts);
   return writeRuns(tx, parts, advanced, { isNew: true });
 }
 

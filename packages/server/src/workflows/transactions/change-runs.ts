@@ -55,6 +55,7 @@ import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
 import { reclaimUniqueKey } from "./messages/unique-keys.ts";
+import { resubscribeRuns, subscribeRuns } from "./messages/subscribe-runs.ts";
 
 /** The run that a caller changes. */
 export interface ChangedRun {
@@ -343,6 +344,7 @@ async function lockRevived(
     wasOver = await store.runReopen(tx, namespaceId, runId);
   });
   await timerDeleteTimeouts(tx, runId);
+  if (wasOver) await subscribeRuns(tx, run.parts, [{ id: runId, programId: row.program_id }]);
   return { row, wasOver };
 }
 
@@ -410,6 +412,7 @@ export function restartRun(
       const { version } = latest;
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }
+    await resubscribeRuns(tx, parts, [runId]);
     const [restarted = row] = await store.runLock(tx, [runId]);
     const moved = await withNewLimit(tx, parts, before, {
       ...restarted,

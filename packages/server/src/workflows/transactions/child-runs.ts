@@ -29,6 +29,7 @@ import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import { keepProgram } from "./keep-program.ts";
 import type { Children, RunParts } from "./run-parts.ts";
+import { resubscribeRuns } from "./messages/subscribe-runs.ts";
 
 interface Problem {
   readonly error: JobError;
@@ -155,6 +156,7 @@ async function continueChildren(
     const send = async (): Promise<void> => {
       if (input !== undefined) await store.runStartSet(tx, id, { input, correlationId: undefined });
       if (order === "repeated") await timerDeleteCancels(tx, id);
+      if ("name" in run.workflow && run.workflow.name) await resubscribeRuns(tx, parts, [id]);
       timers.push(resumeTimer(id, order));
     };
     // An operator may have retried it, and it may have succeeded since.

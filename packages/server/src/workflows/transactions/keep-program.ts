@@ -1,10 +1,15 @@
 /** Programs of definitions: compiled once, and never changed. */
 import { AppError, invalidWorkflow } from "../../base/errors.ts";
 import type { Db } from "../../db/db.ts";
-import { hasServerOf010, hasServerWithoutPins } from "../../engine/store/old-server.ts";
+import {
+  hasServerOf010,
+  hasServerWithoutPins,
+  requireAppEvents,
+} from "../../engine/store/old-server.ts";
 import { compileWorkflow, hashOf } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { isOutline } from "../domain/interpreter.ts";
+import { rulesOf } from "../domain/messages/event-rules.ts";
 import type { Program } from "../domain/program.ts";
 import { programInsert } from "../store/workflow.ts";
 
@@ -23,6 +28,7 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
       "Cannot use pin while a server of an older release is running. Finish the upgrade.";
     throw new AppError("unavailable", message);
   }
+  if (rulesOf(definition).length > 0) await requireAppEvents(db, "use cancelOn or signalOn");
   return keepProgram(db, definition);
 }
 

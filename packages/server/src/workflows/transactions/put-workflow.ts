@@ -4,6 +4,8 @@ import { requirePrecondition, type Precondition } from "../../base/precondition.
 import type { Database, Db } from "../../db/db.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { readDefinition } from "../domain/read-definition.ts";
+import { rulesBeyond, rulesOf, withRules } from "../domain/messages/event-rules.ts";
+import { rulePut } from "../store/run-subscription.ts";
 import {
   workflowFind,
   workflowHad,
@@ -40,37 +42,59 @@ export function putWorkflow(
       `Workflow ${JSON.stringify(name)}`,
       latest?.version.toString(),
     );
-    if (latest !== undefined && isOutlineOf(latest.definition, definition))
-      return { workflow: latest, isNew: false };
-    const isSameOrigin =
-      definition.function === undefined &&
-      JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
-    // Clients register their definitions whenever they start.
-    if (latest !== undefined && isSameOrigin && (await mustWait(tx, definition))) {
-      return { workflow: latest, isNew: false };
-    }
-    const text = JSON.stringify(definition);
-    // It keeps its program, and so the rules that it was stored under.
-    if (latest !== undefined && JSON.stringify(latest.definition) === text) {
-      return { workflow: latest, isNew: false };
-    }
-    // Otherwise a pin that was turned off once could never be turned on again.
-    const isPinChange = definition.pin === (latest?.definition.pin !== true);
-    if (
-      latest !== undefined &&
-      isNewOnly &&
-      !isPinChange &&
-      (await workflowHad(tx, namespaceId, name, text))
-    ) {
-      return { workflow: latest, isNew: false };
-    }
-    const programId = await keepNewProgram(tx, definition);
-    const version = given ?? (latest?.version ?? 0) + 1;
-    await workflowInsert(tx, namespaceId, { name, version, program_id: programId, definition });
-    const workflow = await workflowFind(tx, namespaceId, name, version);
-    if (workflow === undefined) throw new Error(`version ${version} of ${name} is not there`);
-    return { workflow, isNew: true };
+    const declared = rulesOf(definition);
+    // The code of an older worker lacks the rules of a newer one.
+    const kept = isNewOnly && latest ? rulesBeyond(rulesOf(latest.definition), declared) : [];
+    const isOld = kept.length > 0 && (await isOutdated(tx, namespaceId, definition, latest));
+    const whole =
+      kept.length === 0 || isOld ? definition : withRules(definition, [...declared, ...kept]);
+    const put = await putVersion(tx, namespaceId, whole, { latest, isNewOnly, version: given });
+    await rulePut(tx, namespaceId, put.workflow, declared);
+    return put;
   });
+}
+
+async function putVersion(
+  tx: Db,
+  namespaceId: number,
+  definition: WorkflowDefinition,
+  { latest, isNewOnly, version: given }: PutOptions & { readonly latest: WorkflowRow | undefined },
+): ReturnType<typeof putWorkflow> {
+  const { name } = definition;
+  if (latest !== undefined && isOutlineOf(latest.definition, definition))
+    return { workflow: latest, isNew: false };
+  const isSameOrigin =
+    definition.function === undefined &&
+    JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
+  // Clients register their definitions whenever they start.
+  if (latest !== undefined && isSameOrigin && (await mustWait(tx, definition))) {
+    return { workflow: latest, isNew: false };
+  }
+  const text = JSON.stringify(definition);
+  // It keeps its program, and so the rules that it was stored under.
+  if (latest !== undefined && JSON.stringify(latest.definition) === text) {
+    return { workflow: latest, isNew: false };
+  }
+  if (latest !== undefined && isNewOnly && (await isOutdated(tx, namespaceId, definition, latest)))
+    return { workflow: latest, isNew: false };
+  const programId = await keepNewProgram(tx, definition);
+  const version = given ?? (latest?.version ?? 0) + 1;
+  await workflowInsert(tx, namespaceId, { name, version, program_id: programId, definition });
+  const workflow = await workflowFind(tx, namespaceId, name, version);
+  if (workflow === undefined) throw new Error(`version ${version} of ${name} is not there`);
+  return { workflow, isNew: true };
+}
+
+/** Whether an earlier version has this definition. A pin or an event rule that was removed once can still come back. */
+async function isOutdated(
+  tx: Db,
+  namespaceId: number,
+  definition: WorkflowDefinition,
+  latest: WorkflowRow | undefined,
+): Promise<boolean> {
+  if (latest === undefined || definition.pin === (latest.definition.pin !== true)) return false;
+  if (rulesBeyond(rulesOf(definition), rulesOf(latest.definition)).length > 0) return false;
+  return workflowHad(tx, namespaceId, definition.name, JSON.stringify(definition));
 }
 
 /** The latest version of a workflow, if any version has this definition. */

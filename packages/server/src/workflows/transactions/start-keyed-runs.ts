@@ -28,6 +28,7 @@ import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { claimUniqueKeys } from "./messages/unique-keys.ts";
+import { subscribeRuns } from "./messages/subscribe-runs.ts";
 
 export interface RunKeys {
   readonly idempotency:
@@ -92,6 +93,11 @@ export function startKeyedRuns(
       return answer;
     });
     const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
+    const renewed = runs.flatMap(({ start }) => {
+      const id = replaced.holderIds.get(start.id);
+      return id === undefined ? [] : { id, programId: start.programId };
+    });
+    await subscribeRuns(tx, parts, renewed);
     const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);
     const started = claimed.map((answer) => {
       const runId = replaced.holderIds.get(answer.runId) ?? holderIds.get(answer.runId);

@@ -12,6 +12,7 @@ import { ROOT, startRuns } from "./advance-runs.ts";
 import { programOf } from "./programs.ts";
 import { limitReached, lockLimits, nameOf } from "./run-limits.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
+import { subscribeRuns } from "./messages/subscribe-runs.ts";
 
 export interface LimitedStart {
   readonly start: RunStart;
@@ -101,4 +102,5 @@ async function insertWaiting(
       return { ...ROOT, ...start, depth: start.depth ?? 0, state, isWaiting: true };
     }),
   );
+  await subscribeRuns(tx, parts, starts);
 }

@@ -4,6 +4,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { workflowOf } from "../../engine/domain/job-target.ts";
 import { mergeEffects } from "../../engine/transactions/effects.ts";
 import type { OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
+import { opaqueRefusal } from "../domain/opaque-input.ts";
 import { impliedSchemaOf } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import { timerInsert } from "../store/timer.ts";
@@ -66,8 +67,9 @@ async function runsOf(
       own.map((start) => ({ ...start, schema: impliedSchemaOf(programs.get(start.programId)) })),
     );
     for (const [index, start] of own.entries()) {
-      const input = inputs[index] ?? start.input;
       const program = programs.get(start.programId);
+      const input =
+        opaqueRefusal(program, start.workflow, start.input) ?? inputs[index] ?? start.input;
       if (input instanceof AppError) runs.set(start.id, input);
       else {
         const { limit, whenFull = "wait" } =
@@ -99,5 +101,6 @@ async function startOf(
     scheduleId: owner?.id,
     correlationId: run?.correlationId,
     tags: spec.tags,
+    traceParent: spec.traceParent,
   };
 }

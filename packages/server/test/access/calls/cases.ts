@@ -1,6 +1,7 @@
 /** Every way to every operation. An operation without a case does not compile. */
 import type { OperationName } from "../../../src/app/operations.ts";
 import { ACCESS_CASES } from "./access.ts";
+import { APP_EVENT_CASES } from "./app-events.ts";
 import type { Case, Cases } from "./call.ts";
 import { JOURNAL_CASES } from "./conductor.ts";
 import { JOB_CASES } from "./jobs.ts";
@@ -23,6 +24,7 @@ export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   settings: SETTING_CASES,
   streams: STREAM_CASES,
   webhooks: WEBHOOK_CASES,
+  "app events": APP_EVENT_CASES,
   workflows: WORKFLOW_CASES,
   messages: MESSAGE_CASES,
   journals: JOURNAL_CASES,
@@ -40,6 +42,7 @@ export const CASES: Readonly<Record<OperationName, Case>> = {
   ...SETTING_CASES,
   ...STREAM_CASES,
   ...WEBHOOK_CASES,
+  ...APP_EVENT_CASES,
   ...WORKFLOW_CASES,
   ...MESSAGE_CASES,
   ...JOURNAL_CASES,

@@ -87,7 +87,8 @@ async function serve(
             namesakes: namesakes && { namesakes: [...namesakes] },
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
-            features: "streams messages ordered step-limits code-versions durable batches",
+            features:
+              "streams messages ordered step-limits code-versions durable batches app-events",
             valueBytesMax: options.valueBytesMax ?? 0,
           },
         },

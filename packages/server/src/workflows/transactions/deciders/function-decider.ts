@@ -51,6 +51,7 @@ import { leaveLines } from "../step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 import { pinToWorker, writePin } from "./pin-runs.ts";
+import { subscribeRuns } from "../messages/subscribe-runs.ts";
 
 export const FUNCTION_DECIDER: Decider = {
   ...FUNCTION_STEPS,
@@ -99,6 +100,8 @@ export const FUNCTION_DECIDER: Decider = {
     }
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
+    if (run.anew?.input !== undefined)
+      await subscribeRuns(tx, parts, [{ id: row.id, programId: row.program_id }]);
     await writePin(tx, row, run);
     let effects = run.state.mailbox && (await settleMessages(tx, parts, row, run));
     for (const [id, request] of run.outgoing) {

@@ -1,0 +1,133 @@
+/** The part of the client that is about app events. */
+import { jsonText } from "../base/json-text.ts";
+import { checkOptionNames } from "../base/option-names.ts";
+import { activeTraceParent } from "../base/tracing.ts";
+import { toView, type View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/app_event.ts";
+import { parseTrusted } from "../jobs/from-wire.ts";
+import { entryOfEvent } from "../outbox/new-entry.ts";
+import {
+  hasTransaction,
+  writeEntry,
+  type InTransaction,
+  type OutboxHandle,
+} from "../outbox/transaction.ts";
+import { checkMessage } from "../transport/check-message.ts";
+import { pagesOf } from "../transport/pages.ts";
+import type { Calls } from "../transport/services.ts";
+import { encoded } from "../values/client-values.ts";
+import { escapeFields } from "../values/message-payloads.ts";
+import type { StartOn } from "./declarations.ts";
+import { asEmitted, encodeEvent, type EmitOptions, type EmittedAppEvent } from "./emit.ts";
+
+export interface AppEventDelivery extends View<wire.AppEventDelivery> {}
+
+export interface AppEvent extends Omit<View<wire.AppEvent>, "payload"> {
+  /** Only from `get`. */
+  readonly payload: unknown;
+}
+
+/** Has exactly one of `task` and `workflow`. */
+export interface AppSubscriptionSpec extends StartOn {
+  readonly task?: string | undefined;
+  readonly workflow?: string | undefined;
+}
+
+export interface AppSubscription extends Omit<View<wire.AppSubscription>, "input"> {
+  readonly input: unknown;
+}
+
+export interface AppEventFilter {
+  readonly name?: string | undefined;
+  /** `untaken`: without subscribers. The others: with such deliveries. */
+  readonly only?: "untaken" | "pending" | "quarantined" | undefined;
+}
+
+export interface AppEvents {
+  /** Newest first, without payloads and deliveries. */
+  list(filter?: AppEventFilter): AsyncIterable<AppEvent>;
+  /** @throws BatonError app_event_not_found */
+  get(name: string, id: string): Promise<AppEvent>;
+  /** Retries its quarantined deliveries. `quarantinedCount` says how many were refused again. */
+  retry(name: string, id: string): Promise<AppEvent>;
+  /** Gives up its quarantined deliveries. */
+  dismiss(name: string, id: string): Promise<AppEvent>;
+  subscriptions(): Promise<readonly AppSubscription[]>;
+  /** Creates or replaces the subscription of a task or workflow to an event. */
+  subscribe(subscription: AppSubscriptionSpec): Promise<AppSubscription>;
+  /** Deletes a subscription. Unfinished runs keep theirs. @throws BatonError subscription_not_found */
+  unsubscribe(id: string): Promise<void>;
+}
+
+export function makeEmit({ services, ask }: Calls) {
+  function emit(
+    name: string,
+    payload: unknown,
+    options: EmitOptions & InTransaction,
+  ): Promise<OutboxHandle & { readonly id: string }>;
+  function emit(name: string, payload?: unknown, options?: EmitOptions): Promise<EmittedAppEvent>;
+  async function emit(
+    event: string,
+    given?: unknown,
+    all: EmitOptions & Partial<InTransaction> = {},
+  ): Promise<unknown> {
+    checkOptionNames(all, ["id", "tx"]);
+    const { tx, ...options } = all;
+    const { id, payload } = encodeEvent(event, given, options);
+    const request = {
+      event,
+      id,
+      payload: Buffer.from(payload),
+      traceParent: activeTraceParent() ?? "",
+    };
+    if (!hasTransaction(all))
+      return asEmitted(
+        await services.values.sendOne(request, (sealed) => ask(services.appEvents.emit, sealed)),
+        options,
+      );
+    checkMessage(request);
+    const { codec, namespace } = services.connection;
+    return {
+      id,
+      ...(await writeEntry(tx, entryOfEvent(await encoded(request, codec), namespace))),
+    };
+  }
+  return emit;
+}
+
+export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls): AppEvents {
+  const toEvent = (event: wire.AppEvent): AppEvent => ({
+    ...toView(event),
+    payload: event.payload && parseTrusted(event.payload, "payload", parseJson),
+  });
+  const toSubscription = (one: wire.AppSubscription): AppSubscription => ({
+    ...toView(one),
+    input: one.input && parseTrusted(one.input, "input", parseJson),
+  });
+  return {
+    list: async function* (filter = {}) {
+      checkOptionNames(filter, ["name", "only"]);
+      const { name = "", only = "" } = filter;
+      for await (const page of pagesOf((cursor) => ask(appEvents.list, { name, only, cursor })))
+        yield* page.events.map(toEvent);
+    },
+    get: async (name, id) => toEvent(await ask(appEvents.get, { name, id })),
+    retry: async (name, id) => toEvent(await ask(appEvents.retry, { name, id })),
+    dismiss: async (name, id) => toEvent(await ask(appEvents.dismiss, { name, id })),
+    subscriptions: async () =>
+      (await ask(appEvents.listSubscriptions, {})).subscriptions.map(toSubscription),
+    subscribe: async (spec) =>
+      toSubscription(await ask(appEvents.putSubscription, toWireSubscription(spec))),
+    unsubscribe: async (id) => void (await ask(appEvents.deleteSubscription, { id })),
+  };
+}
+
+export function toWireSubscription(spec: AppSubscriptionSpec): wire.AppSubscriptionSpec {
+  checkOptionNames(spec, ["event", "task", "workflow", "filter", "input"]);
+  const message = {
+    ...spec,
+    input: spec.input === undefined ? undefined : Buffer.from(jsonText("input", spec.input)),
+  };
+  escapeFields(message);
+  return message;
+}

@@ -1,0 +1,47 @@
+/** What the gRPC client and the fetch client share of `emit`. */
+import { refuse } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
+import { checkOptionNames } from "../base/option-names.ts";
+import { shown } from "../base/shown.ts";
+import { JOB_OPTIONS } from "../jobs/option-table.ts";
+import { newId } from "../web/request-text.ts";
+
+export interface EmitOptions {
+  /** A name takes one event of each id, for at least 7 days. @default a new one */
+  readonly id?: string | undefined;
+}
+
+export interface EmittedAppEvent {
+  readonly id: string;
+  /** The event existed: from an earlier call with this id, or from a try of this call whose response was lost. */
+  readonly isDuplicate: boolean;
+  /** The jobs and runs that it starts, cancels or signals. 0: nothing took it. */
+  readonly subscriberCount: number;
+  /** Those of them whose delivery was refused. */
+  readonly quarantinedCount: number;
+}
+
+export function isEventName(name: unknown): name is string {
+  return typeof name === "string" && /^[A-Za-z0-9][\w.:/-]{0,127}$/.test(name);
+}
+
+/** Every event gets an id, which makes its call safe to repeat. @throws BatonError invalid_argument */
+export function encodeEvent(
+  name: string,
+  payload: unknown,
+  options: EmitOptions,
+): { readonly id: string; readonly payload: string } {
+  checkOptionNames(options, ["id"]);
+  const { id = newId() } = options;
+  const { max } = JOB_OPTIONS.idempotencyKey;
+  if (!isEventName(name))
+    refuse(`an event's name must be 1 to 128 letters, digits or _ - . : /, got ${shown(name)}`);
+  if (typeof id !== "string" || id === "" || id.length > max)
+    refuse(`option id must be a text of 1 to ${max} characters, got ${shown(id)}`);
+  return { id, payload: jsonText("payload", payload ?? null) };
+}
+
+/** An id that the SDK has made is a duplicate only of the same call. */
+export function asEmitted(answer: EmittedAppEvent, { id }: EmitOptions): EmittedAppEvent {
+  return { ...answer, isDuplicate: answer.isDuplicate && id !== undefined };
+}

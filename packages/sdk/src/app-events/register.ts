@@ -1,0 +1,69 @@
+/** Tells the server of the subscriptions that a worker's tasks and workflows declare. */
+import { BatonError } from "../base/errors.ts";
+import { openServices } from "../transport/services.ts";
+import { callUnary, REPEATED, type UnaryOptions } from "../transport/unary.ts";
+import type { WorkerSettings } from "../worker/options.ts";
+import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
+import { toWireSubscription } from "./app-events.ts";
+import { badDeclaration } from "./declarations.ts";
+import { subscriptionsOf } from "./subscriptions-of.ts";
+
+/** Of a worker that only asks for left-over subscriptions, and must not linger for that. */
+const BRIEF: UnaryOptions = { timeoutMs: 2_000, connectTimeoutMs: 0, repeat: "once" };
+
+/** Never rejects. @returns why its subscriptions are not in force */
+export async function sendSubscriptions(settings: WorkerSettings): Promise<Error | undefined> {
+  const { connection, source, version, tasks, workflows, logger, onError } = settings;
+  const own = subscriptionsOf(tasks.values(), workflows);
+  const services = openServices(connection);
+  try {
+    const subscriptions = own.map(({ spec }) => toWireSubscription(spec));
+    const request = {
+      source,
+      version,
+      subscriptions,
+      tasks: [...tasks.keys()],
+      workflows: workflows.map(({ name }) => name),
+    };
+    const { warnings } = await callUnary(
+      services,
+      services.appEvents.applySubscriptions,
+      request,
+      own.length === 0 ? BRIEF : REPEATED,
+    );
+    for (const warning of warnings) logger.warn(warning);
+    return undefined;
+  } catch (cause) {
+    if (own.length === 0) return undefined;
+    const { code, message, details } =
+      cause instanceof BatonError ? cause : new BatonError("invalid_argument", String(cause));
+    const bad = own[Number(details["index"])];
+    const reason =
+      code === "route_not_found" ? "the server has no app events; upgrade it" : message;
+    const error = bad
+      ? badDeclaration(bad.subject, "on", `on "${bad.spec.event}": ${reason}`)
+      : new BatonError(code, `cannot subscribe ${own[0]?.subject}: ${reason}`, details, { cause });
+    logger.error(error.message);
+    onError(error, undefined);
+    return error;
+  } finally {
+    services.close();
+  }
+}
+
+/** The refusal of a workflow, if it declares app events: its worker must then not start. */
+export function refusalOfDeclared(workflow: Workflow, error: unknown): Error | undefined {
+  const { declared } = workflow[WORKFLOW];
+  if (declared === undefined || !(error instanceof BatonError)) return undefined;
+  const option = (["cancelOn", "signalOn"] as const).find((one) =>
+    error.message.includes(`${one}[`),
+  );
+  return option ? badDeclaration(declared.subject, option, error.message) : error;
+}
+
+export function isTransient(error: Error): boolean {
+  return (
+    error instanceof BatonError &&
+    ["unavailable", "connection_failed", "deadline_exceeded"].includes(error.code)
+  );
+}

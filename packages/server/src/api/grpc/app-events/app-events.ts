@@ -1,0 +1,75 @@
+/** baton.v1.AppEventService. */
+import {
+  AppEventServiceDefinition,
+  type AppSubscriptionSpec,
+  type EmitRequest,
+} from "@baton/sdk/contract";
+
+import {
+  EVENT_SELECTIONS,
+  type AppEventView,
+  type NewAppEvent,
+  type SubscriptionSpec,
+  type SubscriptionView,
+} from "../../../app-events/domain/app-event.ts";
+import { parseJsonText } from "../../../base/json/json-text.ts";
+import { memberOf } from "../../../base/pages.ts";
+import { requestIdOf } from "../entrance-request.ts";
+import type { Method, MethodContext } from "../methods.ts";
+import { presentText, requireJson } from "../present.ts";
+import { serve } from "../serve.ts";
+
+export function appEventMethods(
+  context: MethodContext,
+  payloadBytesMax: number,
+): readonly Method[] {
+  return serve(context, AppEventServiceDefinition, {
+    emit: (request, operations, call) =>
+      operations.appEventEmit(eventOf(request, payloadBytesMax), requestIdOf(call)),
+    list: async ({ name, only: text, limit, cursor }, operations) => {
+      const only = text === "" ? undefined : memberOf(EVENT_SELECTIONS, text, "only");
+      const page = await operations.appEventList({ name: presentText(name), only, limit, cursor });
+      return { ...page, events: page.items.map(eventMessage) };
+    },
+    get: async ({ name, id }, operations) => eventMessage(await operations.appEventGet(name, id)),
+    retry: async ({ name, id }, operations) =>
+      eventMessage(await operations.appEventRetry(name, id)),
+    dismiss: async ({ name, id }, operations) =>
+      eventMessage(await operations.appEventDismiss(name, id)),
+    listSubscriptions: async (_request, operations) => ({
+      subscriptions: (await operations.appSubscriptionList()).map(subscriptionMessage),
+    }),
+    putSubscription: async (spec, operations) =>
+      subscriptionMessage(await operations.appSubscriptionPut(specOf(spec))),
+    applySubscriptions: async (request, operations) => ({
+      warnings: await operations.appSubscriptionApply({
+        ...request,
+        subscriptions: request.subscriptions.map(specOf),
+      }),
+    }),
+    deleteSubscription: ({ id }, operations) => operations.appSubscriptionDelete(id),
+  });
+}
+
+export function eventOf(
+  { event: name, payload, id, traceParent }: EmitRequest,
+  bytesMax: number,
+): NewAppEvent {
+  const text =
+    payload.length === 0
+      ? "null"
+      : requireJson(parseJsonText(payload, { bytesMax }), "payload").text;
+  return { name, payload: text, id: presentText(id), traceParent: presentText(traceParent) };
+}
+
+function specOf({ input, ...spec }: AppSubscriptionSpec): SubscriptionSpec {
+  return { ...spec, input: input && requireJson(parseJsonText(input), "input").text };
+}
+
+function eventMessage(view: AppEventView) {
+  return { ...view, payload: view.payload === undefined ? undefined : Buffer.from(view.payload) };
+}
+
+function subscriptionMessage(view: SubscriptionView) {
+  return { ...view, input: view.input === undefined ? undefined : Buffer.from(view.input) };
+}

@@ -1,0 +1,108 @@
+/** App events and their subscriptions. */
+import { Type } from "@fastify/type-provider-typebox";
+
+import {
+  AppEvent,
+  AppSubscription,
+  AppSubscriptionSpec,
+  EmittedAppEvent,
+  EVENT_SELECTIONS,
+} from "../../../app-events/domain/app-event.ts";
+import { exactJson } from "../../../base/json/exact-json.ts";
+import { optional } from "../../../base/schema.ts";
+import type { HttpApp } from "../../http/app.ts";
+import { memberOf, memberText } from "../../http/json-body.ts";
+import { listOf, pageOf, viewOf, withoutNulls } from "../../http/view-json.ts";
+import { payloadText } from "../../values/body-payloads.ts";
+import { traceOf } from "../jobs/job-submit.ts";
+import { refusals } from "../refusals.ts";
+import { closed, paging, routesOf } from "../route.ts";
+
+export function appEventRoutes(app: HttpApp): void {
+  const route = routesOf(app, "app-events");
+  route("POST /app-events", {
+    operationId: "emitAppEvent",
+    summary: "Emits an app event",
+    description: "Give it an id, so that the request is safe to repeat.",
+    calls: ["appEventEmit"],
+    body: closed({
+      name: Type.String(),
+      payload: Type.Optional(Type.Unknown()),
+      id: optional(Type.String({ description: "A name takes one event of each id." })),
+    }),
+    response: { 200: viewOf(EmittedAppEvent), ...refusals(400, 404, 409, 413, 415, 429) },
+    handler: (request) => {
+      const { body, bodyText, operations } = request;
+      const payload = payloadText(request, memberOf(exactJson(body, bodyText), "payload"));
+      return operations.appEventEmit({
+        name: body.name,
+        id: body.id ?? undefined,
+        payload,
+        ...traceOf(request),
+      });
+    },
+  });
+
+  route("GET /app-events", {
+    operationId: "listAppEvents",
+    summary: "Lists app events, newest first",
+    query: {
+      name: Type.Optional(Type.String()),
+      only: Type.Optional(Type.Enum(EVENT_SELECTIONS, { type: "string" })),
+      ...paging(),
+    },
+    response: { 200: pageOf(AppEvent), ...refusals(400, 404) },
+    handler: ({ query, operations }) => operations.appEventList(query),
+  });
+
+  const response = { 200: viewOf(AppEvent), ...refusals(400, 404) };
+  route("GET /app-events/:name/:eventId", {
+    operationId: "getAppEvent",
+    summary: "Shows an app event with its deliveries",
+    response,
+    handler: ({ params, operations }) => operations.appEventGet(params.name, params.eventId),
+  });
+
+  route("POST /app-events/:name/:eventId/retry", {
+    operationId: "retryAppEvent",
+    summary: "Retries the quarantined deliveries of an app event",
+    calls: ["appEventRetry"],
+    response,
+    handler: ({ params, operations }) => operations.appEventRetry(params.name, params.eventId),
+  });
+
+  route("POST /app-events/:name/:eventId/dismiss", {
+    operationId: "dismissAppEvent",
+    summary: "Gives up the quarantined deliveries of an app event",
+    calls: ["appEventDismiss"],
+    response,
+    handler: ({ params, operations }) => operations.appEventDismiss(params.name, params.eventId),
+  });
+
+  route("GET /app-subscriptions", {
+    operationId: "listAppSubscriptions",
+    summary: "Lists the subscriptions to app events",
+    response: { 200: listOf(AppSubscription), ...refusals(404) },
+    handler: async ({ operations }) => ({ items: await operations.appSubscriptionList() }),
+  });
+
+  route("PUT /app-subscriptions", {
+    operationId: "putAppSubscription",
+    summary: "Creates or replaces the subscription of a task or workflow to an app event",
+    calls: ["appSubscriptionPut"],
+    body: closed(AppSubscriptionSpec.properties),
+    response: { 200: viewOf(AppSubscription), ...refusals(400, 404, 429) },
+    handler: (request) =>
+      request.operations.appSubscriptionPut({
+        ...withoutNulls(request.body),
+        input: memberText(request, "input"),
+      }),
+  });
+
+  route("DELETE /app-subscriptions/:id", {
+    operationId: "deleteAppSubscription",
+    summary: "Deletes a subscription",
+    response: { 204: Type.Null(), ...refusals(400, 404) },
+    handler: ({ params, operations }) => operations.appSubscriptionDelete(params.id),
+  });
+}

@@ -1,0 +1,63 @@
+/** What an event means for one subscription. */
+import { cutText, storableText } from "../../base/cut-text.ts";
+import { reasonOf } from "../../base/error-reason.ts";
+import { AppError } from "../../base/errors.ts";
+import { STRICT, type ExpressionContext } from "../../base/expression/evaluate-expression.ts";
+import { fillKey, passesFilter } from "../../base/expression/trigger.ts";
+import { readJson } from "../../base/json/exact-json.ts";
+import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
+import type { EventRule } from "../../workflows/domain/program.ts";
+import type { DeliveryView, NewAppEvent } from "./app-event.ts";
+
+export interface NamedEvent extends NewAppEvent {
+  readonly namespaceId: number;
+  readonly id: string;
+  /** For receipts and stored values. */
+  readonly uuid: string;
+  readonly emittedBy: string;
+}
+
+export interface StoredEvent extends NamedEvent {
+  readonly number: number;
+}
+
+export interface Delivery extends DeliveryView {
+  readonly subscriptionId: string;
+}
+
+/** A delivery that starts a job or run. */
+export interface Start extends Delivery {
+  /** JSON text. Absent: it starts nothing, and its state says why. */
+  readonly input?: string | undefined;
+}
+
+export type Outcome = Pick<Delivery, "state" | "errorCode" | "error" | "jobId" | "runId">;
+
+/** What filters and templates can name. */
+export function valuesOf({ name, id, payload }: NamedEvent): ExpressionContext {
+  return { payload: readJson(payload), event: { name, id }, [STRICT]: true };
+}
+
+export function quarantined(error: unknown): Outcome {
+  return {
+    state: "quarantined",
+    errorCode: error instanceof AppError ? error.code : "internal",
+    error: storableText(cutText(reasonOf(error), REASON_CHARACTERS_MAX)),
+  };
+}
+
+/** The delivery of a rule before its runs are looked for. @returns undefined if its filter is false */
+export function ruleDelivery(
+  rule: { readonly id: string; readonly workflow: string; readonly definition: EventRule },
+  values: ExpressionContext,
+): Delivery | undefined {
+  const { filter, key, signal } = rule.definition;
+  const action = signal === undefined ? "cancel" : "signal";
+  const target = { subscriptionId: rule.id, workflow: rule.workflow, action, signal } as const;
+  try {
+    if (!passesFilter(filter, values)) return undefined;
+    return { ...target, state: "unmatched", key: fillKey("key", key, values) };
+  } catch (error) {
+    return { ...target, ...quarantined(error) };
+  }
+}

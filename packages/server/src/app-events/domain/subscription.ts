@@ -1,0 +1,117 @@
+/** The subscriptions that start jobs and runs: their checks, and who may change them. */
+import { compareVersions } from "../../base/compare-versions.ts";
+import { checkFilter, checkInput } from "../../base/expression/trigger.ts";
+import { hashedId, hashText } from "../../base/hash-text.ts";
+import { contentOf } from "../../base/json/fingerprints.ts";
+import { checkName, checkWorkName, problemAt, show, type SpecProblem } from "../../base/names.ts";
+import { workflowOf } from "../../engine/domain/job-target.ts";
+import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
+import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
+import type { SubscriptionSpec } from "./app-event.ts";
+
+export interface Subscription {
+  readonly id: string;
+  readonly definition: SubscriptionSpec;
+  /** Absent: it was made by hand. */
+  readonly source?: string | undefined;
+  readonly version: string;
+  /** Of what its source has declared, the latest last. */
+  readonly hashes: readonly string[];
+  readonly isUndeclared: boolean;
+}
+
+/** What a worker's code says. */
+export interface Declarations {
+  readonly source: string;
+  readonly version: string;
+  readonly subscriptions: readonly SubscriptionSpec[];
+  /** All that it has, with or without subscriptions. */
+  readonly tasks: readonly string[];
+  readonly workflows: readonly string[];
+}
+
+const HASHES_MAX = 50;
+
+export function subscriptionId(
+  namespaceId: number,
+  { event, task, workflow }: SubscriptionSpec,
+): string {
+  return hashedId(namespaceId, event, task, workflow);
+}
+
+export function subscriptionText({ event, task, workflow }: SubscriptionSpec): string {
+  return `The subscription of ${show(task ?? workflow ?? "")} to ${show(event)}`;
+}
+
+export function checkSubscription({
+  event,
+  task,
+  workflow,
+  filter,
+  input,
+}: SubscriptionSpec): SpecProblem | undefined {
+  const isForJob = task !== undefined;
+  if (isForJob === (workflow !== undefined))
+    return problemAt("task", "or workflow is required, but not both");
+  if (isForJob && (workflowOf({ task }) !== undefined || task.startsWith(FUNCTION_TASK_PREFIX)))
+    return problemAt("task", `must not name a workflow, got ${show(task)}. Use workflow.`);
+  return (
+    checkName("event", event) ??
+    checkWorkName(isForJob ? "task" : "workflow", task ?? workflow ?? "") ??
+    checkFilter("filter", filter, EVENT_NAMES) ??
+    checkInput("input", input, { ...EVENT_NAMES, isForJob })
+  );
+}
+
+export function hashOf({ filter, input }: SubscriptionSpec): string {
+  return hashText(JSON.stringify([filter, input && contentOf(input)]));
+}
+
+export function hasTarget(
+  { tasks, workflows }: Declarations,
+  { task, workflow = "" }: SubscriptionSpec,
+): boolean {
+  return task === undefined ? workflows.includes(workflow) : tasks.includes(task);
+}
+
+/** The subscriptions that a worker's start writes. It deletes none. */
+export function applyDeclarations(
+  namespaceId: number,
+  stored: readonly Subscription[],
+  code: Declarations,
+): readonly Subscription[] {
+  const { source, version } = code;
+  const declared = new Map(
+    code.subscriptions.map((one) => [subscriptionId(namespaceId, one), one]),
+  );
+  const changed = stored.flatMap((old) => {
+    const definition = declared.get(old.id);
+    declared.delete(old.id);
+    const order = compareVersions(version, old.version);
+    if (old.source !== source || order < 0) return [];
+    if (definition === undefined)
+      return hasTarget(code, old.definition) ? { ...old, version, isUndeclared: true } : [];
+    const hash = hashOf(definition);
+    // A manual edit stays until the code changes.
+    if (hash === old.hashes.at(-1)) return { ...old, version, isUndeclared: false };
+    // Old code that restarts cannot be told from a rollback.
+    if (order === 0 && old.hashes.includes(hash) && hash !== hashOf(old.definition))
+      return { ...old, isUndeclared: true };
+    return {
+      ...old,
+      definition,
+      version,
+      hashes: [...old.hashes, hash].slice(-HASHES_MAX),
+      isUndeclared: false,
+    };
+  });
+  const added = [...declared].map(([id, definition]) => ({
+    id,
+    definition,
+    source,
+    version,
+    hashes: [hashOf(definition)],
+    isUndeclared: false,
+  }));
+  return [...changed, ...added];
+}

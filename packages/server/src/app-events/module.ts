@@ -1,0 +1,68 @@
+/** App events: one event starts jobs and runs, and cancels or signals the runs with its key (ADR 24). */
+import { SLOW_POLL_MS } from "../base/limits.ts";
+import { Hint } from "../engine/dispatch/hint-listeners.ts";
+import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
+import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
+import type { Engine } from "../engine/module.ts";
+import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
+import { NO_EFFECTS } from "../engine/transactions/effects.ts";
+import type { Workflows } from "../workflows/module.ts";
+import { APP_EVENTS } from "./operations/app-events.ts";
+import { APP_SUBSCRIPTIONS } from "./operations/subscriptions.ts";
+import { eventPrune } from "./store/app-event.ts";
+import { deliveryNextRuns } from "./store/delivery.ts";
+import { DELIVERED_MAX, deliverPending } from "./transactions/deliver.ts";
+
+export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS };
+
+/** The shortest deduplication window. */
+const KEPT_DAYS_MIN = 7;
+
+export function appEventModule(
+  { core, dispatch: { check, announce }, parts: engine }: Engine,
+  { work, parts: { runs } }: Workflows,
+): Module {
+  const { db, payloadBytesMax } = core;
+  const hint = new Hint();
+  let restMs = SLOW_POLL_MS;
+  const wakePending = (): void => {
+    core.idleness.wake();
+    hint.wake();
+  };
+  const parts = { ...engine, check, payloadBytesMax, work, runs, wakePending };
+  const pending = new DueBatches(
+    { ...core, announce },
+    {
+      loop: "app_events",
+      noun: "run",
+      batchMax: DELIVERED_MAX,
+      next: (most, among) => deliveryNextRuns(db, most, among),
+      take: async (most, among) => {
+        const runIds = (await deliveryNextRuns(db, most, among)).map(({ id }) => id);
+        return {
+          count: await db.transaction((tx) => deliverPending(tx, parts, runIds)),
+          effects: NO_EFFECTS,
+        };
+      },
+    },
+  );
+  return {
+    operations: provide(APP_EVENT_OPERATIONS, parts),
+    // Not among the passes that every write of a delayed job wakes.
+    loops: {
+      app_events: {
+        ...unlessIdle(SLOW_POLL_MS, async () => (restMs = await pending.passOnce()) < SLOW_POLL_MS),
+        rest: async () => {
+          await hint.wait(Math.max(1, restMs), core.stopping.signal);
+          restMs = SLOW_POLL_MS;
+        },
+      },
+    },
+    prune: (pool, retention) => ({
+      app_event: () =>
+        untilDone((limit) =>
+          eventPrune(pool, Math.max(KEPT_DAYS_MIN, historyDays(retention)), limit),
+        ),
+    }),
+  };
+}

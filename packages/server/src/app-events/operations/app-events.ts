@@ -1,0 +1,170 @@
+/** Operations on app events. */
+import { hasOpaque } from "@baton/sdk/internal";
+
+import { AppError } from "../../base/errors.ts";
+import { newJobId } from "../../base/job-id.ts";
+import { KEY_CHARACTERS_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
+import { checkName, checkText, problemAt, show } from "../../base/names.ts";
+import { IN_NAMESPACE, itsName, operation } from "../../base/operation.ts";
+import type { Page } from "../../base/page.ts";
+import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
+import { omitted } from "../../base/payloads.ts";
+import { validTraceParent } from "../../base/trace-parent.ts";
+import { read } from "../../db/read.ts";
+import { withRetry } from "../../db/retry.ts";
+import { requireValues } from "../../engine/dispatch/require-values.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { requireAppEvents } from "../../engine/store/old-server.ts";
+import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import { planStarts, type PlanParts } from "../dispatch/plan-starts.ts";
+import type { AppEventFilter, AppEventView, Emitted, NewAppEvent } from "../domain/app-event.ts";
+import type { StoredEvent } from "../domain/delivery.ts";
+import { eventFind, eventList, eventSummary, type EventSummary } from "../store/app-event.ts";
+import { deliveryDismiss, deliveryList } from "../store/delivery.ts";
+import type { DeliveryParts } from "../transactions/deliver.ts";
+import { emitEvent } from "../transactions/emit.ts";
+import { retryEvent } from "../transactions/retry.ts";
+
+type Context = EngineContext & PlanParts & DeliveryParts;
+
+/** These throw AppError app_event_not_found. */
+const OF_EVENT = {
+  ...IN_NAMESPACE,
+  permission: "app_events:change",
+  object: (name: string, id: string) => `${name} ${id}`,
+  payloads: { payload: omitted, deliveries: { key: omitted, error: omitted } },
+} as const;
+
+export const APP_EVENTS = {
+  /** Answers after the commit. @throws AppError idempotency_conflict, payload_too_large, resource_exhausted, request_id_used */
+  appEventEmit: operation({
+    ...IN_NAMESPACE,
+    permission: "app_events:emit",
+    object: itsName,
+    payloads: "none",
+    run: emit,
+  }),
+  /** Newest first, without payloads and deliveries. */
+  appEventList: operation({
+    ...IN_NAMESPACE,
+    permission: "app_events:read",
+    object: "none",
+    payloads: "none",
+    run: async (
+      { reads, namespaceId }: Context,
+      { name, only, limit = LIST_LIMIT_DEFAULT, cursor }: AppEventFilter & PageOptions,
+    ): Promise<Page<AppEventView>> => {
+      checkLimit(limit, LIST_LIMIT_MAX);
+      if (name !== undefined) refuse(checkName("name", name));
+      const list = ["app events", name, only];
+      const beforeNumber = Number(positionOf(list, cursor) ?? Number.MAX_SAFE_INTEGER);
+      const rows = await read(reads, () =>
+        eventList(reads, namespaceId, { name, only, beforeNumber, limit: limit + 1 }),
+      );
+      const { items, nextCursor } = page(list, rows, limit, (row) => String(row.number));
+      return { items: items.map(summaryView), nextCursor };
+    },
+  }),
+  appEventGet: operation({
+    ...OF_EVENT,
+    permission: "app_events:read",
+    run: async (context: Context, name: string, id: string): Promise<AppEventView> => {
+      const event = await requireEvent(context, name, id);
+      return { ...(await eventView(context, event)), payload: event.payload };
+    },
+  }),
+  /** Retries its quarantined deliveries. */
+  appEventRetry: operation({
+    ...OF_EVENT,
+    run: async (context: Context, name: string, id: string) => {
+      const { db } = context;
+      const event = await requireEvent(context, name, id);
+      const starts = await planStarts(context, event);
+      await withRetry(db, () => db.transaction((tx) => retryEvent(tx, context, event, starts)));
+      return eventView(context, event);
+    },
+  }),
+  /** Gives up its quarantined deliveries. */
+  appEventDismiss: operation({
+    ...OF_EVENT,
+    run: async (context: Context, name: string, id: string) => {
+      const event = await requireEvent(context, name, id);
+      await withRetry(context.db, () => deliveryDismiss(context.db, event.number));
+      return eventView(context, event);
+    },
+  }),
+};
+
+/** @param requestId a UUID that only one call can use */
+async function emit(context: Context, given: NewAppEvent, requestId?: string): Promise<Emitted> {
+  const { db, namespaceId, caller, quotas, payloadBytesMax: bytesMax } = context;
+  const uuid = newJobId(Date.now());
+  const { name, payload, id = uuid } = given;
+  checkAddress(name, id);
+  const bytes = Buffer.byteLength(payload);
+  if (bytes > bytesMax)
+    throw new AppError(
+      "payload_too_large",
+      `payload must be at most ${bytesMax} bytes, got ${bytes}`,
+      { field: "payload", bytes, bytesMax },
+    );
+  if (hasOpaque(payload))
+    await withRetry(db, () => requireAppEvents(db, "emit a large or encrypted payload"));
+  await requireValues(db, context, [payload]);
+  const event = {
+    namespaceId,
+    name,
+    id,
+    uuid,
+    payload,
+    emittedBy: caller.name,
+    traceParent: validTraceParent(given.traceParent),
+  };
+  const starts = (await planStarts(context, event)).filter(({ state }) => state !== "skipped");
+  const write = () =>
+    withRetry(db, (isRepeat) =>
+      db.transaction((tx) => emitEvent(tx, context, { event, starts, requestId, isRepeat })),
+    );
+  const jobCount = starts.filter(({ task }) => task !== undefined).length;
+  return withRequestId(db, { namespaceId, requestId }, () =>
+    jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
+  );
+}
+
+function checkAddress(name: string, id: string): void {
+  refuse(checkName("name", name) ?? checkText("id", id, KEY_CHARACTERS_MAX));
+  if (id === "") refuse(problemAt("id", "must not be empty"));
+}
+
+async function requireEvent(
+  { db, namespaceId }: Context,
+  name: string,
+  id: string,
+): Promise<StoredEvent> {
+  checkAddress(name, id);
+  return (
+    (await withRetry(db, () => eventFind(db, { namespaceId, name, id }))) ?? refuseEvent(name, id)
+  );
+}
+
+async function eventView(
+  { reads }: Context,
+  { number, name, id }: StoredEvent,
+): Promise<AppEventView> {
+  const summary = (await read(reads, () => eventSummary(reads, number))) ?? refuseEvent(name, id);
+  return {
+    ...summaryView(summary),
+    deliveries: await read(reads, () => deliveryList(reads, number)),
+  };
+}
+
+function summaryView({ number: _number, ...summary }: EventSummary): AppEventView {
+  return { ...summary, deliveries: [] };
+}
+
+function refuseEvent(name: string, id: string): never {
+  throw new AppError(
+    "app_event_not_found",
+    `App event ${show(name)} with the id ${show(id)} not found.`,
+  );
+}

@@ -1,0 +1,174 @@
+/** Operations on the subscriptions to app events. */
+import assert from "node:assert/strict";
+
+import { AppError } from "../../base/errors.ts";
+import { isUuid } from "../../base/job-id.ts";
+import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
+import { checkName, checkText, problemAt, show, type SpecProblem } from "../../base/names.ts";
+import { DEFINES, IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import { refuse } from "../../base/pages.ts";
+import { omitted } from "../../base/payloads.ts";
+import type { Permission } from "../../base/scope.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { EngineContext } from "../../engine/operations/context.ts";
+import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
+import type { SubscriptionSpec, SubscriptionView } from "../domain/app-event.ts";
+import {
+  applyDeclarations,
+  checkSubscription,
+  hashOf,
+  hasTarget,
+  subscriptionId,
+  subscriptionText,
+  type Declarations,
+  type Subscription,
+} from "../domain/subscription.ts";
+import { ruleList, subscriptionList } from "../store/subscription.ts";
+import {
+  changeSubscriptions,
+  deleteSubscription,
+  SUBSCRIPTIONS_MAX,
+} from "../transactions/change-subscriptions.ts";
+
+export const APP_SUBSCRIPTIONS = {
+  /** By event, with the rules of each workflow's latest version. */
+  appSubscriptionList: operation({
+    ...IN_NAMESPACE,
+    permission: "app_events:read",
+    object: "none",
+    payloads: { input: omitted },
+    run: listAll,
+  }),
+  /** Creates or replaces. Its target need not exist yet. @throws AppError invalid_argument, resource_exhausted */
+  appSubscriptionPut: operation({
+    ...DEFINES,
+    permission: "app_events:change",
+    alsoNeeds: (_context, definition) => needsOf(definition),
+    object: ({ event, task, workflow }) => `${event} ${task ?? workflow}`,
+    payloads: { input: omitted },
+    run: async (context: EngineContext, definition: SubscriptionSpec) => {
+      const { db, namespaceId } = context;
+      refuse(await problemOf(context, definition));
+      const id = subscriptionId(namespaceId, definition);
+      const [saved] = await withRetry(db, () =>
+        changeSubscriptions(db, namespaceId, (stored) => [
+          {
+            id,
+            version: "",
+            hashes: [],
+            ...stored.find((one) => one.id === id),
+            definition,
+            isUndeclared: false,
+          },
+        ]),
+      );
+      assert(saved !== undefined);
+      return startView(saved);
+    },
+  }),
+  /**
+   * Registers what a worker declares. One that declares nothing calls it too, which finds left-over subscriptions.
+   *
+   * @returns warnings for its log
+   * @throws AppError invalid_argument with `details.index`, resource_exhausted
+   */
+  appSubscriptionApply: operation({
+    namespace: "existing",
+    permission: "workers:connect",
+    tasks: {
+      narrowed: (code, allowed) => ({
+        ...code,
+        tasks: code.tasks.filter((task) => allowed.has(task)),
+        workflows: [],
+      }),
+    },
+    alsoNeeds: (_context, { subscriptions }) => subscriptions.flatMap(needsOf),
+    object: ({ source }) => source,
+    auditedEach: ({ source, subscriptions }) =>
+      subscriptions.length === 0 ? [] : [{ object: source }],
+    payloads: "none",
+    run: apply,
+  }),
+  /** Unfinished runs keep theirs. @throws AppError subscription_not_found */
+  appSubscriptionDelete: operation({
+    ...IN_NAMESPACE,
+    permission: "app_events:change",
+    object: itself,
+    payloads: "none",
+    run: async ({ db, namespaceId }: EngineContext, id: string) => {
+      const isDeleted =
+        isUuid(id) &&
+        (await withRetry(
+          db,
+          async (isRepeat) => (await deleteSubscription(db, namespaceId, id)) || isRepeat,
+        ));
+      if (!isDeleted)
+        throw new AppError("subscription_not_found", `Subscription ${show(id)} not found.`);
+    },
+  }),
+};
+
+function needsOf({ task }: SubscriptionSpec): readonly Permission[] {
+  return ["app_events:change", task === undefined ? "runs:start" : "jobs:submit"];
+}
+
+async function problemOf(
+  context: EngineContext,
+  spec: SubscriptionSpec,
+): Promise<SpecProblem | undefined> {
+  const { task } = spec;
+  if (task !== undefined && (await systemJobNeeds(context, [{ task }])).length > 0)
+    return problemAt("task", `must not be one that servers run, got ${show(task)}`);
+  return checkSubscription(spec);
+}
+
+async function apply(context: EngineContext, code: Declarations): Promise<readonly string[]> {
+  const { db, namespaceId } = context;
+  const { source, version, subscriptions } = code;
+  if (subscriptions.length > 0) refuse(checkName("source", source));
+  refuse(checkText("version", version, KEY_CHARACTERS_MAX));
+  if (subscriptions.length > SUBSCRIPTIONS_MAX)
+    refuse(
+      problemAt(
+        "subscriptions",
+        `must be at most ${SUBSCRIPTIONS_MAX}, got ${subscriptions.length}`,
+      ),
+    );
+  const hashes = new Map<string, string>();
+  for (const [index, spec] of subscriptions.entries()) {
+    const id = subscriptionId(namespaceId, spec);
+    const problem = hashes.has(id)
+      ? problemAt("event", "is repeated: write one entry, and join the filters with ||")
+      : await problemOf(context, spec);
+    if (problem !== undefined)
+      throw new AppError("invalid_argument", problem.message, { field: problem.field, index });
+    hashes.set(id, hashOf(spec));
+  }
+  await withRetry(db, () =>
+    changeSubscriptions(db, namespaceId, (stored) => applyDeclarations(namespaceId, stored, code)),
+  );
+  return (await listAll(context)).flatMap((one) => {
+    const differs = hashes.has(one.id)
+      ? hashes.get(one.id) !== hashOf(one)
+      : one.isUndeclared && hasTarget(code, one);
+    return differs
+      ? `${subscriptionText(one)} stays as it is, although this code declares it differently or not at all. If this code is current, run \`baton app-events unsubscribe ${one.id}\` to remove it, or see docs/app-events.md#deployments to replace it.`
+      : [];
+  });
+}
+
+async function listAll({ db, namespaceId }: EngineContext): Promise<readonly SubscriptionView[]> {
+  const starts = await withRetry(db, () => subscriptionList(db, namespaceId));
+  const rules = (await withRetry(db, () => ruleList(db, namespaceId))).map(
+    ({ definition, ...rule }): SubscriptionView => ({
+      ...rule,
+      ...definition,
+      action: definition.signal === undefined ? "cancel" : "signal",
+    }),
+  );
+  return [...starts.map(startView), ...rules].sort((a, b) => a.event.localeCompare(b.event, "en"));
+}
+
+function startView({ id, definition, source, isUndeclared }: Subscription): SubscriptionView {
+  return { id, ...definition, action: "start", source, isUndeclared };
+}

@@ -1,0 +1,153 @@
+/** Statements about app events. */
+import { textArray } from "../../db/array-parameter.ts";
+import { queryViews, sql, type Db } from "../../db/sql.ts";
+import type { AppEventFilter, AppEventView } from "../domain/app-event.ts";
+import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
+
+const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload`;
+
+/** Takes advisory locks until the end of the transaction. */
+export async function nameLock(
+  tx: Db,
+  namespaceId: number,
+  names: readonly string[],
+  mode: "shared" | "exclusive" = "exclusive",
+): Promise<void> {
+  if (names.length === 0) return;
+  const lock = mode === "shared" ? sql`pg_advisory_xact_lock_shared` : sql`pg_advisory_xact_lock`;
+  await tx.query(
+    sql`select ${lock}(hashtextextended('*app event ' || name, ${namespaceId})) from unnest(${textArray(names.toSorted())}::text[]) as name`,
+    `app_event_lock_${mode}`,
+  );
+}
+
+/** Waits for a concurrent insert of the same id. @returns its number; undefined if the id is taken */
+export async function eventInsert(
+  tx: Db,
+  event: NamedEvent,
+  subscriberCount: number,
+): Promise<number | undefined> {
+  const { uuid, namespaceId, name, id, emittedBy, traceParent = null, payload } = event;
+  const [row] = await tx.query<{ number: number }>(
+    sql`
+    insert into baton.app_event (uuid, namespace_id, name, id, emitted_by, trace_parent, payload, subscriber_count)
+    values (${uuid}, ${namespaceId}, ${name}, ${id}, ${emittedBy}, ${traceParent}, ${payload}, ${subscriberCount})
+        on conflict do nothing
+    returning number`,
+    "app_event_insert",
+  );
+  return row?.number;
+}
+
+export async function eventAddSubscribers(tx: Db, number: number, count: number): Promise<void> {
+  if (count > 0)
+    await tx.query(
+      sql`update baton.app_event set subscriber_count = subscriber_count + ${count} where number = ${number}`,
+    );
+}
+
+export async function eventFind(
+  db: Db,
+  { namespaceId, name, id }: Pick<NamedEvent, "namespaceId" | "name" | "id">,
+): Promise<StoredEvent | undefined> {
+  const [event] = await queryViews<StoredEvent>(
+    db,
+    sql`
+    select ${columns} from baton.app_event where namespace_id = ${namespaceId} and name = ${name} and id = ${id}`,
+  );
+  return event;
+}
+
+export function eventRead(db: Db, numbers: readonly number[]): Promise<readonly StoredEvent[]> {
+  return queryViews(
+    db,
+    sql`select ${columns} from baton.app_event where number = any(${numbers}::bigint[]) order by number`,
+  );
+}
+
+/** The numbers of the later events that a run's rules name, except those that are known to have other keys. */
+export async function eventListLater(
+  tx: Db,
+  { namespaceId, number }: StoredEvent,
+  runId: string,
+): Promise<readonly number[]> {
+  const rows = await tx.query<{ number: number }>(sql`
+    select distinct later.number
+      from baton.run_subscription as own
+      join baton.run_rule as rule on rule.id = own.rule_id
+      join baton.app_event as later on later.namespace_id = ${namespaceId} and later.name = rule.event and later.number > ${number}
+     where own.run_id = ${runId} and own.key is not null
+       and not exists (select from baton.app_delivery
+                        where event_number = later.number and subscription_id = rule.id and key is distinct from own.key)
+     order by later.number`);
+  return rows.map((row) => row.number);
+}
+
+export type EventSummary = Omit<AppEventView, "deliveries" | "payload"> & {
+  readonly number: number;
+};
+
+const summary = sql`number, name, id, at, emitted_by as "emittedBy", subscriber_count as "subscriberCount",
+           (select count(*) from baton.app_delivery where event_number = app_event.number and state = 'pending') as "pendingCount",
+           (select count(*) from baton.app_delivery where event_number = app_event.number and state = 'quarantined') as "quarantinedCount"`;
+
+export async function eventSummary(db: Db, number: number): Promise<EventSummary | undefined> {
+  const [row] = await db.query<EventSummary>(
+    sql`select ${summary} from baton.app_event where number = ${number}`,
+  );
+  return row;
+}
+
+const SELECTIONS = {
+  untaken: sql`subscriber_count = 0`,
+  pending: sql`number in (select event_number from baton.app_delivery where state = 'pending')`,
+  quarantined: sql`number in (select event_number from baton.app_delivery where state = 'quarantined')`,
+};
+
+/** Newest first. */
+export function eventList(
+  db: Db,
+  namespaceId: number,
+  {
+    name,
+    only,
+    beforeNumber,
+    limit,
+  }: AppEventFilter & { readonly beforeNumber: number; readonly limit: number },
+): Promise<readonly EventSummary[]> {
+  return db.query(sql`
+    select ${summary}
+      from baton.app_event
+     where namespace_id = ${namespaceId} and number < ${beforeNumber}
+       and ${name === undefined ? sql`true` : sql`name = ${name}`} and ${only === undefined ? sql`true` : SELECTIONS[only]}
+     order by number desc
+     limit ${limit}`);
+}
+
+/** Keeps events with open deliveries, and those that the retry of an earlier start needs. @returns how many of at most `limit` */
+export async function eventPrune(db: Db, daysKept: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    with needed as materialized (
+      select rule.namespace_id, rule.event, min(event_number) as after_number
+        from baton.app_delivery as delivery
+        join baton.app_event on app_event.number = event_number
+        join baton.run_rule as rule on rule.namespace_id = app_event.namespace_id and rule.workflow = delivery.workflow
+       where state = 'quarantined' and action = 'start'
+       group by rule.namespace_id, rule.event
+    ), gone as (
+      delete from baton.app_event
+       where number = any(array(
+               select number from baton.app_event as old
+                where at < (select baton.clock() - ${daysKept}::integer * interval '24 hours')
+                  and not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
+                  and not exists (select from needed where namespace_id = old.namespace_id and event = old.name and after_number < old.number)
+                order by at
+                limit ${limit}
+                  for update skip locked))
+      returning number
+    ), deliveries as (
+      delete from baton.app_delivery where event_number = any(array(select number from gone))
+    )
+    select from gone`);
+  return rows.length;
+}

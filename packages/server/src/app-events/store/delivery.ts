@@ -1,0 +1,156 @@
+/** Statements about the deliveries of app events. */
+import { isAmong, type Among, type DueItem } from "../../db/among.ts";
+import { uuidArray } from "../../db/array-parameter.ts";
+import { queryViews, sql, type Db } from "../../db/sql.ts";
+import type { DeliveryView } from "../domain/app-event.ts";
+import type { Delivery, Outcome } from "../domain/delivery.ts";
+
+const LISTED_MAX = 1_000;
+
+export interface StoredDelivery extends Delivery {
+  readonly number: number;
+  readonly eventNumber: number;
+}
+
+const shown = sql`action, task, workflow, signal, state, key, job_id as "jobId", run_id as "runId", error_code as "errorCode", error`;
+const columns = sql`number, event_number as "eventNumber", subscription_id as "subscriptionId", ${shown}`;
+
+export async function deliveryInsert(
+  tx: Db,
+  eventNumber: number,
+  deliveries: readonly Delivery[],
+): Promise<void> {
+  if (deliveries.length === 0) return;
+  await tx.query(
+    sql`
+    insert into baton.app_delivery (event_number, subscription_id, action, task, workflow, signal, state, key, job_id, run_id, error_code, error)
+    select ${eventNumber}, "subscriptionId", action, task, workflow, signal, state, key, "jobId", "runId", "errorCode", error
+      from json_to_recordset(${JSON.stringify(deliveries)}::json)
+           as given("subscriptionId" uuid, action text, task text, workflow text, signal text, state text, key text,
+                    "jobId" uuid, "runId" uuid, "errorCode" text, error text)`,
+    "app_delivery_insert",
+  );
+}
+
+/** Inserts a pending copy of a delivery for each run with its key, unless there are over `runsMax`. @returns their count, and the first ids */
+export async function deliveryFanOut(
+  tx: Db,
+  eventNumber: number,
+  { subscriptionId, action, workflow, signal, key }: Delivery,
+  { runsMax, idsMax }: { readonly runsMax: number; readonly idsMax: number },
+): Promise<{ readonly count: number; readonly runIds: readonly string[] }> {
+  const [row] = await tx.query<{ count: number; runIds: string[] }>(sql`
+    with matched as (
+      select run_id from baton.run_subscription where rule_id = ${subscriptionId} and key = ${key} limit ${runsMax + 1}
+    ), inserted as (
+      insert into baton.app_delivery (event_number, subscription_id, action, workflow, signal, key, state, run_id)
+      select ${eventNumber}, ${subscriptionId}, ${action}, ${workflow}, ${signal ?? null}, ${key}, 'pending', run_id
+        from matched
+       where (select count(*) from matched) <= ${runsMax}
+    )
+    select count(*) as count, array(select run_id from matched limit ${idsMax}) as "runIds" from matched`);
+  return row ?? { count: 0, runIds: [] };
+}
+
+export async function deliveryDeleteUnmatched(
+  tx: Db,
+  eventNumber: number,
+  ruleIds: readonly string[],
+): Promise<void> {
+  await tx.query(sql`
+    delete from baton.app_delivery
+     where event_number = ${eventNumber} and state = 'unmatched' and subscription_id = any(${uuidArray(ruleIds)}::uuid[])`);
+}
+
+/** The runs of the oldest events' pending deliveries. */
+export function deliveryNextRuns(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
+  return db.query(
+    sql`
+    select run_id as id, (select namespace_id from baton.app_event where app_event.number = event_number), 0 as due_in_ms
+      from baton.app_delivery
+     where state = 'pending' and ${isAmong(sql`run_id`, among)}
+     order by event_number
+     limit ${limit}`,
+    "app_delivery_next_runs",
+  );
+}
+
+/** The first pending deliveries of locked runs. */
+export function deliveryLockPending(
+  tx: Db,
+  runIds: readonly string[],
+  limit: number,
+): Promise<readonly StoredDelivery[]> {
+  // `+ 0` keeps the planner from walking the primary key.
+  return queryViews(
+    tx,
+    sql`
+    select ${columns}
+      from baton.app_delivery
+     where state = 'pending' and run_id = any(${uuidArray(runIds)}::uuid[])
+     order by number + 0
+     limit ${limit}
+       for update`,
+  );
+}
+
+export function deliveryLockQuarantinedStarts(
+  tx: Db,
+  eventNumber: number,
+): Promise<readonly StoredDelivery[]> {
+  return queryViews(
+    tx,
+    sql`
+    select ${columns}
+      from baton.app_delivery
+     where event_number = ${eventNumber} and state = 'quarantined' and action = 'start'
+     order by number
+       for update`,
+  );
+}
+
+export async function deliverySettle(
+  tx: Db,
+  number: number,
+  { state, jobId, runId, errorCode, error }: Outcome,
+): Promise<void> {
+  await tx.query(sql`
+    update baton.app_delivery
+       set state = ${state}, job_id = ${jobId ?? null}, run_id = coalesce(${runId ?? null}, run_id),
+           error_code = ${errorCode ?? null}, error = ${error ?? null}
+     where number = ${number}`);
+}
+
+/** Makes an event's quarantined deliveries to runs pending. @returns the first of these runs */
+export async function deliveryRequeue(
+  tx: Db,
+  eventNumber: number,
+  idsMax: number,
+): Promise<string[]> {
+  const rows = await tx.query<{ run_id: string }>(sql`
+    with requeued as (
+      update baton.app_delivery set state = 'pending', error_code = null, error = null
+       where event_number = ${eventNumber} and state = 'quarantined' and run_id is not null
+      returning run_id
+    )
+    select run_id from requeued order by run_id limit ${idsMax}`);
+  return rows.map((row) => row.run_id);
+}
+
+export async function deliveryDismiss(db: Db, eventNumber: number): Promise<void> {
+  await db.query(
+    sql`update baton.app_delivery set state = 'dismissed' where event_number = ${eventNumber} and state = 'quarantined'`,
+  );
+}
+
+export function deliveryList(db: Db, eventNumber: number): Promise<readonly DeliveryView[]> {
+  return queryViews(
+    db,
+    sql`
+    select ${shown}
+      from baton.app_delivery
+     where event_number = ${eventNumber}
+     order by state <> 'quarantined', action <> 'start', number
+     limit ${LISTED_MAX}`,
+  );
+}

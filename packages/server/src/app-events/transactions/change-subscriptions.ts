@@ -1,0 +1,70 @@
+/** Changes of subscriptions, one at a time in a namespace. */
+import { AppError } from "../../base/errors.ts";
+import type { Database } from "../../db/db.ts";
+import { ruleId, rulesOf, withRules } from "../../workflows/domain/messages/event-rules.ts";
+import { workflowFind } from "../../workflows/store/workflow.ts";
+import { putWorkflow } from "../../workflows/transactions/put-workflow.ts";
+import type { Subscription } from "../domain/subscription.ts";
+import { nameLock } from "../store/app-event.ts";
+import {
+  ruleList,
+  subscriptionDelete,
+  subscriptionList,
+  subscriptionPut,
+} from "../store/subscription.ts";
+
+/** Of a namespace. */
+export const SUBSCRIPTIONS_MAX = 1_000;
+/** Of an event, which starts them in one transaction. */
+const STARTS_MAX = 100;
+/** No event has this name. */
+const LOCK = ["*"];
+
+/** @param decide gives those to write @throws AppError resource_exhausted */
+export function changeSubscriptions(
+  db: Database,
+  namespaceId: number,
+  decide: (stored: readonly Subscription[]) => readonly Subscription[],
+): Promise<readonly Subscription[]> {
+  return db.transaction(async (tx) => {
+    const [, stored] = await Promise.all([
+      nameLock(tx, namespaceId, LOCK),
+      subscriptionList(tx, namespaceId),
+    ]);
+    const changed = decide(stored);
+    const events = new Map(
+      [...stored, ...changed].map(({ id, definition }) => [id, definition.event]),
+    );
+    if (
+      events.size > SUBSCRIPTIONS_MAX ||
+      Map.groupBy(events.values(), String)
+        .values()
+        .some(({ length }) => length > STARTS_MAX)
+    )
+      throw new AppError(
+        "resource_exhausted",
+        `Cannot subscribe: the limit is ${STARTS_MAX} subscriptions to an event, and ${SUBSCRIPTIONS_MAX} in a namespace.`,
+      );
+    if (changed.length > 0) await subscriptionPut(tx, namespaceId, changed);
+    return changed;
+  });
+}
+
+/** For a rule, saves a version of its workflow without it. @returns whether it existed @throws AppError precondition_failed */
+export async function deleteSubscription(
+  db: Database,
+  namespaceId: number,
+  id: string,
+): Promise<boolean> {
+  const rule = (await ruleList(db, namespaceId)).find((one) => one.id === id);
+  const latest = rule && (await workflowFind(db, namespaceId, rule.workflow));
+  if (latest === undefined)
+    return db.transaction(async (tx) => {
+      await nameLock(tx, namespaceId, LOCK);
+      return subscriptionDelete(tx, namespaceId, id);
+    });
+  const { name, version, definition } = latest;
+  const others = rulesOf(definition).filter((one) => ruleId(namespaceId, name, one) !== id);
+  await putWorkflow(db, namespaceId, withRules(definition, others), { ifMatch: [String(version)] });
+  return true;
+}

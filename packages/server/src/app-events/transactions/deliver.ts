@@ -1,0 +1,129 @@
+/** Gives deliveries their effects. Each has a savepoint, so that a refusal quarantines it alone. */
+import assert from "node:assert/strict";
+
+import { newJobId } from "../../base/job-id.ts";
+import { isDatabaseTrouble } from "../../db/errors.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import type { Effects } from "../../engine/transactions/effects.ts";
+import type { OwnedWork } from "../../engine/transactions/job-owner.ts";
+import { runCommandInsert } from "../../workflows/store/run-command.ts";
+import { runHold, runLock } from "../../workflows/store/run.ts";
+import { advanceRuns } from "../../workflows/transactions/advance-runs.ts";
+import { sendMessage } from "../../workflows/transactions/messages/send-message.ts";
+import type { RunParts } from "../../workflows/transactions/run-parts.ts";
+import {
+  quarantined,
+  type Delivery,
+  type Outcome,
+  type Start,
+  type StoredEvent,
+} from "../domain/delivery.ts";
+import { eventRead } from "../store/app-event.ts";
+import { deliveryLockPending, deliverySettle, type StoredDelivery } from "../store/delivery.ts";
+
+/** Runs that a call reaches before it returns. */
+export const INLINE_RUNS_MAX = 20;
+/** In one transaction. PostgreSQL slows down above 64 savepoints. */
+export const DELIVERED_MAX = 50;
+
+export interface DeliveryParts {
+  readonly runs: RunParts;
+  readonly work: OwnedWork;
+  readonly announce: (effects: Effects) => void;
+  readonly wakePending: () => void;
+}
+
+/** Creates the job or run of a start that has an input. */
+export async function deliverStart(
+  tx: Transaction,
+  parts: DeliveryParts,
+  { namespaceId, traceParent }: StoredEvent,
+  { input, ...delivery }: Start,
+): Promise<Delivery> {
+  if (input === undefined) return delivery;
+  const { task, workflow } = delivery;
+  const id = newJobId(Date.now());
+  const spec = { task: task ?? `workflow:${workflow}`, input, traceParent };
+  const outcome = await attempt(tx, parts, (part) =>
+    parts.work.insertJobs(part, [{ id, namespaceId, owner: undefined, spec }]),
+  );
+  const made = task === undefined ? { runId: id } : { jobId: id };
+  return { ...delivery, ...outcome, ...(outcome.state === "delivered" && made) };
+}
+
+/** Gives runs their first pending deliveries, in order, under their locks. @returns how many */
+export async function deliverPending(
+  tx: Transaction,
+  parts: DeliveryParts,
+  runIds: readonly string[],
+): Promise<number> {
+  if (runIds.length === 0) return 0;
+  const [, pending] = await Promise.all([
+    runHold(tx, runIds),
+    deliveryLockPending(tx, runIds, DELIVERED_MAX),
+  ]);
+  let event: StoredEvent | undefined;
+  for (const delivery of pending) {
+    if (event?.number !== delivery.eventNumber)
+      [event] = await eventRead(tx, [delivery.eventNumber]);
+    assert(event !== undefined, "an event outlives its pending deliveries");
+    await deliverySettle(tx, delivery.number, await reachRun(tx, parts, event, delivery));
+  }
+  if (runIds.length >= INLINE_RUNS_MAX || pending.length === DELIVERED_MAX)
+    tx.onCommit(parts.wakePending);
+  return pending.length;
+}
+
+async function reachRun(
+  tx: Transaction,
+  parts: DeliveryParts,
+  event: StoredEvent,
+  { number, runId = "", signal }: StoredDelivery,
+): Promise<Outcome> {
+  const { namespaceId, payload, emittedBy: by } = event;
+  const [row] = await runLock(tx, [runId]);
+  if (row === undefined) return { state: "skipped", error: "The run had ended." };
+  if (signal !== undefined) {
+    const message = {
+      namespaceId,
+      to: runId,
+      name: signal,
+      payload,
+      id: `${event.uuid} ${number}`,
+      isAsk: false,
+    };
+    return attempt(
+      tx,
+      parts,
+      async (part) => (await sendMessage(part, parts.runs, message)).effects,
+    );
+  }
+  // A second cancel would cut its compensations short.
+  if (row.state.ending !== undefined && row.state.isRestarting !== true)
+    return { state: "skipped", error: "The run was already stopping." };
+  const cancel = {
+    kind: "cancelled",
+    by,
+    reason: `Cancelled by the app event ${event.name} with the id ${event.id}.`,
+  } as const;
+  return attempt(tx, parts, async (part) => {
+    await runCommandInsert(part, [runId], cancel);
+    return advanceRuns(part, parts.runs, [row], () => [{ ...cancel, isForced: false }]);
+  });
+}
+
+/** @throws for trouble of the database: a quarantine would let later events overtake */
+async function attempt(
+  tx: Transaction,
+  { announce }: DeliveryParts,
+  write: (part: Transaction) => Promise<Effects>,
+): Promise<Outcome> {
+  try {
+    const effects = await tx.savepoint(write);
+    tx.onCommit(() => announce(effects));
+    return { state: "delivered" };
+  } catch (error) {
+    if (isDatabaseTrouble(error)) throw error;
+    return quarantined(error);
+  }
+}

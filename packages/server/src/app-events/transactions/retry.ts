@@ -1,0 +1,84 @@
+/** Retries the quarantined deliveries of an event. */
+import { AppError } from "../../base/errors.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { runSubscriptionList } from "../../workflows/store/run-subscription.ts";
+import {
+  quarantined,
+  ruleDelivery,
+  valuesOf,
+  type Delivery,
+  type Start,
+  type StoredEvent,
+} from "../domain/delivery.ts";
+import { eventAddSubscribers, eventListLater, eventRead, nameLock } from "../store/app-event.ts";
+import * as store from "../store/delivery.ts";
+import { deliverPending, deliverStart, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
+
+/** Payloads in memory at once. */
+const READ_EVENTS_MAX = 50;
+
+/** Safe to repeat. @param starts of the event's subscriptions as they are now */
+export async function retryEvent(
+  tx: Transaction,
+  parts: DeliveryParts,
+  event: StoredEvent,
+  starts: readonly Start[],
+): Promise<void> {
+  const refused = await store.deliveryLockQuarantinedStarts(tx, event.number);
+  await deliverPending(tx, parts, await store.deliveryRequeue(tx, event.number, INLINE_RUNS_MAX));
+  for (const { number, subscriptionId } of refused) {
+    const start = starts.find((one) => one.subscriptionId === subscriptionId);
+    const outcome = start
+      ? await deliverStart(tx, parts, event, start)
+      : quarantined(
+          new AppError(
+            "subscription_not_found",
+            "Its subscription was deleted. Subscribe again, or dismiss it.",
+          ),
+        );
+    await store.deliverySettle(tx, number, outcome);
+    if (outcome.runId !== undefined) await catchUp(tx, parts, event, outcome.runId);
+  }
+}
+
+/**
+ * Gives a run that starts late the events that it has missed. An emit holds a shared lock on its name, so it either commits before
+ * the search here, or finds the run itself.
+ */
+async function catchUp(
+  tx: Transaction,
+  parts: DeliveryParts,
+  event: StoredEvent,
+  runId: string,
+): Promise<void> {
+  const rules = await runSubscriptionList(tx, runId);
+  if (rules.length === 0) return;
+  await nameLock(
+    tx,
+    event.namespaceId,
+    rules.map(({ definition }) => definition.event),
+  );
+  const numbers = await eventListLater(tx, event, runId);
+  for (let at = 0; at < numbers.length; at += READ_EVENTS_MAX) {
+    for (const later of await eventRead(tx, numbers.slice(at, at + READ_EVENTS_MAX))) {
+      const values = valuesOf(later);
+      const missed = rules.flatMap((rule): Delivery[] => {
+        const delivery = rule.definition.event === later.name && ruleDelivery(rule, values);
+        return delivery && delivery.key === rule.key
+          ? [{ ...delivery, state: "pending", runId }]
+          : [];
+      });
+      if (missed.length === 0) continue;
+      await Promise.all([
+        eventAddSubscribers(tx, later.number, missed.length),
+        store.deliveryDeleteUnmatched(
+          tx,
+          later.number,
+          missed.map((one) => one.subscriptionId),
+        ),
+        store.deliveryInsert(tx, later.number, missed),
+      ]);
+    }
+  }
+  await deliverPending(tx, parts, [runId]);
+}

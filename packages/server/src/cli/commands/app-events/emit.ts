@@ -1,0 +1,41 @@
+import type { Command } from "commander";
+
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
+import { readText, STDIN } from "../../input/input.ts";
+import { parseJsonText } from "../../output/json-text.ts";
+import { note, writeJson, writeLine } from "../../output/output.ts";
+import { printable } from "../../output/terminal.ts";
+
+/** `baton emit` */
+export function createCommand(): Command {
+  return clientCommand("emit", "Emits an app event, and prints its id.")
+    .argument("<name>", "name of the event")
+    .argument("[payload]", 'JSON; "-" reads it from standard input (default: null)')
+    .option("--id <id>", "deduplication id: a repeat is ignored, and another payload is refused")
+    .action(
+      async (
+        name: string,
+        text: string | undefined,
+        flags: ClientFlags & { readonly id?: string },
+      ) => {
+        const json = text === STDIN ? await readText(STDIN, "the payload") : (text ?? "null");
+        const payload = parseJsonText(json, "the payload");
+        const emitted = await useClient(flags, (client) =>
+          client.emit(name, payload, { id: flags.id }),
+        );
+        if (flags.json) return writeJson(emitted);
+        const { id, isDuplicate, subscriberCount, quarantinedCount } = emitted;
+        if (isDuplicate) note("The event was emitted before, so this call has had no effect.");
+        note(
+          subscriberCount === 0
+            ? "Nothing took it. See: baton app-events subscriptions"
+            : `Subscribers: ${subscriberCount}.`,
+        );
+        if (quarantinedCount > 0)
+          note(
+            `Quarantined: ${quarantinedCount}. See: baton app-events get ${name} ${printable(id)}`,
+          );
+        await writeLine(printable(id));
+      },
+    );
+}

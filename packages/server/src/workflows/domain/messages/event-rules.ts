@@ -1,0 +1,129 @@
+/** The entries of `cancelOn` and `signalOn`: which app events reach the runs of a workflow. */
+import { AppError } from "../../../base/errors.ts";
+import { STRICT } from "../../../base/expression/evaluate-expression.ts";
+import {
+  checkFilter,
+  checkKey,
+  fillKey,
+  type TemplateNames,
+} from "../../../base/expression/trigger.ts";
+import { hashedId } from "../../../base/hash-text.ts";
+import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { checkText, problemAt, show, type SpecProblem } from "../../../base/names.ts";
+import { approvedStep } from "../approvals/approval-link.ts";
+import type { StepDefinitions, WorkflowDefinition } from "../definition.ts";
+import type { EventRule } from "../program.ts";
+
+export const EVENT_NAMES: TemplateNames = {
+  example: "payload.id",
+  problemOf: ({ name, path: [field = "id"] }) =>
+    name === "payload" || (name === "event" && (field === "id" || field === "name"))
+      ? undefined
+      : `can name payload, event.id and event.name, got ${show(name === "event" ? `event.${field}` : name)}`,
+};
+
+const RUN_NAMES: TemplateNames = {
+  example: "input.id",
+  problemOf: ({ name }) => (name === "input" ? undefined : `can name input, got ${show(name)}`),
+};
+
+export function rulesOf({
+  cancelOn = [],
+  signalOn = [],
+}: WorkflowDefinition): readonly EventRule[] {
+  return [...cancelOn, ...signalOn];
+}
+
+export function withRules(
+  { cancelOn: _cancels, signalOn: _signals, ...rest }: WorkflowDefinition,
+  rules: readonly EventRule[],
+): WorkflowDefinition {
+  const cancelOn = rules.filter(({ signal }) => signal === undefined);
+  const signalOn = rules.flatMap(({ signal, ...rule }) =>
+    signal === undefined ? [] : { ...rule, signal },
+  );
+  return {
+    ...rest,
+    ...(cancelOn.length > 0 && { cancelOn }),
+    ...(signalOn.length > 0 && { signalOn }),
+  };
+}
+
+/** The rules for whose event and signal `others` has none. */
+export function rulesBeyond(
+  rules: readonly EventRule[],
+  others: readonly EventRule[],
+): readonly EventRule[] {
+  return rules.filter(
+    ({ event, signal }) => !others.some((one) => one.event === event && one.signal === signal),
+  );
+}
+
+export function ruleId(
+  namespaceId: number,
+  workflow: string,
+  { event, key, runKey, filter, signal }: EventRule,
+): string {
+  return hashedId(namespaceId, workflow, event, key, runKey, filter, signal);
+}
+
+/** @returns undefined if it cannot be computed */
+export function runKeyOf({ runKey }: EventRule, input: unknown): string | undefined {
+  try {
+    return fillKey("runKey", runKey, { input, [STRICT]: true });
+  } catch (error) {
+    if (error instanceof AppError) return undefined;
+    throw error;
+  }
+}
+
+export function keylessWarning({ event, runKey }: EventRule): string {
+  return `The app event ${show(event)} cannot reach this run: its input has no readable text or number of at most ${KEY_CHARACTERS_MAX} characters for runKey ${runKey}.`;
+}
+
+export function checkSignalName(field: string, signal: string): SpecProblem | undefined {
+  if (signal === "" || signal.includes("${"))
+    return problemAt(field, "must be a name without references");
+  if (approvedStep(signal) !== undefined)
+    return problemAt(field, "cannot decide about an approval");
+  return checkText(field, signal, KEY_CHARACTERS_MAX);
+}
+
+/** @param definition whose shape is valid */
+export function ruleProblems(definition: WorkflowDefinition): readonly SpecProblem[] {
+  const checkSignal = (field: string, signal: string): SpecProblem | undefined => {
+    const awaited = [definition.steps, definition.finally].flatMap(signalsOf);
+    // What a function waits for shows only when it runs.
+    return definition.function !== undefined ||
+      awaited.some((one) => one === signal || one.includes("${"))
+      ? checkSignalName(field, signal)
+      : problemAt(
+          field,
+          `must be one that a step waits for (${awaited.join(", ") || "none"}), got ${show(signal)}`,
+        );
+  };
+  return (["cancelOn", "signalOn"] as const).flatMap((list) => {
+    const rules: readonly EventRule[] = definition[list] ?? [];
+    return rules.flatMap((rule, index) => {
+      const at = `${list}[${index}]`;
+      if (definition.dialect !== undefined) return problemAt(at, "is not for translated workflows");
+      if (rulesBeyond([rule], rules.slice(0, index)).length === 0)
+        return problemAt(
+          at,
+          `repeats the event ${show(rule.event)}: write one entry, and join the filters with ||`,
+        );
+      return [
+        checkKey(`${at}.key`, rule.key, EVENT_NAMES),
+        checkKey(`${at}.runKey`, rule.runKey, RUN_NAMES),
+        checkFilter(`${at}.filter`, rule.filter, EVENT_NAMES),
+        rule.signal === undefined ? undefined : checkSignal(`${at}.signal`, rule.signal),
+      ].filter((problem) => problem !== undefined);
+    });
+  });
+}
+
+function signalsOf(steps: StepDefinitions = {}): readonly string[] {
+  return Object.values(steps).flatMap(({ wait, steps: inner, cases = {} }) =>
+    [inner, ...Object.values(cases)].flatMap(signalsOf).concat(wait?.signal ?? []),
+  );
+}

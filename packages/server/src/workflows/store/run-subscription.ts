@@ -1,0 +1,81 @@
+/** Statements about the rules of `cancelOn` and `signalOn`, and the keys that unfinished runs have for them. */
+import { textArray, uuidArray } from "../../db/array-parameter.ts";
+import { sql, type Db } from "../../db/sql.ts";
+import { ruleId, rulesOf } from "../domain/messages/event-rules.ts";
+import type { EventRule } from "../domain/program.ts";
+import type { RunRow } from "./run.ts";
+import type { WorkflowRow } from "./workflow.ts";
+
+/** Stores the rules of a workflow's version. @param declared those that its caller has sent */
+export async function rulePut(
+  tx: Db,
+  namespaceId: number,
+  { name, program_id: programId, definition }: WorkflowRow,
+  declared: readonly EventRule[],
+): Promise<void> {
+  const declaredIds = declared.map((rule) => ruleId(namespaceId, name, rule));
+  const rules = rulesOf(definition).map((rule) => ({ id: ruleId(namespaceId, name, rule), rule }));
+  if (rules.length === 0) return;
+  await tx.query(sql`
+    insert into baton.run_rule as old (id, namespace_id, event, workflow, definition, program_ids, is_undeclared)
+    select id, ${namespaceId}, rule ->> 'event', ${name}, rule, array[${programId}::integer], id <> all(${declaredIds}::uuid[])
+      from json_to_recordset(${JSON.stringify(rules)}::json) as given(id uuid, rule json)
+        on conflict (id) do update
+       set is_undeclared = excluded.is_undeclared,
+           program_ids = array_remove(old.program_ids, ${programId}::integer) || excluded.program_ids`);
+}
+
+type RunWithInput = Pick<RunRow, "id" | "namespace_id" | "program_id" | "workflow"> & {
+  readonly input: string;
+};
+
+export function runInputList(tx: Db, ids: readonly string[]): Promise<readonly RunWithInput[]> {
+  return tx.query(
+    sql`select id, namespace_id, program_id, workflow, input from baton.run where id = any(${uuidArray(ids)}::uuid[])`,
+    "run_input_list",
+  );
+}
+
+export interface RunSubscription {
+  readonly runId: string;
+  readonly ruleId: string;
+  readonly key: string | undefined;
+}
+
+export async function runSubscriptionInsert(
+  tx: Db,
+  rows: readonly RunSubscription[],
+): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.run_subscription (run_id, rule_id, key)
+    select unnest(${uuidArray(rows.map((row) => row.runId))}::uuid[]),
+           unnest(${uuidArray(rows.map((row) => row.ruleId))}::uuid[]),
+           unnest(${textArray(rows.map((row) => row.key))}::text[])`,
+    "run_subscription_insert",
+  );
+}
+
+export async function runSubscriptionDelete(tx: Db, runIds: readonly string[]): Promise<void> {
+  await tx.query(
+    sql`delete from baton.run_subscription where run_id = any(${uuidArray(runIds)}::uuid[])`,
+  );
+}
+
+export interface RuleRow {
+  readonly id: string;
+  readonly workflow: string;
+  readonly definition: EventRule;
+}
+
+export function runSubscriptionList(
+  db: Db,
+  runId: string,
+): Promise<readonly (RuleRow & { readonly key: string | null })[]> {
+  return db.query(sql`
+    select id, workflow, definition, key
+      from baton.run_subscription
+      join baton.run_rule on id = rule_id
+     where run_id = ${runId}
+     order by event, id`);
+}

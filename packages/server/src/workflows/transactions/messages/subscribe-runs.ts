@@ -1,0 +1,55 @@
+/** Keeps the keys by which app events find runs. Whatever creates or revives a run, or changes its input, calls one of these. */
+import { readJson } from "../../../base/json/exact-json.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { ruleId, runKeyOf } from "../../domain/messages/event-rules.ts";
+import * as store from "../../store/run-subscription.ts";
+import { programOf } from "../programs.ts";
+import type { RunParts, RunStart } from "../run-parts.ts";
+
+/** Sends no statement for runs without rules. @param runs that this transaction has written */
+export async function subscribeRuns(
+  tx: Transaction,
+  parts: RunParts,
+  runs: readonly Pick<RunStart, "id" | "programId">[],
+): Promise<void> {
+  const programs = await parts.programs.read(
+    tx,
+    runs.map(({ programId }) => programId),
+  );
+  const own = runs.filter(
+    ({ programId }) => programOf(programs, programId).eventRules !== undefined,
+  );
+  if (own.length > 0)
+    await resubscribeRuns(
+      tx,
+      parts,
+      own.map(({ id }) => id),
+    );
+}
+
+/** Replaces the keys of locked runs, whatever their programs are and were. */
+export async function resubscribeRuns(
+  tx: Transaction,
+  parts: RunParts,
+  ids: readonly string[],
+): Promise<void> {
+  const [runs] = await Promise.all([
+    store.runInputList(tx, ids),
+    store.runSubscriptionDelete(tx, ids),
+  ]);
+  const programs = await parts.programs.read(
+    tx,
+    runs.map((run) => run.program_id),
+  );
+  const rows = runs.flatMap((run) => {
+    const { eventRules } = programOf(programs, run.program_id);
+    if (eventRules === undefined) return [];
+    const input = readJson(run.input);
+    return eventRules.map((rule) => ({
+      runId: run.id,
+      ruleId: ruleId(run.namespace_id, run.workflow, rule),
+      key: runKeyOf(rule, input),
+    }));
+  });
+  if (rows.length > 0) await store.runSubscriptionInsert(tx.unawaited(), rows);
+}
