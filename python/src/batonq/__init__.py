@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING
 __version__ = "0.3.0"
 
 if TYPE_CHECKING:
+    from .batch import Batch as Batch
+    from .batch import BatchItem as BatchItem
     from .client import AsyncClient as AsyncClient
     from .client import AsyncJobHandle as AsyncJobHandle
     from .client import AsyncRunHandle as AsyncRunHandle
@@ -77,6 +79,7 @@ if TYPE_CHECKING:
     from .worker.worker import Worker as Worker
 else:
     _NAMES = {
+        "batch": "Batch BatchItem",
         "client": "AsyncClient AsyncJobHandle AsyncRunHandle Client JobHandle RunHandle configure"
         " default_async_client default_client",
         "client.submissions": "Key",

@@ -10,6 +10,7 @@ from weakref import WeakValueDictionary
 
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
+from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
 from .celery_names import missing_attribute
 from .discovery import source_of
 from .duration import Duration
@@ -86,10 +87,11 @@ class Task(Generic[P, R, Direct]):
 
     _is_work = True
     _takes_only_text = False
+    _batch_handler: Callable[..., Any] | None = None
     _finder: str | None = None
     """`module:function` that gives it by its name, if no module has it."""
 
-    def __init__(self, function: Callable[P, Direct], options: TaskOptions) -> None:
+    def __init__(self, function: Callable[P, Direct], options: TaskOptions, batch: Batch | None = None) -> None:
         if not callable(function):
             refuse(f"@task needs a function, got {shown(function)}; pass options by name")
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
@@ -103,6 +105,12 @@ class Task(Generic[P, R, Direct]):
             refuse(f"the task {shown(function)} needs the option name")
         self.is_isolated: bool = self._settings.pop("isolate", False)
         self.signature = Signature(function)
+        if batch is not None:
+            if self.is_isolated:
+                refuse(f'task "{self.name}" cannot have both batch and isolate; remove isolate')
+            self._settings |= read_batch(self.name, batch)
+            self._batch_handler, self.function = function, alone(function)
+            self.signature = ItemSignature(function)
         self.schedules: dict[str, dict[str, Any]] = {}
         self.options: JobOptions = {}
         self._client: Client | AsyncClient | None = None
@@ -186,6 +194,12 @@ class _Decorator(Protocol):
     def __call__(self, function: Callable[P, R], /) -> Task[P, R, R]: ...
 
 
+class _BatchDecorator(Protocol):
+    def __call__(
+        self, function: Callable[[list[BatchItem[In, Out]]], object], /
+    ) -> Task[[In], Out]: ...
+
+
 @overload
 def task(
     function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
@@ -194,8 +208,10 @@ def task(
 def task(function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R, R]: ...
 @overload
 def task(**options: Unpack[TaskOptions]) -> _Decorator: ...
-def task(function: Any = None, /, **options: Unpack[TaskOptions]) -> Any:
+@overload
+def task(*, batch: Batch, **options: Unpack[TaskOptions]) -> _BatchDecorator: ...
+def task(function: Any = None, /, *, batch: Batch | None = None, **options: Unpack[TaskOptions]) -> Any:
     """Defines a task: `@task`, or `@task(max_attempts=5)`. Its annotations are its schema."""
     if function is None:
-        return lambda function: Task(function, options)
-    return Task(function, options)
+        return lambda function: Task(function, options, batch)
+    return Task(function, options, batch)

@@ -16,7 +16,7 @@ from ..worker.outcome import OVERDUE_S_MAX, TIMEOUTS, outcome_of_stop
 from .outcomes import Fence
 from .outgoing import Outgoing
 from .parent import Parent
-from .slots import Slots
+from .slots import Granted, Slots
 
 STOP_GRACE_S = 0.5
 TRANSFER_S_MAX = 300
@@ -43,6 +43,18 @@ class Held:
     was_shielded: bool = False
     ignored: wire.LeasedJob | None = None
     """What has arrived for its job since it was lost."""
+    batch: "Batch | None" = None
+    is_lingering: bool = False
+    """Its grace period is over, but the handler of its batch works for others."""
+    is_interrupted: bool = False
+
+
+@dataclass(slots=True, eq=False)
+class Batch:
+    first: Held
+    """Its serial holds the slots of all."""
+    items: dict[int, Held]
+    """Those that have not ended."""
 
 
 class Attempts:
@@ -76,19 +88,34 @@ class Attempts:
                 if since == math.inf:
                     self.transfer(held, True)
 
-    def accept(self, job: wire.LeasedJob, *, is_wanted: bool = True) -> None:
+    def accept(self, jobs: Iterable[wire.LeasedJob], *, is_wanted: bool = True) -> None:
+        """The jobs of one message."""
+        is_wanted = is_wanted and self.is_taking and not self.is_paused
+        batches: dict[str, Batch] = {}
+        for held in filter(None, map(self._hold, jobs)):
+            if batch_id := held.job.batch_id:
+                held.batch = batches.setdefault(batch_id, Batch(held, {}))
+                held.batch.items[held.serial] = held
+            else:
+                self._request(held, partial(self._start, held), is_wanted)
+        for batch in batches.values():
+            self._request(batch.first, partial(self._start_batch, batch), is_wanted)
+
+    def _hold(self, job: wire.LeasedJob) -> Held | None:
         job_id, attempt = fence = job.job_id, job.attempt
         if known := self.by_job.get(job_id):
             if known.job.attempt >= attempt:
                 known.ignored = job if known.phase == "lost" else None
-                return
+                return None
             self._disown(known, f"attempt {attempt} of the job has arrived")
         held = self.by_job[job_id] = Held(job, fence, next(self._serials))
-        is_wanted = is_wanted and self.is_taking and not self.is_paused
-        if is_wanted and self.slots.has_room(job.slots or 1):
-            self.slots.request(held.serial, job.slots or 1, partial(self._start, held))
+        return held
+
+    def _request(self, held: Held, granted: Granted, is_wanted: bool) -> None:
+        if is_wanted and self.slots.has_room(count := held.job.slots or 1):
+            self.slots.request(held.serial, count, granted)
         else:
-            self._give_back(held)
+            granted(False)
 
     def fill(self) -> None:
         if now() < self.lease_ends_at and not self._outgoing.outcomes.is_full:
@@ -102,6 +129,18 @@ class Attempts:
         self._starting.append(held)
         begin_by = held.started_at + BEGIN_S_MAX
         self._pipe.send("start", held.serial, held.job.SerializeToString(), begin_by)
+
+    def _start_batch(self, batch: Batch, has_slot: bool) -> None:
+        items = list(batch.items.values())
+        if has_slot:
+            self._pipe.send("batch", list(batch.items))
+        # The handler can mention the secrets of any item in what it says of another.
+        secrets = {one.value: one.name for held in items for one in held.job.secrets.secrets}
+        shared = [wire.JobSecret(name=name, value=value) for value, name in secrets.items()]
+        for held in items:
+            if shared:
+                held.job.secrets.CopyFrom(wire.JobSecrets(secrets=shared))
+            self._start(held, has_slot)
 
     def unbegun(self) -> list[Held]:
         """Those that the worker has missed, and will decline."""
@@ -156,7 +195,7 @@ class Attempts:
             if stale and outcome.job_id in stale:
                 self._warn(held, "the server rejected the outcome with stale_lease")
                 if held.ignored is not None:
-                    self.accept(held.ignored, is_wanted=False)
+                    self.accept([held.ignored], is_wanted=False)
         self._outgoing.changed.set()
 
     def transfer(self, held: Held, is_under_way: bool) -> None:
@@ -171,7 +210,7 @@ class Attempts:
             self._disown(held, order.message)
         elif held.phase == "waiting":
             self.report(held, outcome_of_stop(order.reason, order.message))
-        elif held.is_overdue:
+        elif held.is_overdue or held.is_lingering:
             # Only a new connection repeats a stop.
             self._outgoing.report(held.fence, wire.ProgressReport(is_overdue=True))
         elif held.stop is None:
@@ -207,11 +246,27 @@ class Attempts:
                 self.transfer(held, False)
             if now() < min(held.transfer_ends_at + STOP_GRACE_S, ends_at + TRANSFER_S_MAX):
                 continue
-            if held.holds_permits and not held.is_overdue:
+            if held.batch and self._is_needed(held.batch):
+                if not held.is_lingering:
+                    self._outgoing.report(held.fence, wire.ProgressReport(is_overdue=True))
+                held.is_lingering = True
+            elif held.holds_permits and not held.is_overdue:
                 self._keep_overdue(held)
+            elif held.batch and not held.is_interrupted:
+                # The worker then sends the outcome that the handler may have given.
+                held.is_interrupted, self._grace_ends[held] = True, now() + STOP_GRACE_S
+                self._pipe.send("interrupt", held.serial)
             else:
                 reason, message = held.stop
                 self.give_up(held, reason, f"{message} (the handler did not end in time)")
+
+    def _is_needed(self, batch: Batch) -> bool:
+        """Whether its handler may go on for an item. After an hour, the server ends the others."""
+        return any(
+            not (held.is_interrupted or held.is_overdue)
+            and self._grace_ends.get(held, math.inf) > now() + _BEGIN_MARGIN_S
+            for held in batch.items.values()
+        )
 
     def _keep_overdue(self, held: Held) -> None:
         """Its end would pass its permits on, and the next job would run beside its handler."""
@@ -254,7 +309,10 @@ class Attempts:
         self._outgoing.appends.drop(held.fence)
 
     def _release(self, held: Held) -> None:
-        self.slots.release(held.serial)
+        if held.batch is None:
+            self.slots.release(held.serial)
+        elif held.batch.items.pop(held.serial, None) and not held.batch.items:
+            self.slots.release(held.batch.first.serial)
         self.running.pop(held.serial, None)
         self._grace_ends.pop(held, None)
 

@@ -180,8 +180,7 @@ class Link:
             return
         match message.WhichOneof("message"):
             case "jobs":
-                for job in message.jobs.jobs:
-                    self._attempts.accept(job)
+                self._attempts.accept(message.jobs.jobs)
             case "outcomes_ack":
                 self._attempts.acknowledge(message.outcomes_ack)
             case "checkpoint_acks":

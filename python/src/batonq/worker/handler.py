@@ -20,7 +20,7 @@ JSON_TYPES = ("", "application/json")
 
 async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
     """Validators and serializers are user code too, so they run where the function does."""
-    host, job = attempt.host, attempt.job
+    job = attempt.job
 
     def begin() -> Any:
         args, kwargs = arguments_of(task, job)
@@ -31,6 +31,12 @@ async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
     async def finish(value: Awaitable[object]) -> bytes | None:
         return result_json(task, job, await value)
 
+    return await call_function(task, attempt, begin)
+
+
+async def call_function(task: Task[..., Any], attempt: Attempt, begin: Callable[[], Any]) -> bytes | None:
+    """Runs `begin` in a thread, or on the loop if the function of the task is asynchronous."""
+    host = attempt.host
     attempt.enter()
     attempt.fatal = [*task._fatal, *host.fatal]
     if inspect.iscoroutinefunction(task.function):

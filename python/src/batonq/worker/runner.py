@@ -25,6 +25,7 @@ from .connected_host import ConnectedHost
 from .failures import FAILURES, FailureLog, observed
 from .function_job import run_function
 from .handler import run_handler
+from .held_batch import HeldBatch
 from .isolation import Processes
 from .namesakes import judge_namesakes
 from .outcome import TIMEOUTS, failed, outcome_of_stop
@@ -54,6 +55,7 @@ class Runner(ConnectedHost):
         self._waits = Waits(self._is_full, settings.serves)
         self._processes = Processes(self.pipe, settings.isolation, self._waits.note)
         self._attempts: dict[int, tuple[Attempt, asyncio.Task[None]]] = {}
+        self._batches: dict[int, HeldBatch] = {}
         self._chores: dict[str, asyncio.Task[None]] = {}
         self._refusal: BatonError | None = None
         self._failures = FailureLog()
@@ -140,6 +142,9 @@ class Runner(ConnectedHost):
         self.is_connected = self.settings.has_connected = True
         self.connection_count += 1
         self.features = welcome.features.split()
+        has_batches = any(task.HasField("batch") for task in self.settings.hello.tasks)
+        if has_batches and "batches" not in self.features:
+            _logger.warning("each batch has one item: the server is too old for batches; upgrade it")
         self.limits = ValueLimits(
             welcome.payload_bytes_max or PAYLOAD_BYTES_MAX_DEFAULT,
             welcome.value_bytes_max,
@@ -177,9 +182,16 @@ class Runner(ConnectedHost):
     def on_say(self, level: int, text: str) -> None:
         _logger.log(level, "%s", text)
 
+    def on_batch(self, serials: list[int]) -> None:
+        """The attempts that start next are its items."""
+        self._batches |= dict.fromkeys(serials, HeldBatch(serials))
+
     def on_start(self, serial: int, data: bytes, begin_by: float) -> None:
         attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
         self._attempts[serial] = attempt, self.loop.create_task(self._run(attempt, begin_by))
+        if serial in self._batches:
+            task = self._attempts[serial][1]
+            task.add_done_callback(lambda _: self._batches.pop(serial).leave(serial))
 
     def on_stop(self, serial: int, code: str, message: str, holds_permits: bool) -> None:
         if serial in self._attempts:
@@ -238,6 +250,8 @@ class Runner(ConnectedHost):
         outcome = await attempt.settle(self._work(attempt, values))
         if attempt.given_up:
             return attempt.given_up
+        if batch := self._batches.get(attempt.serial):
+            batch.judge(attempt, outcome)
         if not values.is_plain(outcome.result):
             outcome = await values.seal_result(outcome)
         attempt.is_over, attempt.seal_chunks = True, None
@@ -263,6 +277,8 @@ class Runner(ConnectedHost):
             raise failed(job_error("task_not_found", message))
         if attempt.job.has_streams:
             attempt.chunks.announce()
+        if batch := self._batches.get(attempt.serial):
+            return await batch.join(settings.tasks[name], attempt)
         if name in settings.modules:
             attempt.job.trace_parent = tracing.trace_parent() or attempt.job.trace_parent
             return await self._processes.run(settings.modules[name], attempt)

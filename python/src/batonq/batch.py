@@ -1,0 +1,127 @@
+"""What a batch task declares, and what its handler gets. See docs/batches.md."""
+
+import inspect
+from collections.abc import Callable
+from functools import cached_property, wraps
+from typing import Annotated, Any, Generic, get_args, get_origin
+
+from typing_extensions import Required, TypedDict, TypeVar
+
+from .context import JobContext, current_job
+from .duration import Duration
+from .errors import BatonError, refuse
+from .options import read_options
+from .signature import Signature, signature_of
+
+In = TypeVar("In", default=Any)
+Out = TypeVar("Out", default=Any)
+
+
+class Batch(TypedDict, total=False):
+    size: Required[Annotated[int, 1, 1_000]]
+    """The most items in a batch."""
+    wait: Annotated[Duration, 0, 3_600_000]
+    """How long a job may wait for its batch to fill. Default: 0."""
+    key: str
+    """A template such as `${input.tenant}`. Only jobs with the same value share a batch."""
+
+
+class _Declared(TypedDict):
+    batch: Batch
+
+
+def read_batch(task: str, given: object) -> dict[str, Any]:
+    """As a part of the task's definition. The server checks the template."""
+    try:
+        return read_options(_Declared, {"batch": given})
+    except BatonError as error:
+        example = 'batch={"size": 100, "wait": "1s", "key": "${input.tenant}"}'
+        refuse(f'task "{task}": {error.message}; write it like {example}')
+
+
+class BatchItem(Generic[In, Out]):
+    """One job of a batch. It needs exactly one outcome, or its attempt fails."""
+
+    def __init__(
+        self,
+        input: In,
+        job: JobContext | None = None,
+        encode: Callable[[Any], object] = lambda result: result,
+    ) -> None:
+        self.input: In = input
+        self._job, self._encode = job, encode
+        self._outcomes: list[tuple[object, BaseException | None]] = []
+
+    @property
+    def job(self) -> JobContext:
+        """What `current_job()` is for a single job."""
+        return self._job or current_job()
+
+    @property
+    def has_outcome(self) -> bool:
+        return bool(self._outcomes)
+
+    def succeed(self, result: Out | None = None) -> None:
+        """Call it once the effect is committed: it counts even if the handler raises later."""
+        try:
+            # Now, because the handler may reuse the object for its next item.
+            self._outcomes.append((self._encode(result), None))
+        except Exception as error:
+            self.fail(error)
+
+    def fail(self, error: BaseException) -> None:
+        """Ends the attempt like that of a single job whose handler raises this."""
+        raised = error if isinstance(error, BaseException) else RuntimeError(error)
+        self._outcomes.append((None, raised))
+
+    def _result(self, raised: BaseException | None) -> Any:
+        """`raised` is the error of the handler."""
+        if not self._outcomes:
+            message = "the handler returned without calling item.succeed(result) or item.fail(error)"
+            raise BatonError("outcome_missing", message) if raised is None else raised
+        if len(self._outcomes) > 1:
+            message = "the handler gave the item two outcomes; check item.has_outcome first"
+            raise BatonError("outcome_conflict", message)
+        [(result, error)] = self._outcomes
+        if error is not None:
+            raise error
+        return result
+
+
+class ItemSignature(Signature):
+    """To callers, a handler of `list[BatchItem[In, Out]]` is `(input: In, /) -> Out`."""
+
+    @cached_property
+    def _signature(self) -> inspect.Signature:
+        given = list(signature_of(self._function).parameters.values())
+        listed = self._resolve(given[0].annotation) if len(given) == 1 else None
+        item = BatchItem if listed is Any else next(iter(get_args(listed)), None)
+        if (get_origin(item) or item) is not BatchItem:
+            refuse(f"with batch, write {self._name}(items: list[BatchItem[Input, Output]])")
+        taken, returned, *_ = *get_args(item), Any, Any
+        sole = inspect.Parameter("input", inspect.Parameter.POSITIONAL_ONLY, annotation=taken)
+        return inspect.Signature([sole], return_annotation=returned)
+
+
+def alone(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """The function of a single job that runs as a batch of one."""
+
+    def begin(input: object, /) -> Any:
+        item: BatchItem = BatchItem(input)
+        try:
+            value = handler([item])
+        except Exception as error:
+            return item._result(error)
+        return finish(item, value) if inspect.isawaitable(value) else item._result(None)
+
+    async def finish(item: BatchItem, running: Any) -> Any:
+        try:
+            await running
+        except BaseException as error:
+            return item._result(error)
+        return item._result(None)
+
+    async def run(input: object, /) -> Any:
+        return await begin(input)
+
+    return wraps(handler)(run if inspect.iscoroutinefunction(handler) else begin)

@@ -1,0 +1,163 @@
+"""A batch in a worker. Each item is an attempt that joins it, and waits for its outcome."""
+
+import asyncio
+import inspect
+import logging
+from collections.abc import Awaitable, Iterable
+from functools import cached_property, partial
+from types import TracebackType
+from typing import Any
+
+from ..batch import BatchItem
+from ..context import JobContext
+from ..errors import refuse
+from ..gen import wire
+from ..tasks import Task
+from .attempt import Attempt
+from .chunks import StreamWriter
+from .handler import arguments_of, call_function, result_json
+from .job_log import JobLogger
+
+_LACKS_KEY = (
+    "the job runs alone: its batch key is missing, or inside a large or encrypted value; "
+    "take the key from a tag"
+)
+
+
+class _Whole(Attempt):
+    """The `current_job()` of a batch handler. Its `info` is that of the first item."""
+
+    def __init__(self, items: list[Attempt]) -> None:
+        super().__init__(items[0].host, items[0].serial, items[0].job)
+        self.items = items
+        for item in items:
+            item.listeners.append(self._note_stop)
+
+    def _note_stop(self, _: object) -> None:
+        if self.items and all(item.stop_reason for item in reversed(self.items)):
+            self.stop(*self.items[0].stop_order, any(item.holds_permits for item in self.items))
+
+    @property
+    def idempotency_key(self) -> str:
+        refuse("a batch has no idempotency key; use item.job.idempotency_key")
+
+    def stream(self, name: str) -> StreamWriter:
+        refuse("a batch has no streams; use item.job.stream(name)")
+
+    @cached_property
+    def log(self) -> logging.Logger:
+        return JobLogger(self._send_line)
+
+    def _send_line(self, line: bytes) -> None:
+        for item in self.items:
+            self.host.pipe.send("log", item.serial, line)
+
+    def progress(self, value: object) -> None:
+        for item in self.items:
+            item.progress(value)
+
+    def heartbeat(self) -> None:
+        for item in self.items:
+            item.heartbeat()
+
+
+class HeldBatch:
+    """The handler is called when every item has joined or ended."""
+
+    _call: asyncio.Task[None] | None = None
+    _whole: _Whole | None = None
+    _raised: BaseException | None = None
+    _traceback: TracebackType | None = None
+    _has_returned = False
+
+    def __init__(self, serials: Iterable[int]) -> None:
+        self._live = set(serials)
+        self._awaited = set(self._live)
+        self._is_complete = asyncio.Event()
+        self._joined: dict[Attempt, asyncio.Event] = {}
+        self._items: dict[Attempt, BatchItem] = {}
+        self._sharing: set[Attempt] = set()
+
+    async def join(self, task: Task[..., Any], attempt: Attempt) -> bytes | None:
+        """Stands for the handler of one item."""
+        if attempt.job.lacks_batch_key:
+            attempt.log.warning(_LACKS_KEY)
+        attempt.fatal = [*task._fatal, *attempt.host.fatal]
+        attempt.interrupters.append(partial(self._interrupt, attempt))
+        decided = self._joined[attempt] = asyncio.Event()
+        self._call = self._call or asyncio.create_task(self._run(task))
+        self._arrive(attempt.serial)
+        await decided.wait()
+        item = self._items.get(attempt) or BatchItem(None)
+        is_alone = self._whole is None or len(self._whole.items) == 1
+        if self._raised is not None and not item.has_outcome and not is_alone:
+            self._sharing.add(attempt)
+        # Each item that raises the error would add its frames to those of the others.
+        raised = None if self._raised is None else self._raised.with_traceback(self._traceback)
+        result: bytes | None = item._result(raised)
+        return result
+
+    def leave(self, serial: int) -> None:
+        """An item has ended. With the last one, the handler is abandoned."""
+        self._arrive(serial)
+        self._live.discard(serial)
+        if self._call and not self._live:
+            self._call.cancel()
+
+    def judge(self, attempt: Attempt, outcome: wire.Outcome) -> None:
+        """An error of the whole batch ends no item: even a fatal one can be about another."""
+        if attempt in self._sharing and not attempt.stop_reason and outcome.kind != "snoozed":
+            outcome.kind, outcome.is_shared = "retry", True
+
+    def _arrive(self, serial: int) -> None:
+        self._awaited.discard(serial)
+        if not self._awaited:
+            self._is_complete.set()
+
+    def _interrupt(self, attempt: Attempt) -> None:
+        """The grace periods of all items are over. An outcome that the handler has given counts."""
+        item = self._items.get(attempt)
+        if item and item.has_outcome and not attempt.holds_permits:
+            self._joined[attempt].set()
+        for interrupt in self._whole.interrupters if self._whole else ():
+            interrupt()
+
+    async def _run(self, task: Task[..., Any]) -> None:
+        try:
+            await self._is_complete.wait()
+            whole = self._whole = _Whole(sorted(self._joined, key=lambda one: one.serial))
+            await call_function(task, whole, partial(self._begin, task, whole))
+        except BaseException as error:
+            self._raised, self._traceback = error, error.__traceback__
+            # `around` has failed, perhaps to commit what the handler has done.
+            if self._has_returned:
+                self._items.clear()
+        for decided in self._joined.values():
+            decided.set()
+
+    def _begin(self, task: Task[..., Any], whole: _Whole) -> Awaitable[None] | None:
+        for attempt in whole.items:
+            item = self._items[attempt] = item_of(task, attempt, attempt.job)
+            if attempt.stop_reason and not item.has_outcome:
+                item.fail(attempt.stop_reason)
+        whole.items = [one for one in whole.items if not self._items[one].has_outcome]
+        items = [self._items[one] for one in whole.items]
+        value = task._batch_handler(items) if items and task._batch_handler else None
+        if inspect.isawaitable(value):
+            return self._finish(value)
+        self._has_returned = True
+        return None
+
+    async def _finish(self, running: Awaitable[object]) -> None:
+        await running
+        self._has_returned = True
+
+
+def item_of(task: Task[..., Any], context: JobContext, job: wire.LeasedJob) -> BatchItem:
+    """One whose input is invalid has failed already."""
+    item: BatchItem = BatchItem(None, context, partial(result_json, task, job))
+    try:
+        [item.input], _ = arguments_of(task, job)
+    except Exception as error:
+        item.fail(error)
+    return item
