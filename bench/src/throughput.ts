@@ -15,6 +15,8 @@ export interface JobsOfARun {
   readonly keys?: number;
   /** Attempts of each job that fail before one succeeds. @default 0 */
   readonly failures?: number;
+  /** @default each job by itself */
+  readonly batch?: Readonly<Record<"batchSize" | "batchMs" | "slots", number>>;
 }
 
 /** Jobs that a turn's system is measured with. */
@@ -67,10 +69,10 @@ export async function submit(
 /** Has the worker begin to take jobs. */
 export async function startCrew(
   stage: Pick<Stage, "crew">,
-  { lanes, failures = 0 }: Omit<JobsOfARun, "jobs"> = {},
+  { lanes, failures = 0, batch }: Omit<JobsOfARun, "jobs"> = {},
 ): Promise<void> {
   const { queues, tasks } = lanes ?? { queues: 1, tasks: 1 };
-  await stage.crew.program.ask("start", { queues, tasks, failures });
+  await stage.crew.program.ask("start", { queues, tasks, failures, ...batch });
 }
 
 /**

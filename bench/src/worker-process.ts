@@ -1,7 +1,7 @@
 /**
  * A worker: `worker-process.ts <system> <target>`. Its jobs do nothing, or sleep. Tells its parent how many it has run. Commands:
  *
- * - start {queues, tasks, slots, failures}: begins; each job fails in its first so many attempts.
+ * - start {queues, tasks, slots, failures, batchSize, batchMs}: begins; each job fails in its first so many attempts.
  * - halt: stops running jobs, until the next start.
  * - watch {jobs}: from now on notes when each numbered job starts; `starts` tells it.
  */
@@ -26,7 +26,9 @@ let startUs = new Float64Array(0);
 serve(async (command, numbers): Promise<Lists> => {
   switch (command) {
     case "start": {
-      const { queues = 1, tasks = 1, slots, failures = 0 } = numbers;
+      const { queues = 1, tasks = 1, slots, failures = 0, batchSize, batchMs } = numbers;
+      const batch =
+        batchSize === undefined ? undefined : { size: batchSize, work: () => sleep(batchMs) };
       worker = await system.openWorker(
         target,
         ({ n, sleepMs }, attempt) => {
@@ -38,7 +40,7 @@ serve(async (command, numbers): Promise<Lists> => {
           telling ??= setTimeout(tell, TELL_MS);
           return sleepMs === undefined ? undefined : sleep(sleepMs);
         },
-        { queues, tasks, slots },
+        { queues, tasks, slots, batch },
       );
       return new Map();
     }

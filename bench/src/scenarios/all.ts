@@ -1,4 +1,5 @@
 import { AGENT, CHAT, ASK, LARGE_VALUES, STREAMS } from "../live/scenarios.ts";
+import { BATCHES } from "../batches/scenario.ts";
 import { EMBEDDED } from "../embedded/scenario.ts";
 import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
@@ -44,6 +45,7 @@ export const SCENARIOS: readonly Scenario[] = [
   PYTHON,
   END_TO_END,
   BURN_DOWN,
+  BATCHES,
   LIMIT,
   BULK_SUBMIT,
   SINGLE_SUBMIT,

@@ -47,15 +47,24 @@ export const BATON_SYSTEM: System = {
 
   openClient: (address) => Promise.resolve(batonClient(address)),
 
-  async openWorker(address, handler, { queues = 1, tasks = 1, slots }) {
+  async openWorker(address, handler, { queues = 1, tasks = 1, slots, batch }) {
     const worker = createWorker({
       address,
       tasks: Array.from({ length: tasks }, (_, index) =>
-        task<JobInput, void>({
-          name: taskName(index, tasks),
-          retry: RETRY_AT_ONCE,
-          run: (input, { job }) => handler(input, job.attempt),
-        }),
+        batch
+          ? task<JobInput, void>({
+              name: taskName(index, tasks),
+              batch: { size: batch.size },
+              async run(items) {
+                await batch.work();
+                for (const item of items) item.succeed(void handler(item.input, item.job.attempt));
+              },
+            })
+          : task<JobInput, void>({
+              name: taskName(index, tasks),
+              retry: RETRY_AT_ONCE,
+              run: (input, { job }) => handler(input, job.attempt),
+            }),
       ),
       queues: Array.from({ length: queues }, (_, index) => queueName(index, queues)),
       ...(slots === undefined ? TUNED : { slots }),

@@ -52,17 +52,17 @@ export const PG_BOSS: System = {
     };
   },
 
-  async openWorker(connectionString, handler) {
+  async openWorker(connectionString, handler, { batch, slots }) {
     const boss = await open(connectionString, 10);
     await boss.work<JobInput>(
       QUEUE,
       {
         // One statement fetches and one completes so many jobs. 300 and 3,000 were slower.
-        batchSize: 1_000,
+        batchSize: batch?.size ?? 1_000,
         // Fetch continuously while batches come back full. That needs batches, so it is the mode for throughput.
         burstWhenBatchFull: true,
         // The next batch is fetched while one is completed. 4 were no faster on 2 cores, 1 slower.
-        localConcurrency: 2,
+        localConcurrency: (batch && slots) ?? 2,
         // The least it takes: how soon a worker looks again when notifications do not come.
         pollingIntervalSeconds: 0.5,
         notifyPollingIntervalSeconds: 0.5,
@@ -70,17 +70,17 @@ export const PG_BOSS: System = {
         // By default one failed job fails its batch.
         perJobResults: true,
       },
-      (jobs) =>
-        Promise.resolve(
-          jobs.map((job) => {
-            try {
-              void handler(job.data, job.retryCount + 1);
-              return { id: job.id, status: "completed" as const };
-            } catch {
-              return { id: job.id, status: "failed" as const };
-            }
-          }),
-        ),
+      async (jobs) => {
+        await batch?.work();
+        return jobs.map((job) => {
+          try {
+            void handler(job.data, job.retryCount + 1);
+            return { id: job.id, status: "completed" as const };
+          } catch {
+            return { id: job.id, status: "failed" as const };
+          }
+        });
+      },
     );
     return { stop: () => boss.stop({ graceful: true, timeout: 10_000 }) };
   },

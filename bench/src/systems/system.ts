@@ -71,6 +71,8 @@ export interface WorkerOptions {
   readonly tasks?: number;
   /** Jobs at a time, with no other setting. Only for the systems of the scenario `defaults`. @default tuned for no-op jobs */
   readonly slots?: number | undefined;
+  /** For the scenario `batches`, where `slots` counts batches. Each does its work once, before the handlers of its jobs. */
+  readonly batch?: { readonly size: number; readonly work: () => Promise<void> } | undefined;
 }
 
 /** What systems run on. */

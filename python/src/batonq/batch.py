@@ -77,7 +77,9 @@ class BatchItem(Generic[In, Out]):
     def _result(self, raised: BaseException | None) -> Any:
         """`raised` is the error of the handler."""
         if not self._outcomes:
-            message = "the handler returned without calling item.succeed(result) or item.fail(error)"
+            message = (
+                "the handler returned without calling item.succeed(result) or item.fail(error)"
+            )
             raise BatonError("outcome_missing", message) if raised is None else raised
         if len(self._outcomes) > 1:
             message = "the handler gave the item two outcomes; check item.has_outcome first"

@@ -91,7 +91,9 @@ class Task(Generic[P, R, Direct]):
     _finder: str | None = None
     """`module:function` that gives it by its name, if no module has it."""
 
-    def __init__(self, function: Callable[P, Direct], options: TaskOptions, batch: Batch | None = None) -> None:
+    def __init__(
+        self, function: Callable[P, Direct], options: TaskOptions, batch: Batch | None = None
+    ) -> None:
         if not callable(function):
             refuse(f"@task needs a function, got {shown(function)}; pass options by name")
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
@@ -210,7 +212,9 @@ def task(function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P,
 def task(**options: Unpack[TaskOptions]) -> _Decorator: ...
 @overload
 def task(*, batch: Batch, **options: Unpack[TaskOptions]) -> _BatchDecorator: ...
-def task(function: Any = None, /, *, batch: Batch | None = None, **options: Unpack[TaskOptions]) -> Any:
+def task(
+    function: Any = None, /, *, batch: Batch | None = None, **options: Unpack[TaskOptions]
+) -> Any:
     """Defines a task: `@task`, or `@task(max_attempts=5)`. Its annotations are its schema."""
     if function is None:
         return lambda function: Task(function, options, batch)

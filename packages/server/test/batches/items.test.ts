@@ -11,7 +11,7 @@ import { until } from "../until.ts";
 import { aBatchTask, echo, enqueueAll, inputs } from "./a-batch-task.ts";
 
 describe("an item", () => {
-  const baton = new TestedBaton();
+  const baton = new TestedBaton({ BATON_SECRETS_KEY: "ab".repeat(32) });
 
   it("gets only its own outcome", async () => {
     const made = task({

@@ -34,7 +34,9 @@ async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
     return await call_function(task, attempt, begin)
 
 
-async def call_function(task: Task[..., Any], attempt: Attempt, begin: Callable[[], Any]) -> bytes | None:
+async def call_function(
+    task: Task[..., Any], attempt: Attempt, begin: Callable[[], Any]
+) -> bytes | None:
     """Runs `begin` in a thread, or on the loop if the function of the task is asynchronous."""
     host = attempt.host
     attempt.enter()

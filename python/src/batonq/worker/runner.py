@@ -144,7 +144,9 @@ class Runner(ConnectedHost):
         self.features = welcome.features.split()
         has_batches = any(task.HasField("batch") for task in self.settings.hello.tasks)
         if has_batches and "batches" not in self.features:
-            _logger.warning("each batch has one item: the server is too old for batches; upgrade it")
+            _logger.warning(
+                "each batch has one item: the server is too old for batches; upgrade it"
+            )
         self.limits = ValueLimits(
             welcome.payload_bytes_max or PAYLOAD_BYTES_MAX_DEFAULT,
             welcome.value_bytes_max,

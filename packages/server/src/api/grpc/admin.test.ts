@@ -122,6 +122,7 @@ describe("TaskService", () => {
     notify: [...definition.notify],
     inputSchema: Buffer.from(definition.inputSchema),
     updatedAt: AT,
+    batch: undefined,
     wants: { requires: { gpu: "true" }, prefers: {}, slots: 4 },
     limits: [
       {

@@ -20,6 +20,7 @@ const TASK_JSON = {
   requires: null,
   slots: null,
   prefers: null,
+  batch: null,
   updatedAt: null,
   inputSchema: null,
 };

@@ -11,6 +11,12 @@ import { routesOf } from "./route.ts";
 const TaskBody = Type.Object(
   {
     ...TaskOptions.properties,
+    batch: Type.Optional(
+      Type.Unknown({
+        description:
+          "Ignored, so that a task can be read and put back. Only workers declare batches.",
+      }),
+    ),
     inputSchema: Type.Optional(
       Type.Unknown({
         description: "JSON Schema that inputs must match. Absent or null: any input.",
@@ -47,7 +53,7 @@ export function taskRoutes(app: HttpApp): void {
     body: TaskBody,
     response: { 200: viewOf(Task), ...refusals(400, 413, 415, 429) },
     handler: ({ params, body, bodyText, operations }) => {
-      const { inputSchema = null, ...options } = body;
+      const { inputSchema = null, batch: _batch, ...options } = body;
       const exact = memberOf(exactJson(body, bodyText), "inputSchema");
       const { notify, limits, ...task } = withoutNulls(options);
       return operations.taskPut(

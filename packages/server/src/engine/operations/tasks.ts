@@ -47,7 +47,11 @@ export const TASKS = {
     ): Promise<TaskDefinition> => {
       const { name } = given;
       const known = await withRetry(db, () => checkTask(db, namespaceId, given));
-      const definition = options?.keepsLimits ? { ...given, limits: known?.limits } : given;
+      const definition = {
+        ...given,
+        ...(options?.keepsLimits && { limits: known?.limits }),
+        batch: known?.batch,
+      };
       const isNewOnly = options?.isNewOnly === true;
       if (!isNewOnly)
         announce(await withRetry(db, () => lanes.limits.define(namespaceId, [definition])));

@@ -1,0 +1,154 @@
+import asyncio
+import threading
+from contextlib import contextmanager
+from datetime import date
+
+import pytest
+from worker_tasks import until
+
+from batonq import BatchItem, BatonError, Fatal, JobFailedError, current_job, task
+from batonq.testing import eager, run_batch
+
+ONCE = {"max_attempts": 1, "retry": {"base": "1ms"}}
+
+
+def enqueue(baton, made, inputs):
+    return baton.client.enqueue_many(map(made.prepare, inputs))
+
+
+def end_of(job):
+    try:
+        return job.result(60)
+    except JobFailedError as failure:
+        return failure.error.code
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_each_item_gets_only_its_own_outcome_from_one_slot(baton, is_async):
+    sizes = []
+
+    def blocking(items: list[BatchItem[int]]) -> None:
+        sizes.append(len(items))
+        reused = {}
+        for item in reversed(items):
+            reused["id"] = item.job.id
+            if item.input <= 2:
+                item.succeed(reused)
+            if item.input in (2, 3):
+                item.fail(ValueError())
+            if item.input == 4:
+                item.succeed(object())
+
+    async def asynchronous(items: list[BatchItem[int]]) -> None:
+        blocking(items)
+
+    made = task(batch={"size": 6, "wait": "1h"}, **ONCE)(asynchronous if is_async else blocking)
+    baton.worker([made], slots=1)
+
+    jobs = enqueue(baton, made, range(6))
+
+    codes = ["outcome_conflict", "ValueError", "invalid_result", "outcome_missing"]
+    assert [*map(end_of, jobs)] == [{"id": jobs[0].id}, {"id": jobs[1].id}, *codes]
+    assert sizes == [6]
+
+
+@pytest.mark.parametrize("trouble", ["raises", "hangs", "awaits"])
+def test_one_bad_item_kills_no_other_and_repeats_no_finished_one(baton, trouble):
+    done, release = [], threading.Event()
+
+    def until_bad(items):
+        for item in items:
+            if item.input == 1:
+                return True
+            done.append(item.input)
+            item.succeed(item.input)
+
+    def blocking(items):
+        if until_bad(items):
+            if trouble == "raises":
+                raise Fatal("bad", code="bad")
+            release.wait()
+
+    async def asynchronous(items):
+        if until_bad(items):
+            await asyncio.Event().wait()
+
+    timeouts = {} if trouble == "raises" else {"attempt_timeout": "300ms", "cancel_grace": 0}
+    define = task(batch={"size": 3}, **ONCE, **timeouts)
+    made = define(asynchronous if trouble == "awaits" else blocking)
+    baton.worker([made], slots=1)
+
+    ends = [*map(end_of, enqueue(baton, made, range(3)))]
+
+    release.set()
+    assert ends == [0, "bad" if trouble == "raises" else "timed_out", 2]
+    assert done == [0, 2]
+
+
+def test_a_cancelled_item_stays_with_its_batch(baton):
+    held, release = [], threading.Event()
+
+    @task(batch={"size": 3}, cancel_grace=0)
+    def work(items):
+        held.extend(items)
+        release.wait(60)
+        for item in items[1:]:
+            item.succeed(current_job().stop_reason is None)
+
+    clock = task(lambda: None, name="clock")
+    baton.worker([work, clock])
+    jobs = enqueue(baton, work, range(3))
+    until(lambda: held)
+
+    jobs[0].cancel()
+    jobs[1].cancel()
+
+    until(lambda: held[1].job.stop_reason)
+    # Beyond the time after which the link gives up an attempt.
+    clock.using(delay="800ms").enqueue().result(60)
+    release.set()
+    assert [*map(end_of, jobs)] == ["cancelled", True, True]
+
+
+def test_no_item_succeeds_if_around_fails_to_commit(baton):
+    @contextmanager
+    def transaction():
+        yield
+        raise ConnectionError
+
+    @task(batch={"size": 2}, **ONCE)
+    def insert(items):
+        for item in items:
+            item.succeed()
+
+    baton.worker([insert], around=transaction)
+
+    assert [*map(end_of, enqueue(baton, insert, range(2)))] == ["ConnectionError"] * 2
+
+
+def test_it_runs_without_a_server_with_the_types_of_one_item():
+    @task(batch={"size": 10})
+    def first_days(items: list[BatchItem[date, date]]) -> None:
+        for item in items:
+            item.succeed(item.input.replace(day=1))
+
+    day, first = date(2030, 5, 17), date(2030, 5, 1)
+    with eager():
+        assert first_days.enqueue(day).result() == first_days(day) == first
+    assert run_batch(first_days, [day, day]) == [first, first]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"batch": {"size": 0}},
+        {"batch": {"sise": 2}},
+        {"batch": {"size": 2}, "isolate": True},
+        {"batch": {"size": 2}},
+    ],
+)
+def test_a_bad_declaration_is_refused_by_name(options):
+    def index(text: str) -> None: ...
+
+    with pytest.raises(BatonError, match=r"index"):
+        task(**options)(index).definition()
