@@ -1,7 +1,7 @@
 import { recordSpeed } from "../meter.ts";
 import { openStage } from "../parties.ts";
 import type { Scenario } from "../scenario.ts";
-import { BATON } from "../systems/baton.ts";
+import { BATON } from "../systems/";
 import { PG_BOSS } from "../systems/pg-boss.ts";
 import { burnDown, jobsOf } from "../throughput.ts";
 
