@@ -384,6 +384,59 @@ exception when others then
   return null;
 end $function$;
 
+create table baton.app_delivery (
+  number bigint generated always as identity not null,
+  event_number bigint not null,
+  subscription_id uuid not null,
+  job_id uuid,
+  run_id uuid,
+  state text not null,
+  action text not null,
+  task text,
+  workflow text,
+  signal text,
+  key text,
+  error_code text,
+  error text,
+  constraint app_delivery_pkey PRIMARY KEY (number)
+);
+CREATE INDEX app_delivery_event ON baton.app_delivery USING btree (event_number, state);
+CREATE INDEX app_delivery_open ON baton.app_delivery USING btree (state, event_number) WHERE (state = ANY (ARRAY['pending'::text, 'quarantined'::text]));
+CREATE INDEX app_delivery_pending ON baton.app_delivery USING btree (run_id, number) WHERE (state = 'pending'::text);
+
+create table baton.app_event (
+  number bigint generated always as identity not null,
+  at timestamp with time zone default baton.clock() not null,
+  uuid uuid not null,
+  namespace_id integer not null,
+  subscriber_count integer not null,
+  name text not null,
+  id text not null,
+  emitted_by text not null,
+  trace_parent text,
+  payload text not null,
+  constraint app_event_pkey PRIMARY KEY (number),
+  constraint app_event_namespace_id_name_id_key UNIQUE (namespace_id, name, id),
+  constraint app_event_uuid_key UNIQUE (uuid)
+);
+CREATE INDEX app_event_expiring ON baton.app_event USING btree (at);
+CREATE INDEX app_event_list ON baton.app_event USING btree (namespace_id, number);
+CREATE INDEX app_event_named ON baton.app_event USING btree (namespace_id, name, number);
+CREATE INDEX app_event_untaken ON baton.app_event USING btree (namespace_id, number) WHERE (subscriber_count = 0);
+
+create table baton.app_subscription (
+  id uuid not null,
+  namespace_id integer not null,
+  is_undeclared boolean default false not null,
+  event text not null,
+  definition json not null,
+  source text,
+  source_version text not null,
+  source_hashes text[] not null,
+  constraint app_subscription_pkey PRIMARY KEY (id)
+);
+CREATE INDEX app_subscription_event ON baton.app_subscription USING btree (namespace_id, event);
+
 create table baton.attempt (
   job_id uuid not null,
   leased_at timestamp with time zone not null,
@@ -1252,6 +1305,18 @@ create table baton.run_published (
   constraint run_published_pkey PRIMARY KEY (run_id, name)
 );
 
+create table baton.run_rule (
+  id uuid not null,
+  namespace_id integer not null,
+  is_undeclared boolean default false not null,
+  event text not null,
+  workflow text not null,
+  definition json not null,
+  program_ids integer[] not null,
+  constraint run_rule_pkey PRIMARY KEY (id)
+);
+CREATE INDEX run_rule_event ON baton.run_rule USING btree (namespace_id, event);
+
 create table baton.run_step (
   run_id uuid not null,
   at timestamp with time zone default baton.clock() not null,
@@ -1262,6 +1327,14 @@ create table baton.run_step (
 alter table baton.run_step replica identity full;
 CREATE INDEX run_step_run ON baton.run_step USING btree (run_id, revision);
 alter table baton.run_step alter column changes set statistics 0;
+
+create table baton.run_subscription (
+  run_id uuid not null,
+  rule_id uuid not null,
+  key text collate "C",
+  constraint run_subscription_pkey PRIMARY KEY (run_id, rule_id)
+);
+CREATE INDEX run_subscription_key ON baton.run_subscription USING btree (rule_id, key);
 
 create table baton.run_tree (
   root_id uuid not null,
@@ -1388,6 +1461,7 @@ create table baton.server (
   lease_ms integer default 5000 not null,
   has_pins boolean default false not null,
   keeps_order boolean default false not null,
+  has_app_events boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
@@ -1745,6 +1819,7 @@ alter table baton.job_ended_default alter column branch set statistics 0;
 alter table baton.job_ended_default alter column schedule_id set statistics 0;
 alter table baton.job_ended_default alter column permits set statistics 0;
 
+alter table baton.app_subscription add constraint app_subscription_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.batch_permit add constraint batch_permit_key_fkey FOREIGN KEY (key) REFERENCES baton.limit_key(key) ON DELETE CASCADE;
 alter table baton.bulk_change add constraint bulk_change_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.calendar add constraint calendar_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
@@ -1761,6 +1836,7 @@ alter table baton.notification_rule add constraint notification_rule_namespace_i
 alter table baton.pause add constraint pause_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.pending_tick add constraint pending_tick_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.queue add constraint queue_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.run_rule add constraint run_rule_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.schedule add constraint schedule_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.schedule_backfill add constraint schedule_backfill_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.schedule_due add constraint schedule_due_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;

@@ -121,6 +121,15 @@ export const SUITES: readonly Suite[] = [
     inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`],
   },
   {
+    name: "app events",
+    tests: [`${SERVER_TESTS}/app-events/*.slow.test.ts`],
+    inputs: [
+      `{${SERVER},${SERVER}/api/*,${SDK}}/app-events/**`,
+      `${SERVER}/workflows/transactions/**`,
+      `${SDK}/outbox/**`,
+    ],
+  },
+  {
     name: "notifications and webhooks",
     tests: [`${SERVER_TESTS}/{notifications,webhooks}/*.slow.test.ts`],
     inputs: [`${SERVER}/{notifications,webhooks}/**`, `${SERVER}/api/*/webhook*`],

@@ -202,6 +202,18 @@ describe("Kafka", { skip: missing }, () => {
       .map((run) => run.correlationId ?? "")
       .toSorted();
 
+  it("emits the app events of a partition once and in order", async (t) => {
+    const [jobsTopic, { operations, connect }] = [await aTopic(), await anInstallation(t)];
+    const ids = Array.from({ length: 30 }, (_, n) => String(n));
+    await produce(jobsTopic, 0, ...["0", ...ids].map((id) => JSON.stringify({ emit: "e", id })));
+    const emitted = async () => (await operations.appEventList({})).items.map(({ id }) => id);
+
+    await connect({ jobsTopic });
+
+    await until(async () => (await emitted()).length >= ids.length);
+    assert.deepEqual(await emitted(), ids.toReversed());
+  });
+
   describe("export", () => {
     it("sends every event of a job in order", async (t) => {
       const [baton, eventsTopic] = [await anInstallation(t), await aTopic()];

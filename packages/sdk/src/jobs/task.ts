@@ -151,8 +151,8 @@ export function task<Input = unknown, Output = unknown>(
   options: PlainTaskOptions<Input, Output>,
 ): Task<Input, Output>;
 export function task(given: LooseTaskOptions): Task {
+  const declared = readDeclared("task", { ...given });
   const options = readKnownOptions(given, OPTION_NAMES);
-  const declared = readDeclared("task", given);
   checkOptions(options);
   const { input: schema, run, batch, ...settings } = options;
   const handleBatch = batch === undefined ? undefined : run;

@@ -25,6 +25,14 @@ export const WorkflowBody = closed({
   pin: optional(
     Type.Boolean({ description: "Of a function: a run stays on the code version that began it." }),
   ),
+  cancelOn: Type.Optional(
+    Type.Unknown({
+      description: "App events that cancel its runs: a list of { event, key, runKey, filter }.",
+    }),
+  ),
+  signalOn: Type.Optional(
+    Type.Unknown({ description: "App events that signal its runs: the same with signal." }),
+  ),
   failFast: optional(Type.Boolean({ description: "The first failure stops all other steps." })),
   limit: Type.Optional(
     Type.Unknown({

@@ -34,8 +34,8 @@ describe("app events", () => {
     (await baton.client.appEvents.get(name, id)).deliveries;
   const runOf = async (name: string, id: string) =>
     baton.client.runs.get(present((await deliveries(name, id))[0]?.runId));
-  const resultOf = async (name: string, id: string, client = baton.client) =>
-    client.job(present((await deliveries(name, id))[0]?.jobId)).result();
+  const resultOf = async (name: string, id: string) =>
+    baton.client.job(present((await deliveries(name, id))[0]?.jobId)).result();
   const stateOf = async ({ id }: { readonly id: string }) =>
     (await baton.client.runs.get(id)).state;
   const findings = async () => JSON.stringify(await baton.client.diagnose());
@@ -123,6 +123,26 @@ describe("app events", () => {
         "typed dismissed",
       ],
     );
+  });
+
+  it("create the jobs of an ordered limit in the order of their emits", async () => {
+    const booked: number[] = [];
+    const book = task({
+      name: "book",
+      on: "entry",
+      limits: [{ key: "${input.account}", ordered: true }],
+      run: ({ n }: { n: number }, { job }) => {
+        if (n === 1 && job.attempt === 1) throw new Error("once");
+        booked.push(n);
+      },
+    });
+    await baton.worker({ tasks: [book] });
+
+    for (const n of [1, 2, 3]) await emit("entry", { account: "a", n }, String(n));
+    await resultOf("entry", "3");
+
+    assert.deepEqual(booked, [1, 2, 3]);
+    assert.equal((await emit("entry", { n: 4 })).quarantinedCount, 1);
   });
 
   it("commit nothing when the database fails in a delivery", async (t) => {
@@ -264,7 +284,7 @@ describe("app events", () => {
     for (const id of [0, 1])
       await runs.start("any", { id }, { debounce: { key: "d", delay: "1h" } });
     for (const id of [2, 1]) await runs.start("any", { id }, { limit: { key: "l", count: 1 } });
-    await runs.restart((await runs.start("any", { id: 0 })).id, { input: { id: 1 } });
+    await runs.restart((await runs.start("any", { id: 0 })).id, { id: 1 });
     await aGraph("any", { cancelOn: undefined });
     const cancel = async (id: number) => (await emit("any.cancelled", { id })).subscriberCount;
 
@@ -347,7 +367,7 @@ describe("app events", () => {
       await assert.rejects(
         start,
         new RegExp(
-          `"wrong" \\(.*app-events.test.ts:\\d+\\).*${problem.source}.*Write it like`,
+          `"wrong" \\(.*app-events.slow.test.ts:\\d+\\).*${problem.source}.*Write it like`,
           "s",
         ),
       );
