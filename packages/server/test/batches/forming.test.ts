@@ -61,6 +61,30 @@ describe("a batch", () => {
     assert.deepEqual(calls, [[499, 249], ...inputs(249).map(({ n }) => [n, n + 250])]);
   });
 
+  it("is cut from a long queue in its order, and halved there too", async () => {
+    const { made, calls } = aBatchTask(
+      { size: 20 },
+      (items, ctx) => {
+        if (items.some(({ input }) => input.n === 70)) throw new Error("bad");
+        echo(items, ctx);
+      },
+      { retry: { baseMs: 0 } },
+    );
+    await baton.worker({ tasks: [made], slots: 2 });
+
+    const { ends } = await enqueueAll(baton.client, made, inputs(305));
+
+    assert.deepEqual(
+      await ends(),
+      inputs(305).map(({ n }) => (n === 70 ? "Error" : n)),
+    );
+    assert.deepEqual(
+      [...new Set(calls.flat())],
+      inputs(305).map(({ n }) => n),
+    );
+    assert.ok(calls.filter((call) => call.includes(70)).length <= 6);
+  });
+
   it("has one job if that lacks its key", async () => {
     const { made, calls } = aBatchTask({ size: 3, wait: "1h", key });
     await baton.worker({ tasks: [made] });

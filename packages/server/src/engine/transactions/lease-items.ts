@@ -33,7 +33,9 @@ interface LockedItem extends ReadyJob {
 type Keys = ReadonlyMap<string, PermitKey>;
 
 /** Short, because each item's row keeps it. */
-const ID_BYTES = 9;
+export function newBatchId(): string {
+  return randomBytes(9).toString("base64url");
+}
 
 /** @param workerIds one for each batch */
 export function leaseItems(
@@ -69,7 +71,7 @@ async function lock(
   const rows = new Map((await itemsLock(tx, laneId, ids)).map((row) => [row.id, row]));
   const missedIds: string[] = [];
   const ready = batches.flatMap(({ items }, index) => {
-    const batchId = randomBytes(ID_BYTES).toString("base64url");
+    const batchId = newBatchId();
     const workerId = workerIds[index] ?? 0;
     const locked: LockedItem[] = [];
     for (const { id, version, key } of items) {

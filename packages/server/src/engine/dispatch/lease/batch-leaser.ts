@@ -1,19 +1,24 @@
 /** Leases the jobs of batch tasks, one batch for each reserved slot. A lane whose batches only wait to fill counts as empty. */
 import type { Among } from "../../../db/among.ts";
 import type { TaskBatch } from "../../domain/views/task-view.ts";
-import { leaseItems } from "../../transactions/lease-items.ts";
+import { fullBatchesLease } from "../../store/batches/full-batches.ts";
+import { LANE_HEAD, type LeaseRow } from "../../store/jobs/job-lease.ts";
+import { leaseItems, newBatchId } from "../../transactions/lease-items.ts";
 import type { Lane } from "../lane.ts";
 import type { LoopParts } from "../loops/due-batches.ts";
 import { release, type ReservedSlot } from "../workers/reserved-slot.ts";
 import { toDelivery, type JobDelivery } from "../workers/worker-session.ts";
 import type { Workers } from "../workers/workers.ts";
-import { BatchLine } from "./batch-line.ts";
+import { BatchLine, LEASE_ITEMS_MAX } from "./batch-line.ts";
 
 interface BatchLeaserOptions extends LoopParts {
   readonly workers: Workers;
   readonly now: () => number;
   readonly wake: (lane: Lane) => void;
 }
+
+/** For each slot the jobs that it gets. */
+type Batches = readonly (readonly LeaseRow[])[];
 
 export class BatchLeaser {
   readonly #options: BatchLeaserOptions;
@@ -32,35 +37,66 @@ export class BatchLeaser {
     slots: readonly ReservedSlot[],
     among: Among | undefined,
   ): Promise<number> {
-    const { db, announce } = this.#options;
     const line = this.#lineOf(lane, declared);
-    const { wakeUps } = lane;
-    const due = await line.due(slots.length, among);
-    if (due.length === 0) {
-      lane.markEmpty(wakeUps);
-      this.#wakeAt(lane, line.nextAtMs);
-      slots.forEach(release);
-      return 0;
-    }
+    const isPlain = line.isLong && declared.key === undefined && !lane.isLimited;
     const workerIds = slots.map(({ session }) => session.id);
-    const leased = await leaseItems(db, lane, due, workerIds).catch((error: unknown) => {
+    let batches: Batches;
+    try {
+      batches = isPlain ? await this.#leaseFull(lane, declared, workerIds, among) : [];
+      if (batches[0]?.length) line.invalidate();
+      else batches = await this.#leaseDue(lane, line, workerIds, among);
+    } catch (error) {
       line.invalidate();
       throw error;
-    });
-    line.leased(due, leased);
+    }
     slots.forEach((slot, index) =>
-      this.#deliver(slot, leased.batches[index]?.map((row) => toDelivery(row, lane)) ?? []),
+      this.#deliver(slot, batches[index]?.map((row) => toDelivery(row, lane)) ?? []),
     );
-    const changedJobIds = leased.batches.flat().map(({ id }) => id);
+    const changedJobIds = batches.flat().map(({ id }) => id);
     lane.countReady(-changedJobIds.length);
-    announce(leased.effects);
-    announce({ changedJobIds });
+    this.#options.announce({ changedJobIds });
     return changedJobIds.length;
   }
 
   stop(): void {
     for (const { timer } of this.#timers.values()) clearTimeout(timer);
     this.#timers.clear();
+  }
+
+  #leaseFull(
+    lane: Lane,
+    { size }: TaskBatch,
+    workerIds: readonly number[],
+    among: Among | undefined,
+  ): Promise<Batches> {
+    const wanted = workerIds
+      .slice(0, Math.ceil(LEASE_ITEMS_MAX / size))
+      .map((workerId) => ({ id: newBatchId(), workerId }));
+    return fullBatchesLease(
+      this.#options.db,
+      { laneId: lane.id, from: LANE_HEAD, among },
+      size,
+      wanted,
+    );
+  }
+
+  async #leaseDue(
+    lane: Lane,
+    line: BatchLine,
+    workerIds: readonly number[],
+    among: Among | undefined,
+  ): Promise<Batches> {
+    const { wakeUps } = lane;
+    const due = await line.due(workerIds.length, among);
+    if (due.length === 0) {
+      lane.markEmpty(wakeUps);
+      this.#wakeAt(lane, line.nextAtMs);
+      return [];
+    }
+    const leased = await leaseItems(this.#options.db, lane, due, workerIds);
+    line.leased(due, leased);
+    this.#options.announce(leased.effects);
+    return leased.batches;
   }
 
   #deliver(slot: ReservedSlot, items: readonly JobDelivery[]): void {

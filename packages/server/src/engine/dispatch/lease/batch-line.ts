@@ -7,7 +7,7 @@
 import { storedBytesOf } from "@baton/sdk/internal";
 
 import { namesIn } from "../../../base/expression/template-input.ts";
-import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Among } from "../../../db/among.ts";
 import type { Db } from "../../../db/db.ts";
 import {
@@ -24,6 +24,8 @@ import type { LeasedItems } from "../../transactions/lease-items.ts";
 import { withinBytes } from "../../transactions/permits.ts";
 import type { Lane } from "../lane.ts";
 
+/** A lease ends with the batch that reaches it. If one filled all slots, the database and the workers would only work in turns. */
+export const LEASE_ITEMS_MAX = 300;
 /** Jobs in the window. It begins with room for ten batches, within the first two bounds. */
 const WINDOW_MIN = 200;
 const FIRST_WINDOW_MAX = 2_000;
@@ -66,6 +68,11 @@ export class BatchLine {
     this.#window = this.#firstWindow;
   }
 
+  /** Whether the last read has found more jobs than the window holds. */
+  get isLong(): boolean {
+    return this.#seen !== "all";
+  }
+
   /** When {@link due} can find more, if no job is queued before. */
   get nextAtMs(): number {
     return this.#batches.reduce((atMs, { dueAtMs }) => Math.min(atMs, dueAtMs), this.#readAtMs);
@@ -83,7 +90,7 @@ export class BatchLine {
     const due: FormedBatch[] = [];
     let [count, bytes] = [0, 0];
     for (const batch of this.#batches) {
-      if (due.length === most || count >= LEASE_BATCH_MAX || bytes >= BATCH_BYTES_MAX) break;
+      if (due.length === most || count >= LEASE_ITEMS_MAX || bytes >= BATCH_BYTES_MAX) break;
       if (!batch.isFull && this.#seen === "part") break;
       if (!batch.isFull && this.#seen === "all" && batch.dueAtMs > nowMs) continue;
       due.push(batch);

@@ -6,7 +6,7 @@ import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { OPAQUE_KEY, textOf } from "../job-limit.ts";
 
 /** Of the inputs of one batch, stored values included. A batch must fit into one message. */
-const INPUT_BYTES_MAX = 4 * 1024 * 1024;
+export const INPUT_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface Item {
   readonly id: string;

@@ -1,0 +1,77 @@
+/** The short way for a backlog without keys and limits: one statement cuts it into full batches. */
+import { OPAQUE_MARKER } from "@baton/sdk/internal";
+
+import { bigintArray, textArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { INPUT_BYTES_MAX } from "../../domain/batches/form-batches.ts";
+import { insertJobEvents } from "../event.ts";
+import {
+  isReadyIn,
+  jobColumns,
+  nameFor,
+  openLane,
+  type LaneShare,
+  type LeaseRow,
+} from "../jobs/job-lease.ts";
+import { insertBatches } from "../jobs/lease-batch.ts";
+
+/**
+ * Leases the first jobs of a lane. It leases none if one of them needs a closer look: its batch was halved, or its input is large.
+ *
+ * @returns for each of the wanted batches its jobs in order: `size` of them, or none
+ */
+export async function fullBatchesLease(
+  db: Db,
+  lane: Omit<LaneShare, "most">,
+  size: number,
+  wanted: readonly { readonly id: string; readonly workerId: number }[],
+): Promise<readonly (readonly LeaseRow[])[]> {
+  const most = size * wanted.length;
+  const shares = [{ ...lane, most }];
+  const rows = await db.query<LeaseRow>(
+    sql`
+    with ${openLane(shares)},
+    candidate as materialized (
+      select ready.place, ready.is_plain,
+             (row_number() over (order by - ready.priority, ready.queue_position) - 1) / ${size}::integer + 1 as number
+        from open_lane
+       cross join lateral (
+               select job.ctid as place, job.priority, job.queue_position,
+                      job.options->'batchSizeMax' is null and octet_length(job.input) <= ${Math.floor(INPUT_BYTES_MAX / most)}
+                        and strpos(job.input, ${OPAQUE_MARKER}) = 0 as is_plain
+                 from baton.job
+                where ${isReadyIn(shares)}
+                order by - job.priority, job.queue_position
+                limit open_lane.most
+                  for update skip locked
+             ) as ready
+    ),
+    assigned as materialized (
+      select place, number
+        from candidate
+       where number <= (select count(*) / ${size}::integer from candidate having bool_and(is_plain))
+    ),
+    leased as (
+      update baton.job
+         set state = 'running', attempt = job.attempt + 1, leased_at = baton.clock(), start_by = null,
+             worker_id = (${bigintArray(wanted.map(({ workerId }) => workerId))}::bigint[])[number],
+             options = coalesce(job.options, '{}') || jsonb_build_object('batch', jsonb_build_object(
+               'id', (${textArray(wanted.map(({ id }) => id))}::text[])[number], 'attempt', job.attempt + 1, 'size', ${size}::integer))
+        from assigned
+       where job.ctid = assigned.place and job.ctid = any(array(select place from assigned))
+      returning ${jobColumns}, job.input, job.queue_position, job.worker_id
+    ),
+    held as (${insertBatches(sql`leased`)}
+    ),
+    told as (${insertJobEvents(sql`leased`, "running")}
+    )
+    select leased.* from leased`,
+    nameFor(shares, "full_batches_lease"),
+  );
+  const inOrder = rows.toSorted(
+    (a, b) => b.priority - a.priority || a.queue_position - b.queue_position,
+  );
+  const byId = Map.groupBy(inOrder, ({ options }) => options?.batch?.id);
+  return wanted.map(({ id }) => byId.get(id) ?? []);
+}
