@@ -126,7 +126,8 @@ export type {
   SubmitStreamResult,
 } from "./jobs/submit-stream.ts";
 export { isTask, task } from "./jobs/task.ts";
-export type { BatchContext, BatchHandler, BatchItem, BatchSettings } from "./batches/batch.ts";
+export type { BatchContext, BatchHandler, BatchItem } from "./batches/batch.ts";
+export type { BatchSettings } from "./batches/settings.ts";
 export type { PlainBatchTaskOptions, SchemaBatchTaskOptions } from "./jobs/task.ts";
 export type { PlainTaskOptions, SchemaTaskOptions, Task, TaskSettings } from "./jobs/task.ts";
 export { VERSION } from "./base/version.ts";

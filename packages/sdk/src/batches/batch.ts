@@ -3,18 +3,9 @@ import { BatonError } from "../base/errors.ts";
 import { ITEM_WAIT_MS_MAX, ITEMS_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
 import type { HandlerContext, TaskLog } from "../jobs/context.ts";
-import type { Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { messageOf } from "../worker/job-error.ts";
-
-export interface BatchSettings extends Durations<"wait"> {
-  /** The most items in a batch, from 1 to 1,000. */
-  readonly size: number;
-  /** How long a job may wait for its batch to fill, up to an hour. @default 0 */
-  readonly waitMs?: number | undefined;
-  /** A template such as `${input.tenant}`. Only jobs with the same value share a batch. */
-  readonly key?: string | undefined;
-}
+import type { BatchSettings } from "./settings.ts";
 
 /** One job of a batch. It needs exactly one outcome, or its attempt fails. */
 export interface BatchItem<Input = unknown, Output = unknown> extends HandlerContext {

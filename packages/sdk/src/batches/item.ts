@@ -1,3 +1,4 @@
+import { types } from "../base/runtime.ts";
 import type { HandlerContext, TaskContext } from "../jobs/context.ts";
 import type { BatchItem } from "./batch.ts";
 
@@ -103,13 +104,15 @@ function copyOf(given: unknown, parents: readonly object[] = []): unknown {
   if (given instanceof Date) return new Date(given);
   if (parents.includes(given)) throw new TypeError("it contains itself");
   const value: unknown =
-    "toJSON" in given && typeof given.toJSON === "function" ? given.toJSON() : given;
+    "toJSON" in given && typeof given.toJSON === "function"
+      ? Reflect.apply(given.toJSON, given, [])
+      : given;
   if (typeof value !== "object" || value === null) return value;
   const path = [...parents, given];
   if (Array.isArray(value)) return value.map((member) => copyOf(member, path));
   const isRaw = "rawJSON" in value && Object.isFrozen(value);
   const isHidden = value.constructor !== Object && Object.keys(value).length === 0;
-  if (isRaw || isHidden || value instanceof String) return value;
+  if (isRaw || isHidden || types.isBoxedPrimitive(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, member]) => [name, copyOf(member, path)]),
   );

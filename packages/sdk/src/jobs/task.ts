@@ -11,13 +11,9 @@ import {
   type Validation,
 } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import {
-  readBatch,
-  type BatchContext,
-  type BatchHandler,
-  type BatchSettings,
-} from "../batches/batch.ts";
+import { readBatch, type BatchContext, type BatchHandler } from "../batches/batch.ts";
 import { alone } from "../batches/call-handler.ts";
+import type { BatchSettings } from "../batches/settings.ts";
 import {
   addSchedule,
   readScheduleOptions,

@@ -1,5 +1,5 @@
 /** What the client shows: plain objects. Instants are `Date`, payloads are parsed JSON, absent is `undefined`. */
-import type { BatchSettings } from "../batches/batch.ts";
+import type { BatchSettings } from "../batches/settings.ts";
 import type { JobOptions } from "../gen/options.ts";
 import type { RowsAt } from "./option-table.ts";
 import type { View } from "../base/view.ts";
