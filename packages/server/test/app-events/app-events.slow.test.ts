@@ -479,3 +479,26 @@ describe("app events", () => {
       });
     });
 });
+
+describe("a key that is restricted to tasks", () => {
+  const adminKey = "k".repeat(40);
+  const baton = new TestedBaton({ BATON_ADMIN_KEY: adminKey });
+
+  it("can neither emit nor subscribe", async (t) => {
+    const { address } = baton.server;
+    const admin = createClient({ address, apiKey: adminKey });
+    const { key: apiKey } = await admin.keys.create({
+      name: "own",
+      roles: ["admin"],
+      tasks: ["own"],
+    });
+    const client = createClient({ address, apiKey });
+    t.after(() => [admin, client].forEach((one) => one.close()));
+    const denied = { code: "permission_denied" };
+
+    await assert.rejects(client.emit("e"), denied);
+    await assert.rejects(client.appEvents.subscribe({ event: "e", task: "own" }), denied);
+    await assert.rejects(baton.worker({ apiKey, tasks: [echo("own", "e")] }), denied);
+    await baton.worker({ apiKey, tasks: [echo("own")] });
+  });
+});

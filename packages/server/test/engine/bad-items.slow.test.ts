@@ -24,6 +24,7 @@ const TABLES = [
   "limit_key",
   "idempotency",
   "function_rollout",
+  "app_delivery",
 ];
 
 /** @param prepare runs before the engine starts */

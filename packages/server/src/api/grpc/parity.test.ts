@@ -151,7 +151,11 @@ const ONLY_REST: Exceptions = {
 };
 
 const ONLY_GRPC: Exceptions = {
-  "workers, which also apply the schedules of their program": ["workerConnect", "scheduleApply"],
+  "workers, which also apply the schedules and subscriptions of their program": [
+    "workerConnect",
+    "scheduleApply",
+    "appSubscriptionApply",
+  ],
   "the histories of durable functions, which only an SDK can replay": [
     "checkpointWrite",
     "childInputGet",

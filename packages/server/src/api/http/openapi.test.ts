@@ -86,6 +86,12 @@ const EXPLANATION = {
 const NO_ACTIVITIES = { active: 0, waiting: 0, paused: 0, stopping: 0 };
 const NO_RUNS = { running: 0, succeeded: 0, failed: 0, cancelled: 0 };
 
+const APP_EVENT = {
+  ...{ name: "e", id: "1", at: new Date(0), emittedBy: "ada", payload: "1" },
+  ...{ subscriberCount: 1, pendingCount: 0, quarantinedCount: 0 },
+  deliveries: [{ action: "start", task: "t", state: "delivered" }],
+} as const;
+
 const WEBHOOK = {
   ...{ name: "w", secrets: ["s"], task: "t", url: "u", updatedAt: AT, updatedBy: "a" },
   scheme: "github",
@@ -231,6 +237,11 @@ function fullOperations(): Operations {
     }),
     valueLimits: async () => ({ payloadBytesMax: 1, valueBytesMax: 2, isSupported: true }),
     streamList: async () => [{ name: "out", position: 1, bytes: 2 }],
+    appEventList: async () => ({ items: [APP_EVENT] }),
+    appEventGet: async () => APP_EVENT,
+    appSubscriptionList: async () => [
+      { id: JOB_ID, event: "e", action: "start", task: "t", isUndeclared: false },
+    ],
     webhookList: async () => [WEBHOOK],
     webhookGet: async () => ({ ...WEBHOOK, input: '{"a":"${body}"}' }),
     webhookDeliveryList: async () => ({

@@ -71,18 +71,24 @@ function getCommand(): Command {
     });
 }
 
-function repairCommand(action: "retry" | "dismiss", description: string): Command {
+const REPAIRS = {
+  retry: (client: Client, name: string, id: string) => client.appEvents.retry(name, id),
+  dismiss: (client: Client, name: string, id: string) => client.appEvents.dismiss(name, id),
+};
+
+function repairCommand(action: keyof typeof REPAIRS, description: string): Command {
   const repair = async (
-    { appEvents }: Client,
+    client: Client,
     name: string,
     id: string | undefined,
   ): Promise<AppEvent[]> => {
     const events =
       id === undefined
-        ? await Array.fromAsync(appEvents.list({ name, only: "quarantined" }))
+        ? await Array.fromAsync(client.appEvents.list({ name, only: "quarantined" }))
         : [{ id }];
     const repaired: AppEvent[] = [];
-    for (const event of events.toReversed()) repaired.push(await appEvents[action](name, event.id));
+    for (const event of events.toReversed())
+      repaired.push(await REPAIRS[action](client, name, event.id));
     return repaired;
   };
   return clientCommand(action, description)
