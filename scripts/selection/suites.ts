@@ -366,6 +366,11 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "example shop",
+    tests: ["test/orders/*.slow.test.ts"],
+    inputs: ["{examples,test}/orders/**", `${SERVER}/{app-events,engine}/**`],
+  },
+  {
     name: "example agent",
     tests: ["test/agent/*.slow.test.ts"],
     inputs: [

@@ -1,6 +1,7 @@
 import { AGENT, CHAT, ASK, LARGE_VALUES, STREAMS } from "../live/scenarios.ts";
 import { BATCHES } from "../batches/scenario.ts";
 import { EMBEDDED } from "../embedded/scenario.ts";
+import { CANCEL_BY_EVENT, ORDERED_KEYS } from "../keys/scenarios.ts";
 import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
 import { BURN_DOWN } from "./burn-down.ts";
@@ -52,6 +53,8 @@ export const SCENARIOS: readonly Scenario[] = [
   MANY_LANES,
   RETRY_STORM,
   KEYED_LIMITS,
+  ORDERED_KEYS,
+  CANCEL_BY_EVENT,
   THREE_SERVERS,
   ACCESS,
   START,

@@ -5,7 +5,7 @@ import { context, trace, type Context } from "@opentelemetry/api";
 import { startServer } from "./baton-server.ts";
 import type { Client, JobInput, System } from "./system.ts";
 
-const NOOP = "noop";
+export const NOOP = "noop";
 /** Up to here an attempt is worth repeating at once. */
 const RETRY_AT_ONCE = { strategy: "fixed", baseMs: 0, jitter: "none" } as const;
 /** docs/performance.md: a worker for bulks of short jobs. */
