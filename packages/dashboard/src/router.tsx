@@ -224,6 +224,24 @@ const routes = [
   }),
   createRoute({
     getParentRoute,
+    path: "/app-events",
+    component: lazy(() => import("./screens/app-events/app-events.tsx"), "AppEvents"),
+    validateSearch: texts("name", "only"),
+  }),
+  createRoute({
+    getParentRoute,
+    // An id can be any text, so it is not a part of the path.
+    path: "/app-events/event",
+    component: lazy(() => import("./screens/app-events/app-event.tsx"), "AppEventScreen"),
+    validateSearch: texts("name", "id"),
+  }),
+  createRoute({
+    getParentRoute,
+    path: "/subscriptions",
+    component: lazy(() => import("./screens/app-events/subscriptions.tsx"), "Subscriptions"),
+  }),
+  createRoute({
+    getParentRoute,
     path: "/workers/$id",
     component: lazy(() => import("./screens/cluster/worker.tsx"), "WorkerScreen"),
   }),

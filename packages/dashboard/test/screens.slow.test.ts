@@ -780,6 +780,8 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/queues/default": "Latest jobs",
         "/ui/paused": "Pause everything",
         "/ui/limits": "No limits yet",
+        "/ui/app-events": "No app events yet",
+        "/ui/subscriptions": "No subscriptions yet",
         "/ui/audit": "Nothing was recorded",
         "/ui/settings": "Dead jobs are kept for",
         "/ui/tasks": "Returns its input.",

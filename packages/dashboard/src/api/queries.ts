@@ -302,6 +302,7 @@ const post = (path: string, body: object = {}) =>
 export const cancelJob = (id: string, reason: string | undefined) =>
   post(`jobs/${encodeURIComponent(id)}/cancel`, { reason });
 export const redriveJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/redrive`);
+export const skipJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/skip`);
 
 /** Everything that is paused. */
 export const pauses = list<Pause>("holds");

@@ -23,7 +23,7 @@ interface Look {
   readonly colour: string | undefined;
 }
 
-/** States of jobs, runs, steps, bulk changes, turns and tool calls, and outcomes of attempts. A newer server may know more of them. */
+/** States of jobs, runs, steps, bulk changes, deliveries, turns and tool calls, and outcomes of attempts. A newer server may know more of them. */
 const LOOKS: Readonly<Record<string, Look>> = {
   waiting: { icon: Hourglass, colour: styles.grey },
   scheduled: { icon: CalendarClock, colour: styles.violet },
@@ -54,6 +54,11 @@ const LOOKS: Readonly<Record<string, Look>> = {
   invalid: { icon: CircleAlert, colour: styles.red },
   denied: { icon: Ban, colour: styles.red },
   paused: { icon: CirclePause, colour: styles.amber },
+  quarantined: { icon: CircleX, colour: styles.red },
+  dismissed: { icon: CircleSlash, colour: styles.grey },
+  unmatched: { icon: CircleMinus, colour: styles.grey },
+  untaken: { icon: CircleAlert, colour: styles.amber },
+  undeclared: { icon: CircleAlert, colour: styles.amber },
 };
 const UNKNOWN: Look = { icon: CircleHelp, colour: styles.grey };
 

@@ -12,6 +12,7 @@ import {
   UserCheck,
   Webhook,
   Workflow,
+  Zap,
   type LucideIcon,
 } from "lucide-react";
 
@@ -69,6 +70,15 @@ export const PLACES = [
     key: "d",
     under: "/schedules",
     needs: ["schedules:read"],
+  },
+  { to: "/app-events", name: "App events", icon: Zap, key: "v", needs: ["app_events:read"] },
+  {
+    to: "/subscriptions",
+    name: "Subscriptions",
+    icon: Zap,
+    key: "u",
+    under: "/app-events",
+    needs: ["app_events:read"],
   },
   { to: "/webhooks", name: "Webhooks", icon: Webhook, key: "b", needs: ["webhooks:read"] },
   { to: "/queues", name: "Queues", icon: Layers, key: "q", needs: ["queues:read"] },

@@ -109,6 +109,15 @@ const ACTIONS = new Map([
   ["runStartMany", "start many runs"],
   ["runRerun", "rerun step"],
   ["runSkip", "skip step"],
+  ["appEventEmit", "emit app event"],
+  ["appEventList", "list app events"],
+  ["appEventGet", "get app event"],
+  ["appEventRetry", "retry app event"],
+  ["appEventDismiss", "dismiss app event"],
+  ["appSubscriptionList", "list subscriptions"],
+  ["appSubscriptionApply", "apply subscriptions"],
+  ["appSubscriptionPut", "save subscription"],
+  ["appSubscriptionDelete", "delete subscription"],
 ]);
 
 /** Operations are named noun first: `scheduleDelete` is "delete schedule". */

@@ -1,5 +1,6 @@
 /** Why something does not run: every reason, what ends it, and when it will start. */
 import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
 import { NAMESPACE } from "../../api/client.ts";
 import { explanation, type PauseTarget } from "../../api/queries.ts";
 import type { Explanation, Hold, Job, Run } from "../../gen/api.ts";
@@ -105,13 +106,33 @@ export function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
   }
   return (
     <>
-      {visibleText(reasonOf(hold))}
+      <Reason hold={hold} />
       {until !== null && (
         <>
           {" "}
           It ends <Time at={until} />.
         </>
       )}
+    </>
+  );
+}
+
+const ORDERED: readonly string[] = ["turn_awaited", "key_blocked"];
+/** The last match, because the user's key comes earlier in the message. */
+const FIRST_JOB = /^(.* job )([\da-f-]{36})(.*)$/s;
+
+/** The message, with a link to the job that comes first in an ordered key. */
+function Reason({ hold }: { readonly hold: Hold }) {
+  const text = visibleText(reasonOf(hold));
+  const [, before, id, after] = FIRST_JOB.exec(text) ?? [];
+  if (id === undefined || !ORDERED.includes(hold.kind)) return text;
+  return (
+    <>
+      {before}
+      <Link to="/jobs/$id" params={{ id }} className={styles.link}>
+        {id}
+      </Link>
+      {after}
     </>
   );
 }
@@ -132,6 +153,9 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   batch_filling: "It waits for its batch to fill",
   crash_suspected: "It runs apart after worker crashes",
   limit_reached: "Its limit is reached",
+  turn_awaited: "It waits for its turn",
+  key_blocked: "A dead job blocks its key",
+  batch_filling: "Its batch is filling",
 };
 
 export function ShortHoldText({ held, hold }: HoldTextProps) {

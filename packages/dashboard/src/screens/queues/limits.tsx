@@ -2,43 +2,25 @@ import { useQuery } from "@tanstack/react-query";
 import { Pencil, Plus, Trash2 } from "lucide-react";
 import { useState } from "react";
 
-import {
-  OFTEN,
-  deleteLimit,
-  type LimitWish,
-  limits,
-  putLimit,
-  stepLimits,
-} from "../../api/queries.ts";
+import { OFTEN, deleteLimit, type LimitWish, limits, stepLimits } from "../../api/queries.ts";
 import { useChange } from "../../api/use-change.ts";
 import type { Limit, StepLimitUse } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
-import dialog from "../../parts/dialog.module.css";
-import { Field } from "../../parts/dialog.tsx";
-import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
-import { Select } from "../../parts/select.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
+import { BlockedKey } from "./blocked-key.tsx";
+import { CHOICES, type Edited, LimitDialog, ORDER_ENDS, WHEN_DEAD } from "./limit-dialog.tsx";
 import styles from "./limits.module.css";
 import { PauseButton } from "./pause-button.tsx";
 
 const SHOWN_KEYS = 3;
 const NEW: LimitWish = { name: "", count: 10 };
-
-const WHEN_FULL = ["wait", "refuse", "drop", "replace"] as const;
-/** What happens to new jobs at the limit. */
-const CHOICES = {
-  wait: "wait",
-  refuse: "are refused",
-  drop: "are cancelled at once",
-  replace: "replace the oldest",
-} as const;
 
 /** How many jobs may run at the same time, and how many do. */
 export function Limits() {
@@ -131,12 +113,6 @@ function RateText({ rate }: Pick<Limit, "rate">) {
   );
 }
 
-interface Edited {
-  readonly limit: LimitWish;
-  /** Absent: it is new. */
-  readonly updatedAt: string | undefined;
-}
-
 interface LimitRowProps {
   readonly limit: Limit;
   readonly onEdit: (edited: Edited) => void;
@@ -144,7 +120,8 @@ interface LimitRowProps {
 
 function LimitRow({ limit, onEdit }: LimitRowProps) {
   const { updatedAt, keys, ...wish } = limit;
-  const { name, count, rate, whenFull } = wish;
+  const { name, count, rate, whenFull, ordered, whenDead, counts } = wish;
+  const used = keys.filter(({ blockedBy }) => blockedBy === null);
   const [isDeleting, setDeleting] = useState(false);
   const remove = useChange(() => deleteLimit(name));
   return (
@@ -152,10 +129,20 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
       <td className={table.wide}>
         <strong>{visibleText(name)}</strong>
         <div className={`${table.small} ${table.text}`}>{visibleText(scopeText(wish))}</div>
+        {ordered === true && (
+          <div className={table.small}>ordered; a dead job {WHEN_DEAD[whenDead ?? "block"]}</div>
+        )}
+        {counts === "batches" && <div className={table.small}>counts batches</div>}
       </td>
       <td data-label="in use">
         {keys.length === 0 && <span className={table.soft}>nothing</span>}
-        {keys.slice(0, SHOWN_KEYS).map(({ key, inUse, waitingCount }) => (
+        {keys.map(
+          ({ key, blockedBy: jobId, waitingCount }) =>
+            jobId !== null && (
+              <BlockedKey key={jobId} name={key} jobId={jobId} waitingCount={waitingCount} />
+            ),
+        )}
+        {used.slice(0, SHOWN_KEYS).map(({ key, inUse, waitingCount }) => (
           <div key={key} className={styles.use}>
             {count !== null && (
               <meter
@@ -208,7 +195,11 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
         {isDeleting && (
           <ChangeDialog
             title={`Delete ${visibleText(name)}?`}
-            consequence="Jobs that wait for it start at once, as far as workers have free slots."
+            consequence={
+              ordered === true
+                ? ORDER_ENDS
+                : "Jobs that wait for it start at once, as far as workers have free slots."
+            }
             action="Delete the limit"
             isDanger
             onClose={() => setDeleting(false)}
@@ -229,115 +220,4 @@ function scopeText({ queue = null, task = null, key = null, permits = null }: Li
     ...(permits === null ? [] : [`each takes ${permits}`]),
   ];
   return parts.join(", ");
-}
-
-function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose: () => void }) {
-  const isNew = limit.name === "";
-  const [wish, setWish] = useState(limit);
-  const field = (label: string, name: "queue" | "task" | "key" | "permits") => (
-    <Field
-      label={label}
-      value={wish[name] ?? ""}
-      onChange={(value) => setWish({ ...wish, [name]: value.trim() === "" ? null : value.trim() })}
-    />
-  );
-  return (
-    <FormDialog
-      title={isNew ? "New limit" : `Edit ${visibleText(limit.name)}`}
-      action="Save"
-      faultTitle="The limit was not saved"
-      isIncomplete={wish.name === ""}
-      onSubmit={() => putLimit(wish, updatedAt)}
-      onClose={onClose}
-    >
-      {isNew && (
-        <Field
-          label="Name"
-          value={wish.name}
-          onChange={(name) => setWish({ ...wish, name: name.trim() })}
-        />
-      )}
-      <Field
-        label="Jobs at the same time"
-        value={String(wish.count ?? "")}
-        onChange={(count) => setWish({ ...wish, count: numberOf(count) })}
-      />
-      <label>
-        Others
-        <Select
-          className={dialog.select}
-          value={wish.whenFull ?? "wait"}
-          options={Object.entries(CHOICES)}
-          onChange={(value) =>
-            setWish({ ...wish, whenFull: WHEN_FULL.find((choice) => choice === value) ?? null })
-          }
-        />
-      </label>
-      <RateFields rate={wish.rate} onChange={(rate) => setWish({ ...wish, rate })} />
-      <div className={styles.pair}>
-        {field("Only this task", "task")}
-        {field("Only this queue", "queue")}
-      </div>
-      {field("For each (for example ${input.customer})", "key")}
-      {field("A job counts as (default 1)", "permits")}
-    </FormDialog>
-  );
-}
-
-/** The number that was typed; null when there is none. */
-function numberOf(text: string): number | null {
-  const digits = text.replaceAll(/\D/g, "");
-  return digits === "" ? null : Number(digits);
-}
-
-const MINUTE_MS = 60_000;
-const PERIODS = [
-  ["in a second", 1_000],
-  ["in a minute", MINUTE_MS],
-  ["in an hour", 60 * MINUTE_MS],
-  ["in a day", 24 * 60 * MINUTE_MS],
-] as const;
-
-type Rate = LimitWish["rate"];
-
-interface RateFieldsProps {
-  readonly rate: Rate | undefined;
-  readonly onChange: (rate: NonNullable<Rate> | null) => void;
-}
-
-/** How many jobs start in which time. Without a number there is no rate. */
-function RateFields({ rate = null, onChange }: RateFieldsProps) {
-  const [perMs, setPerMs] = useState(rate?.perMs ?? MINUTE_MS);
-  const isOther = PERIODS.every(([, periodMs]) => periodMs !== perMs);
-  return (
-    <div className={styles.pair}>
-      <Field
-        label="Jobs that start"
-        value={String(rate?.count ?? "")}
-        onChange={(text) => {
-          const count = numberOf(text);
-          onChange(count === null ? null : { ...rate, count, perMs });
-        }}
-      />
-      <label>
-        Time
-        <select
-          className={dialog.select}
-          value={perMs}
-          onChange={(event) => {
-            const nextMs = Number(event.target.value);
-            setPerMs(nextMs);
-            if (rate !== null) onChange({ ...rate, perMs: nextMs });
-          }}
-        >
-          {PERIODS.map(([text, periodMs]) => (
-            <option key={text} value={periodMs}>
-              {text}
-            </option>
-          ))}
-          {isOther && <option value={perMs}>in {durationText(perMs)}</option>}
-        </select>
-      </label>
-    </div>
-  );
 }

@@ -4,6 +4,7 @@ import { Play } from "lucide-react";
 
 import { useLacks } from "../../api/identity.ts";
 import { tasks, workers, type ListedTask } from "../../api/queries.ts";
+import { visibleText } from "../../json/format-json.ts";
 import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
@@ -54,11 +55,15 @@ function Details({ task }: { readonly task: ListedTask }) {
     ({ state, tasks: run }) => state === "active" && run.includes(task.name),
   );
   const limitText = (limitMs: number | null) => limitMs !== null && durationText(limitMs);
+  const { batch } = task;
   const facts = {
     Attempts: task.maxAttempts,
     "Time limit of an attempt": limitText(task.attemptTimeoutMs),
     "Longest wait in the queue": limitText(task.queueTimeoutMs),
     Deadline: limitText(task.deadlineMs),
+    "Batch size": batch && `up to ${batch.size}`,
+    "Longest wait for a batch": batch && batch.waitMs > 0 && durationText(batch.waitMs),
+    "Batch key": batch?.key ? <code>{visibleText(batch.key)}</code> : null,
   };
   return (
     <>

@@ -9,10 +9,10 @@ import { ListTable, ShowMore } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { Select } from "../../parts/select.tsx";
-import { ShortId } from "../../parts/short-id.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
+import { WorkLink } from "../work-link.tsx";
 import jobs from "../jobs/jobs.module.css";
 import { SCHEME_NAMES, targetText } from "./webhook-words.ts";
 import styles from "./webhooks.module.css";
@@ -45,7 +45,14 @@ function Definition({ webhook }: { readonly webhook: Webhook }) {
   const code = (text: string | null) => text && <code>{visibleText(text)}</code>;
   const facts = {
     Scheme: SCHEME_NAMES[webhook.scheme],
-    Target: targetText(webhook),
+    Target:
+      webhook.emit === null ? (
+        targetText(webhook)
+      ) : (
+        <Link to="/app-events" search={{ name: webhook.emit }}>
+          {targetText(webhook)}
+        </Link>
+      ),
     Secrets: webhook.secrets.join(", "),
     Filter: code(webhook.filter),
     "Run id": code(webhook.runId),
@@ -110,21 +117,7 @@ const COLUMNS = {
     </>
   ),
   Outcome: ({ outcome }: WebhookDelivery) => <StateMark state={outcome} />,
-  "Job or run": ({ jobId, runId }: WebhookDelivery) => {
-    const id = jobId ?? runId;
-    return (
-      id !== null && (
-        <Link
-          to={jobId === null ? "/runs/$id" : "/jobs/$id"}
-          params={{ id }}
-          className={table.noWrap}
-          data-row
-        >
-          {jobId === null ? "Run" : "Job"} <ShortId id={id} />
-        </Link>
-      )
-    );
-  },
+  "Job or run": ({ jobId, runId }: WebhookDelivery) => <WorkLink jobId={jobId} runId={runId} />,
   // The server only samples rejected requests.
   Attempts: ({ attemptCount, outcome }: WebhookDelivery) => (
     <span className={table.noWrap}>

@@ -23,8 +23,8 @@ export function Webhooks() {
       {data.length === 0 ? (
         <Empty title="No webhooks yet">
           <p>
-            A webhook turns signed requests from Stripe, GitHub and others into jobs, runs or
-            signals. Create one with <code>baton webhooks put</code>.
+            A webhook turns signed requests from Stripe, GitHub and others into jobs, runs, signals
+            or app events. Create one with <code>baton webhooks put</code>.
           </p>
         </Empty>
       ) : (

@@ -1,0 +1,50 @@
+/** App events and their subscriptions. */
+import { queryOptions } from "@tanstack/react-query";
+
+import type { AppEvent, AppSubscription } from "../gen/api.ts";
+import { call, get, isGone, parse } from "./client.ts";
+import { pagesOf, SLOW_POLL_MS, type ItemPage } from "./pages.ts";
+import { list, OFTEN } from "./queries.ts";
+import { rawMembers } from "./raw-members.ts";
+
+/** Few, because each row reads its own deliveries. */
+const PAGE_ROWS = 20;
+
+type EventAddress = Pick<AppEvent, "name" | "id">;
+
+const pathOf = ({ name, id }: EventAddress) =>
+  `app-events/${encodeURIComponent(name)}/${encodeURIComponent(id)}`;
+
+/** Newest first, without payloads and deliveries. */
+export const appEvents = (name: string | undefined, only: string | undefined) =>
+  pagesOf<ItemPage<AppEvent>>(
+    ["app events", name, only],
+    "app-events",
+    { name, only, limit: PAGE_ROWS },
+    SLOW_POLL_MS,
+  );
+
+/** The deliveries of a listed event. They are read again when its counts change. */
+export const deliveriesOf = (event: AppEvent) =>
+  queryOptions({
+    queryKey: ["app event deliveries", event],
+    queryFn: async ({ signal }) => (await get<AppEvent>(pathOf(event), { signal })).deliveries,
+    staleTime: Infinity,
+  });
+
+/** An event, and its payload as JSON text. */
+export const appEvent = (address: EventAddress) =>
+  queryOptions({
+    queryKey: ["app event", address],
+    queryFn: async ({ signal }) => {
+      const text = await call("GET", pathOf(address), { signal });
+      return { event: parse<AppEvent>(text), payload: rawMembers(text).get("payload") };
+    },
+    refetchInterval: ({ state }) => !isGone(state.error) && SLOW_POLL_MS,
+  });
+
+export const retryAppEvent = (event: EventAddress) => call("POST", `${pathOf(event)}/retry`);
+export const dismissAppEvent = (event: EventAddress) => call("POST", `${pathOf(event)}/dismiss`);
+
+export const appSubscriptions = { ...list<AppSubscription>("app-subscriptions"), ...OFTEN };
+export const deleteAppSubscription = (id: string) => call("DELETE", `app-subscriptions/${id}`);

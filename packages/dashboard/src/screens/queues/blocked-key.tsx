@@ -1,0 +1,69 @@
+import { useState } from "react";
+
+import { redriveJob, skipJob } from "../../api/queries.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Button } from "../../parts/button.tsx";
+import { countText } from "../../parts/count-text.ts";
+import { FormDialog } from "../../parts/form-dialog.tsx";
+import table from "../../parts/table.module.css";
+import { WorkLink } from "../work-link.tsx";
+import styles from "./limits.module.css";
+
+const REPAIRS = [
+  {
+    action: "Try again",
+    needs: "jobs:redrive",
+    question: "Run the dead job again?",
+    consequence:
+      "It runs before the later jobs of its key. If you have submitted a copy, skip the job instead, or the work is done twice.",
+    isDanger: false,
+    change: redriveJob,
+  },
+  {
+    action: "Skip",
+    needs: "jobs:change",
+    question: "Skip the dead job?",
+    consequence:
+      "The later jobs of its key run without it. It loses its place: if you try it again later, it comes last.",
+    isDanger: true,
+    change: skipJob,
+  },
+] as const;
+
+interface BlockedKeyProps {
+  readonly name: string;
+  readonly jobId: string;
+  readonly waitingCount: number;
+}
+
+/** A key of an ordered limit that a dead job blocks, with both ways to unblock it. */
+export function BlockedKey({ name, jobId, waitingCount }: BlockedKeyProps) {
+  const [repair, setRepair] = useState<(typeof REPAIRS)[number]>();
+  const label = name === "" ? "Blocked" : `${visibleText(name)} is blocked`;
+  return (
+    <div role="group" aria-label={label} className={styles.blocked}>
+      <strong className={table.bad}>{label}</strong>
+      <WorkLink jobId={jobId} runId={null} />
+      <span>is dead{waitingCount > 0 && `, ${countText(waitingCount)} waiting`}</span>
+      {REPAIRS.map((one) => (
+        <Button key={one.action} needs={one.needs} onClick={() => setRepair(one)}>
+          {one.action}
+        </Button>
+      ))}
+      {repair !== undefined && (
+        <FormDialog
+          title={repair.question}
+          action={repair.action}
+          isDanger={repair.isDanger}
+          onSubmit={() => repair.change(jobId)}
+          onClose={() => setRepair(undefined)}
+        >
+          <p>
+            {label} by job <code>{jobId}</code>.
+          </p>
+          <p>{repair.consequence}</p>
+        </FormDialog>
+      )}
+    </div>
+  );
+}
