@@ -63,8 +63,9 @@ export const SUITES: readonly Suite[] = [
     tests: [
       "test/torture/{clock-step,database-faults,distant-database,idle-worker,late-connection,leases}.test.ts",
       "test/torture/{operators,rolling,stale-lease,streams,two-servers,vanished-host}.test.ts",
+      `${SERVER}/torture/laws/*.slow.test.ts`,
     ],
-    inputs: [`${SERVER}/{db,engine,torture,api/grpc}/**`, `${SDK}/{worker,transport}/**`],
+    inputs: [`${SERVER}/{app-events,db,engine,torture,api/grpc}/**`, `${SDK}/{worker,transport}/**`],
     debianPackages: ["libfaketime"],
   },
   {

@@ -5,6 +5,7 @@ import { task } from "@baton/sdk";
 
 import { orderFunction, transferTask } from "./effects/bank-files.ts";
 import { JournalWriter } from "./journal.ts";
+import { lawCode } from "./laws/handlers.ts";
 import { LIMITED_TASK, PAUSED_TASK, PERMITS, TICK_TASK } from "./load-job.ts";
 import { loadTask } from "./load-task.ts";
 import { modelTask } from "./model-task.ts";
@@ -24,3 +25,4 @@ export const transfer = transferTask(directory);
 export const order = orderFunction(directory, false);
 export const strictOrder = orderFunction(directory, true);
 export const durableOrder = orderFunction(directory, "durable");
+export const { tasks, workflows } = lawCode({ directory });

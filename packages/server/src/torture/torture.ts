@@ -16,6 +16,7 @@ import { checkHistory } from "./history.ts";
 import { limitFaults, pauseFaults } from "./hold-faults.ts";
 import { Interventions } from "./interventions.ts";
 import type { JournalReader } from "./journal.ts";
+import { driveLaws } from "./laws/drive-laws.ts";
 import { PAUSED_TASK, PERMITS, TICK_TASK } from "./load-job.ts";
 import { Load } from "./load.ts";
 import { driveModelRuns } from "./model-runs.ts";
@@ -48,6 +49,8 @@ export interface Verdict {
   readonly runCount: number;
   readonly tickCount: number;
   readonly faultCount: number;
+  /** How many cases each law of ordered jobs, batches and app events was checked in. */
+  readonly checkCounts: ReadonlyMap<string, number>;
   /** Submissions that failed, by error code. */
   readonly failures: ReadonlyMap<string, number>;
   /** Of cancellations, signals and so on. */
@@ -69,6 +72,7 @@ const JOBS_PER_RUN = 40;
 const INTERVENTIONS_PER_SECOND_MAX = 5;
 const RUNS_PER_SECOND_MAX = 3;
 const GENERATED_RUNS_AT_ONCE_MAX = 10;
+const SCENARIOS_AT_ONCE = 2;
 
 /** @throws Error when no fault is possible */
 export async function torture(options: TortureOptions): Promise<Verdict> {
@@ -114,6 +118,11 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     hasDurable: true,
     concurrency: Math.ceil(driving.concurrency / 2),
   });
+  const scenarios = driveLaws({
+    ...driving,
+    address: options.victims.serverProxies.map(({ address }) => address).join(","),
+    concurrency: SCENARIOS_AT_ONCE,
+  });
   let faultCount: number;
   try {
     faultCount = await hurt(faults, options);
@@ -121,7 +130,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     isHurting = false;
     setTimeout(() => stuck.abort(), QUIET_MS_MAX).unref();
     say("waiting until every call is answered");
-    await Promise.all([load.stop(), others.stop(), runs.stop(), generated, functions]);
+    await Promise.all([load.stop(), others.stop(), runs.stop(), generated, functions, scenarios]);
   }
   say("waiting until everything has ended");
   await untilQuiet(client, tag, say, async () => {
@@ -142,7 +151,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   const journal = withoutHaltedTime(journals.read(), halts, LEASE_MS);
   say("reading the runs");
   const recordedRuns = await runs.recorded(journal);
-  const [model, orders] = await Promise.all([generated, functions]);
+  const [model, orders, laws] = await Promise.all([generated, functions, scenarios]);
   say("checking the history");
   const acknowledged = [...load.acknowledged, ...others.acknowledged];
   const ofRuns = new Set(
@@ -173,6 +182,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...runFaults(recordedRuns, runs.accepted, journal),
       ...model.violations,
       ...orders.violations,
+      ...laws.violations,
       ...ofBadItems.flat(),
       ...ledgers.flatMap((ticks, index) => tickFaults(`tick ${index}`, ticks, TICK_MS)),
     ],
@@ -181,6 +191,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     runCount: recordedRuns.runs.length + model.runCount + orders.runCount,
     tickCount: ledgers.flat().length,
     faultCount,
+    checkCounts: laws.checkCounts,
     failures: load.failures,
     otherFailures: new Map([...others.failures.counts, ...runs.failures.counts]),
   };

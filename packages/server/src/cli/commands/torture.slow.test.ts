@@ -15,6 +15,7 @@ it("a cluster loses and doubles nothing while its parts are killed, halted and c
   t.diagnostic(stderr);
   assert.equal(exitCode, 0, `${stderr}${stdout}`);
   assert.match(stdout, /Nothing was lost or duplicated/);
+  assert.match(stderr, /Laws checked \(cases\): /);
 });
 
 it("a cluster loses and doubles nothing when a standby replaces its database", async (t) => {

@@ -78,6 +78,10 @@ export function createCommand(): Command {
               `${countText(verdict.attemptCount, "attempt")}, ${countText(verdict.runCount, "workflow run")}, ${countText(verdict.tickCount, "tick")}. ` +
               `Submits without an answer: ${failures.join(", ") || "none"}.`,
           );
+          const checks = [...verdict.checkCounts]
+            .map(([law, count]) => `${law} (${count})`)
+            .sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
+          note(`Laws checked (cases): ${checks.join(", ") || "none"}.`);
           const others = [...verdict.otherFailures].map(([code, count]) => `${count} × ${code}`);
           if (others.length > 0) note(`Other calls without an answer: ${others.join(", ")}.`);
           for (const violation of verdict.violations.slice(0, VIOLATIONS_SHOWN_MAX)) {
