@@ -12,6 +12,7 @@ const METHODS = [
   "WorkerService.Connect",
   "WorkflowService.Put",
   "ScheduleService.Apply",
+  "AppEventService.ApplySubscriptions",
   "ValueService",
   // For `batonq workflows check`.
   "RunService.ListRecords",
@@ -20,6 +21,7 @@ const METHODS = [
   // For the relay of the outbox.
   ...["JobService.Recover", "JobService.ReleaseReceipts"],
   ...["RunService.StartUnique", "RunService.Signal", "RunService.Send"],
+  "AppEventService.Emit",
 ];
 
 const image = execFileSync(process.execPath, [

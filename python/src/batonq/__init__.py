@@ -11,6 +11,9 @@ __version__ = "0.3.0"
 if TYPE_CHECKING:
     from .batch import Batch as Batch
     from .batch import BatchItem as BatchItem
+    from .app_events.declaration import CancelOn as CancelOn
+    from .app_events.declaration import On as On
+    from .app_events.declaration import SignalOn as SignalOn
     from .client import AsyncClient as AsyncClient
     from .client import AsyncJobHandle as AsyncJobHandle
     from .client import AsyncRunHandle as AsyncRunHandle
@@ -20,6 +23,9 @@ if TYPE_CHECKING:
     from .client import configure as configure
     from .client import default_async_client as default_async_client
     from .client import default_client as default_client
+    from .client.app_events import AppEvent as AppEvent
+    from .client.app_events import AppSubscription as AppSubscription
+    from .client.app_events import EmittedAppEvent as EmittedAppEvent
     from .client.submissions import Key as Key
     from .client.views import Job as Job
     from .client.views import JobFailedError as JobFailedError
@@ -80,8 +86,10 @@ if TYPE_CHECKING:
 else:
     _NAMES = {
         "batch": "Batch BatchItem",
+        "app_events.declaration": "CancelOn On SignalOn",
         "client": "AsyncClient AsyncJobHandle AsyncRunHandle Client JobHandle RunHandle configure"
         " default_async_client default_client",
+        "client.app_events": "AppEvent AppSubscription EmittedAppEvent",
         "client.submissions": "Key",
         "client.views": "Job JobFailedError Run RunFailedError StreamChunk StreamEnd StreamReset",
         "values": "AesCodec Codec",

@@ -11,6 +11,7 @@ from weakref import WeakValueDictionary
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
 from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
+from .app_events.declaration import Declaration, Starts, without_events
 from .celery_names import missing_attribute
 from .discovery import source_of
 from .duration import Duration
@@ -61,6 +62,8 @@ class TaskOptions(TaskJobOptions, total=False):
     """Default: the name of the function."""
     description: str
     """Default: the first line of its docstring."""
+    on: Starts
+    """The app events that start it. See docs/app-events.md."""
     limits: Sequence[Limit]
     notify: Sequence[str]
     isolate: bool
@@ -99,7 +102,7 @@ class Task(Generic[P, R, Direct]):
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             refuse("a task cannot be a generator; write to current_job().stream(name)")
         functools.update_wrapper(self, function, updated=())
-        self._settings = read_options(TaskOptions, {**options, "fatal": None})
+        self._settings = read_options(TaskOptions, {**without_events(options), "fatal": None})
         self._fatal = read_fatal(options.get("fatal"))
         self.function: Callable[P, Direct] = function
         self.name: str = self._settings.pop("name", None) or getattr(function, "__name__", "")
@@ -115,6 +118,7 @@ class Task(Generic[P, R, Direct]):
             self.signature = ItemSignature(function)
         self.schedules: dict[str, dict[str, Any]] = {}
         self.options: JobOptions = {}
+        self._events = Declaration("task", self.name, function, options)
         self._client: Client | AsyncClient | None = None
         DEFINED.setdefault(self.name, WeakValueDictionary())[source_of(function)] = self
 
@@ -176,7 +180,7 @@ class Task(Generic[P, R, Direct]):
         if "limits" in definition:
             definition["limits"] = [_limit_of(one) for one in definition["limits"]]
         if self.signature.schema is not None:
-            definition["inputSchema"] = self.signature.schema
+            definition["inputSchema"] = self._events.input_schema(self.signature.schema)
         return definition
 
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Generic
 
 from typing_extensions import Self, TypeVar, Unpack
 
-from . import jobs, runs, schedules
+from . import app_events, jobs, runs, schedules
 from .api import Api
+from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
 from .remote import Handle
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
 
@@ -33,6 +34,7 @@ class AsyncClient:
         self.namespace: str = self._api.settings.namespace
         self.runs: AsyncRuns = AsyncRuns(self._api)
         self.schedules: AsyncSchedules = AsyncSchedules(self._api)
+        self.app_events: AsyncAppEvents = AsyncAppEvents(self._api)
 
     async def enqueue(
         self,
@@ -56,6 +58,15 @@ class AsyncClient:
         With `tx`, it writes to the outbox, and Baton accepts or refuses each by itself.
         """
         return [AsyncJobHandle(job) for job in await jobs.enqueue_many(self._api, calls, tx)]
+
+    async def emit(
+        self, name: str, payload: Any = None, *, id: str | None = None, tx: Any = ...
+    ) -> EmittedAppEvent:
+        """Emits an app event, and returns when it is stored. A name takes one event of each `id`.
+
+        With `tx`, it writes to the outbox in that transaction.
+        """
+        return await app_events.emit(self._api, name, payload, id, tx)
 
     def job(self, id: str, task: Task[..., R] | None = None) -> AsyncJobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
@@ -93,6 +104,14 @@ class AsyncJobHandle(Handle, Generic[R]):
     async def cancel(self, reason: str | None = None) -> None:
         """Cancels the job. A running one is asked to stop, and may still succeed."""
         await self._job.cancel({"reason": reason})
+
+    async def redrive(self) -> None:
+        """Queues a dead job again. Raises `job_not_dead`."""
+        await self._job.redrive()
+
+    async def skip(self) -> bool:
+        """Lets the ordered keys of a dead job go on. Returns whether it was still blocking one."""
+        return await self._job.skip()
 
     def watch(self) -> AsyncGenerator[Job, None]:
         """Yields the job now, and after each change until its end."""
@@ -243,3 +262,40 @@ class AsyncSchedules:
     async def delete(self, name: str) -> None:
         """Deletes a schedule. Its unfinished jobs continue."""
         await schedules.delete(self._api, name)
+
+
+class AsyncAppEvents:
+    """`client.app_events`. See docs/app-events.md."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    def list(
+        self, *, name: str | None = None, only: app_events.Selection | None = None
+    ) -> AsyncGenerator[AppEvent, None]:
+        """Yields events, newest first."""
+        return app_events.each(self._api, name, only)
+
+    async def get(self, name: str, id: str) -> AppEvent:
+        """Returns an event with its payload and deliveries. Raises `app_event_not_found`."""
+        return await app_events.get(self._api, name, id)
+
+    async def retry(self, name: str, id: str) -> AppEvent:
+        """Retries the quarantined deliveries of an event."""
+        return await app_events.repair(self._api, name, id, "retry")
+
+    async def dismiss(self, name: str, id: str) -> AppEvent:
+        """Gives up the quarantined deliveries of an event."""
+        return await app_events.repair(self._api, name, id, "dismiss")
+
+    async def subscriptions(self) -> Sequence[AppSubscription]:
+        """Returns those of the namespace, by event."""
+        return await app_events.subscriptions(self._api)
+
+    async def subscribe(self, event: str, **options: Unpack[SubscribeOptions]) -> AppSubscription:
+        """Creates or replaces the subscription that starts a `task` or `workflow`."""
+        return await app_events.subscribe(self._api, event, options)
+
+    async def unsubscribe(self, id: str) -> None:
+        """Deletes a subscription. Raises `subscription_not_found`."""
+        await app_events.unsubscribe(self._api, id)

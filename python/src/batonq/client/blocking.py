@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Generic
 
 from typing_extensions import Self, TypeVar, Unpack
 
-from . import jobs, runs, schedules
+from . import app_events, jobs, runs, schedules
 from .api import Api
+from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
 from .http.driver import BlockingDriver, block, block_each
 from .remote import Handle
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
@@ -33,6 +34,7 @@ class Client:
         self.namespace: str = self._api.settings.namespace
         self.runs: Runs = Runs(self._api)
         self.schedules: Schedules = Schedules(self._api)
+        self.app_events: AppEvents = AppEvents(self._api)
 
     def enqueue(
         self,
@@ -54,6 +56,15 @@ class Client:
         With `tx`, it writes to the outbox, and Baton accepts or refuses each by itself.
         """
         return [JobHandle(job) for job in block(jobs.enqueue_many(self._api, calls, tx))]
+
+    def emit(
+        self, name: str, payload: Any = None, *, id: str | None = None, tx: Any = ...
+    ) -> EmittedAppEvent:
+        """Emits an app event, and returns when it is stored. A name takes one event of each `id`.
+
+        With `tx`, it writes to the outbox in that transaction.
+        """
+        return block(app_events.emit(self._api, name, payload, id, tx))
 
     def job(self, id: str, task: Task[..., R] | None = None) -> JobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
@@ -91,6 +102,14 @@ class JobHandle(Handle, Generic[R]):
     def cancel(self, reason: str | None = None) -> None:
         """Cancels the job. A running one is asked to stop, and may still succeed."""
         block(self._job.cancel({"reason": reason}))
+
+    def redrive(self) -> None:
+        """Queues a dead job again. Raises `job_not_dead`."""
+        block(self._job.redrive())
+
+    def skip(self) -> bool:
+        """Lets the ordered keys of a dead job go on. Returns whether it was still blocking one."""
+        return block(self._job.skip())
 
     def watch(self) -> Generator[Job, None, None]:
         """Yields the job now, and after each change until its end."""
@@ -239,3 +258,40 @@ class Schedules:
     def delete(self, name: str) -> None:
         """Deletes a schedule. Its unfinished jobs continue."""
         block(schedules.delete(self._api, name))
+
+
+class AppEvents:
+    """`client.app_events`. See docs/app-events.md."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    def list(
+        self, *, name: str | None = None, only: app_events.Selection | None = None
+    ) -> Generator[AppEvent, None, None]:
+        """Yields events, newest first."""
+        return block_each(app_events.each(self._api, name, only))
+
+    def get(self, name: str, id: str) -> AppEvent:
+        """Returns an event with its payload and deliveries. Raises `app_event_not_found`."""
+        return block(app_events.get(self._api, name, id))
+
+    def retry(self, name: str, id: str) -> AppEvent:
+        """Retries the quarantined deliveries of an event."""
+        return block(app_events.repair(self._api, name, id, "retry"))
+
+    def dismiss(self, name: str, id: str) -> AppEvent:
+        """Gives up the quarantined deliveries of an event."""
+        return block(app_events.repair(self._api, name, id, "dismiss"))
+
+    def subscriptions(self) -> Sequence[AppSubscription]:
+        """Returns those of the namespace, by event."""
+        return block(app_events.subscriptions(self._api))
+
+    def subscribe(self, event: str, **options: Unpack[SubscribeOptions]) -> AppSubscription:
+        """Creates or replaces the subscription that starts a `task` or `workflow`."""
+        return block(app_events.subscribe(self._api, event, options))
+
+    def unsubscribe(self, id: str) -> None:
+        """Deletes a subscription. Raises `subscription_not_found`."""
+        block(app_events.unsubscribe(self._api, id))

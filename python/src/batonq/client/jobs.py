@@ -37,6 +37,15 @@ class RemoteJob(Remote):
     async def get(self) -> Job:
         return view_of(Job, await self.api.get(self.path))
 
+    async def redrive(self) -> None:
+        await self.locate()
+        await self.api.call(Request("POST", f"{self.path}/redrive", b"{}"))
+
+    async def skip(self) -> bool:
+        await self.locate()
+        answer = await self.api.call(Request("POST", f"{self.path}/skip", b"{}"))
+        return bool(answer["wasBlocking"])
+
     async def result(self, timeout: Duration | None) -> Any:
         with waiting_for(f"job {self.id}"):
             return await self._result(timeout)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal
 
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
+from ..app_events.declaration import CancelOn, Declaration, SignalOn, Starts, without_events
 from ..duration import Duration
 from ..errors import refuse, shown
 from ..gen.options import FunctionJobOptions, RunOptions
@@ -49,6 +50,10 @@ class _DefinitionOptions(TypedDict, total=False):
 class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):
     """Job options apply to the jobs that run the function."""
 
+    on: Starts
+    """The app events that start it. See docs/app-events.md."""
+    cancel_on: CancelOn | Sequence[CancelOn]
+    signal_on: SignalOn | Sequence[SignalOn]
     renamed: Mapping[str, str]
     """New names of steps by their old names. A final `*` in both matches any rest."""
     removed: Sequence[str]
@@ -83,7 +88,7 @@ class Workflow(Generic[P, R]):
                 f"a workflow needs an async def with ctx as first parameter, got {shown(function)}"
             )
         self.__doc__, self.__module__ = function.__doc__, function.__module__
-        settings = read_options(WorkflowOptions, options)
+        settings = read_options(WorkflowOptions, without_events(options))
         self.name: str = settings.get("name") or function.__name__
         self.signature = Signature(function, skip=1)
         self.is_strict: bool = settings.get("strict", False)
@@ -93,7 +98,8 @@ class Workflow(Generic[P, R]):
         self.removed: Sequence[str] = settings.get("removed", [])
         self.schedules: dict[str, dict[str, Any]] = {}
         self.options: RunOptions = {}
-        self._definition = read_part(_DefinitionOptions, options)
+        self._events = Declaration("workflow", self.name, function, options)
+        self._definition = read_part(_DefinitionOptions, options) | self._events.of_runs
         self._job = {"cancelGraceMs": _CANCEL_GRACE_MS, **read_part(FunctionJobOptions, options)}
         self._client: Client | AsyncClient | None = None
         if len({*self.renamed, *self.renamed.values()} - {""}) < 2 * len(self.renamed) or any(
@@ -152,7 +158,7 @@ class Workflow(Generic[P, R]):
         job = {"task": f"function:{self.name}", **self._job}
         definition = {"name": self.name, **self._definition, "steps": {}, "function": job}
         if self.signature.schema is not None:
-            definition["inputSchema"] = self.signature.schema
+            definition["inputSchema"] = self._events.input_schema(self.signature.schema)
         return definition
 
     def task_definition(self) -> dict[str, Any]:

@@ -311,6 +311,6 @@ class Link:
                 )
         except grpc.aio.AioRpcError as cause:
             error = error_of_rpc(cause)
-            reply = (error.code, error.message)
+            reply = (error.code, error.message, error.details)
         finally:
             self._pipe.send("reply", ticket, reply)

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..client.api import new_id
+from ..client.app_events import event_of
 from ..client.outbox_entry import NewEntry, entry_of, entry_text
 from ..client.remote import own_id_of
 from ..client.runs import Message, key_fields
@@ -41,6 +42,10 @@ def run_entry(
         input, options = workflow.input, {**workflow.options, **options}
         workflow = workflow.workflow
     return entry_of(settings, "run", run_of(settings, workflow, input, options))
+
+
+def event_entry(settings: Settings, name: str, payload: Any, id: str | None) -> NewEntry:
+    return entry_of(settings, "run", event_of(name, payload, id))
 
 
 def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEntry:

@@ -13,6 +13,7 @@ from google.protobuf.json_format import ParseDict, ParseError
 from google.protobuf.message import Message
 
 from ..client.api import Payload
+from ..client.app_events import ENTRY_NAME
 from ..errors import milliseconds, refuse, shown
 from ..gen import wire
 from ..options import with_wants
@@ -41,6 +42,8 @@ def rpc_of(entry: Entry, seal: Seal) -> Rpc:
             return Rpc("JobService/Submit", _job(entry, options, seal))
         if entry.kind == "signal":
             return _signal(entry, options, seal)
+        if entry.name == ENTRY_NAME:
+            return Rpc("AppEventService/Emit", _event(entry, options, seal))
         run = _run(entry, options, seal)
     except (
         ParseError,
@@ -87,6 +90,16 @@ def _run(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.StartRunR
     _fill(run, options)
     run.input = seal(Payload("input", entry.input.encode(), bool(run.idempotency_key))).decode()
     return run
+
+
+def _event(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.EmitRequest:
+    _check_names(options, {"correlationId", "idempotencyKey", "debounce", "traceParent"})
+    return wire.EmitRequest(
+        event=options.get("correlationId"),
+        id=options.get("idempotencyKey") or entry.id,
+        payload=seal(Payload("payload", entry.input.encode(), is_compared=True)),
+        trace_parent=options.get("traceParent"),
+    )
 
 
 def _signal(entry: Entry, options: Mapping[str, Any], seal: Seal) -> Rpc:

@@ -13,7 +13,7 @@ from ..client.outbox_entry import NewEntry
 from ..client.runs import Message
 from ..client.submissions import Key
 from ..client.transaction import Transaction
-from .entries import call_entries, job_entry, message_entry, run_entry, signal_entry
+from .entries import call_entries, event_entry, job_entry, message_entry, run_entry, signal_entry
 
 if TYPE_CHECKING:
     from .. import Call, JobOptions, RunOptions, Task, Workflow
@@ -60,6 +60,10 @@ class Outbox:
     def send(self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None) -> str:
         """Sends a message. Those to one address keep their order."""
         return self._insert([message_entry(self._settings, to, Message(name, payload, id))])[0]
+
+    def emit(self, name: str, payload: Any = None, *, id: str | None = None) -> str:
+        """Emits an app event. Those of one namespace keep their order."""
+        return self._insert([event_entry(self._settings, name, payload, id)])[0]
 
     def _insert(self, entries: Sequence[NewEntry]) -> list[str]:
         return block(self._transaction.insert(entries))
@@ -109,4 +113,9 @@ class AsyncOutbox:
     ) -> str:
         """Sends a message. Those to one address keep their order."""
         entry = message_entry(self._settings, to, Message(name, payload, id))
+        return (await self._transaction.insert([entry]))[0]
+
+    async def emit(self, name: str, payload: Any = None, *, id: str | None = None) -> str:
+        """Emits an app event. Those of one namespace keep their order."""
+        entry = event_entry(self._settings, name, payload, id)
         return (await self._transaction.insert([entry]))[0]

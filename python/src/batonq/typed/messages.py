@@ -9,7 +9,7 @@ from typing_extensions import TypeAliasType
 
 from ..errors import BatonError, refuse
 from ..untidy import tolerate
-from .marking import choices
+from .marking import Level, choices
 from .records import MARK, is_record, key_of, name_of, reads_unknown_members
 from .shape import Shape, shape_of
 
@@ -19,11 +19,11 @@ _RECORDS = {"model", "dataclass"}
 _TEXT = {"type": "str"}
 
 
-def with_classes(payload: Any) -> Any:
+def with_classes(payload: Any, level: Level = "omit") -> Any:
     """Each model and dataclass in it as JSON that names its class."""
     if is_record(payload):
         try:
-            marked = json.loads(shape_of(type(payload)).encode("payload", payload, "omit"))
+            marked = json.loads(shape_of(type(payload)).encode("payload", payload, level))
         except BatonError as error:
             tolerate(error.message)
             return payload
@@ -31,8 +31,10 @@ def with_classes(payload: Any) -> Any:
             marked[MARK] = {**marked.get(MARK, {}), "like": name_of(type(payload))}
         return marked
     if type(payload) is dict:
-        return {key: with_classes(one) for key, one in payload.items()}
-    return [with_classes(one) for one in payload] if type(payload) in (list, tuple) else payload
+        return {key: with_classes(one, level) for key, one in payload.items()}
+    if type(payload) in (list, tuple):
+        return [with_classes(one, level) for one in payload]
+    return payload
 
 
 @lru_cache(maxsize=1_000)

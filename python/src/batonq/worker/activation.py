@@ -4,6 +4,7 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
+from ..app_events.declaration import Declaration
 from ..context import AroundStep, JobInfo
 from ..gen.wire import CheckpointAck, NewStepRecord, PlanRequest
 
@@ -111,6 +112,9 @@ class Function(Protocol):
     @property
     def removed(self) -> Sequence[str]:
         """The server wakes the runs that wait in one of these."""
+
+    @property
+    def _events(self) -> Declaration: ...
 
     def definition(self) -> dict[str, Any]:
         """The workflow's definition. The worker registers it before any job runs."""

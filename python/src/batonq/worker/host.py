@@ -48,7 +48,7 @@ class Host:
             return reply
         raise BatonError(*reply)
 
-    def on_reply(self, ticket: int, reply: bytes | tuple[str, str]) -> None:
+    def on_reply(self, ticket: int, reply: bytes | tuple[Any, ...]) -> None:
         if (future := self._replies.get(ticket)) and not future.done():
             future.set_result(reply)
 

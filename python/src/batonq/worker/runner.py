@@ -29,7 +29,7 @@ from .held_batch import HeldBatch
 from .isolation import Processes
 from .namesakes import judge_namesakes
 from .outcome import TIMEOUTS, failed, outcome_of_stop
-from .registration import register
+from .registration import register, warn_of_leftovers
 from .settings import Settings
 from .waits import POLL_INTERVAL_S, JobWaits, Waits
 
@@ -124,11 +124,19 @@ class Runner(ConnectedHost):
     def on_welcome(self, data: bytes) -> None:
         async def introduce() -> None:
             settings = self.settings
-            await register(self, settings.workflows, settings.removed_steps, settings.schedules)
+            try:
+                await register(self, settings, self.features)
+            except BatonError as error:
+                self._refusal = error
+            # Also after a refusal: the shutdown waits for the jobs that have begun.
             self.registered.set()
+            if self._refusal:
+                return self.pipe.send("shut_down")
+            settings.has_registered = True
             self._on_ready()
             names = ", ".join(task.name for task in self.settings.hello.tasks)
             _logger.info("connected to %s, with the tasks %s", welcome.server, names)
+            await warn_of_leftovers(self, settings.subscriptions, self.features)
 
         welcome = wire.Welcome.FromString(data)
         refusal = judge_namesakes(self.settings, welcome.namesakes.namesakes)

@@ -10,6 +10,7 @@ from typing import Annotated, Any, Literal
 
 from typing_extensions import TypedDict
 
+from ..app_events.subscriptions import Subscriptions
 from ..client.defaults import worker_options
 from ..context import AroundStep
 from ..discovery import members_of, source_of
@@ -50,7 +51,7 @@ class _PlainOptions(TypedDict, total=False):
     drain_timeout: Duration
     """Then a graceful shutdown stops the running jobs. Default: none."""
     source: str
-    """The program that owns the schedules. Default: `worker`."""
+    """The program that owns the schedules and subscriptions. Default: `worker`."""
     version: str
     """Of that program. An older one never overwrites the schedules of a newer one."""
     code_version: Annotated[str, 1, 128]
@@ -110,7 +111,7 @@ class Settings:
         self.metrics_address = _metrics_address(plain)
         if plain.get("pruneSchedules") and "source" not in plain:
             refuse("prune_schedules needs a source, or it would delete those of other programs")
-        self.has_connected = False
+        self.has_connected = self.has_registered = False
         self.isolation: dict[str, Any] = {
             "namespace": self.endpoint.namespace,
             "place": {
@@ -153,6 +154,8 @@ class Settings:
                 for named in one.schedules.items()
             ],
         )
+        owner = self.schedules.source, self.schedules.version
+        self.subscriptions = Subscriptions(found.values(), *owner)
         self.workflows = {one.name: one.definition() for one in self.functions.values()}
         self.removed_steps = {one.name: one.removed for one in self.functions.values()}
         self.code_versions = {

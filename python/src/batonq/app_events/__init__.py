@@ -1,0 +1,1 @@
+"""What tasks and functions declare about app events. See docs/app-events.md."""

@@ -1,0 +1,113 @@
+"""The options `on`, `cancel_on` and `signal_on`. The server checks their expressions."""
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Literal
+
+from typing_extensions import Required, TypedDict
+
+from ..discovery import source_of
+from ..errors import BatonError, refuse, shown
+from ..json_text import to_json
+from ..options import read_options
+from ..typed.records import MARK
+
+
+class On(TypedDict, total=False):
+    """An app event that starts a job or run."""
+
+    event: Required[str]
+    filter: str
+    """A condition such as `payload.total > 0`."""
+    input: Any
+    """A template of the arguments, such as `{"to": "${payload.email}"}`. Default: the payload."""
+
+
+class CancelOn(TypedDict, total=False):
+    """An app event that cancels the runs whose `run_key` equals its `key`."""
+
+    event: Required[str]
+    key: Required[str]
+    """A template such as `${payload.order_id}`."""
+    run_key: Required[str]
+    """A template such as `${input.id}`."""
+    filter: str
+
+
+class SignalOn(CancelOn, total=False):
+    """An app event whose payload those runs get as a signal."""
+
+    signal: Required[str]
+
+
+Starts = str | On | Sequence[str | On]
+
+_KEYS = '"key": "${payload.order_id}", "run_key": "${input.id}"'
+_EXAMPLES = {
+    "on": '{"event": "order.placed", "filter": "payload.id > 0", "input": {"id": "${payload.id}"}}',
+    "cancel_on": f'{{"event": "order.cancelled", {_KEYS}}}',
+    "signal_on": f'{{"event": "order.paid", {_KEYS}, "signal": "paid"}}',
+}
+
+
+def without_events(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options that `Declaration` does not read."""
+    return {name: value for name, value in options.items() if name not in _EXAMPLES}
+
+
+class Declaration:
+    """The subscriptions of one task or function, as JSON. Raises `invalid_argument`."""
+
+    def __init__(
+        self,
+        kind: Literal["task", "workflow"],
+        name: str,
+        function: Callable[..., Any],
+        options: Mapping[str, Any],
+    ) -> None:
+        self.kind = kind
+        self.name = name
+        self._function = function
+        self.starts = self._read("on", On, options)
+        of_runs = {
+            "cancelOn": self._read("cancel_on", CancelOn, options),
+            "signalOn": self._read("signal_on", SignalOn, options),
+        }
+        #: Fields of the workflow's definition.
+        self.of_runs = {field: entries for field, entries in of_runs.items() if entries}
+
+    def input_schema(self, schema: dict[str, Any]) -> dict[str, Any]:
+        """An emitted model names its class in a member, which is no extra argument."""
+        if not self.starts or schema.get("additionalProperties") is not False:
+            return schema
+        return {**schema, "properties": {**schema.get("properties", {}), MARK: {}}}
+
+    def refusal(self, code: str, problem: str, option: str | None = None) -> BatonError:
+        """Says where it is defined, and gives an example of the option."""
+        body = getattr(inspect.unwrap(self._function), "__code__", None)
+        place = f"{body.co_filename}:{body.co_firstlineno}" if body else source_of(self._function)
+        message = f'cannot subscribe the {self.kind} "{self.name}" ({place}): {problem.rstrip(".")}'
+        example = f". Write it like {option}={_EXAMPLES[option]}" if option else ""
+        return BatonError(code, message + example, {self.kind: self.name})
+
+    def _read(self, option: str, table: Any, options: Mapping[str, Any]) -> list[dict[str, Any]]:
+        given = options.get(option)
+        if given is None:
+            return []
+        if self.kind == "task" and option != "on":
+            raise self.refusal("invalid_argument", f"only runs have {option}; use @durable")
+        try:
+            if isinstance(given, list | tuple):
+                return [_entry(table, one, f"{option}[{at}]") for at, one in enumerate(given)]
+            return [_entry(table, given, option)]
+        except BatonError as error:
+            raise self.refusal(error.code, error.message, option) from None
+
+
+def _entry(table: Any, given: object, path: str) -> dict[str, Any]:
+    fields = {"event": given} if isinstance(given, str) else given
+    if not isinstance(fields, Mapping):
+        refuse(f"{path} must be a dictionary, got {shown(given)}")
+    entry = read_options(table, fields, f"{path}.")
+    to_json(f"{path}.input", entry.get("input"))
+    return entry

@@ -1,0 +1,77 @@
+"""The subscriptions of one worker: its request, and the errors that name a declaration."""
+
+from collections.abc import Collection, Mapping
+from typing import Any, Protocol
+
+from ..errors import BatonError
+from ..gen import wire
+from ..json_text import to_json
+from ..values import escape
+from .declaration import Declaration
+
+FEATURE = "app-events"
+
+
+class Subscriber(Protocol):
+    @property
+    def _events(self) -> Declaration: ...
+
+    def definition(self) -> dict[str, Any]: ...
+
+
+class Subscriptions:
+    """Raises `invalid_argument` for an `input` that can never fit its function."""
+
+    def __init__(self, found: Collection[Subscriber], source: str, version: str) -> None:
+        declarations = [one._events for one in found]
+        self.declared = [one for one in declarations if one.starts or one.of_runs]
+        self._owners = [one for one in declarations for _ in one.starts]
+        self.request = wire.ApplyAppSubscriptionsRequest(
+            source=source,
+            version=version,
+            subscriptions=[_spec(one, start) for one in found for start in one._events.starts],
+            tasks=[one.name for one in declarations if one.kind == "task"],
+            workflows=[one.name for one in declarations if one.kind == "workflow"],
+        )
+
+    def refusal_of_starts(self, error: BatonError) -> BatonError:
+        index = error.details.get("index")
+        if isinstance(index, int) and 0 <= index < len(self._owners):
+            problem = f'on "{self.request.subscriptions[index].event}": {error}'
+            return self._owners[index].refusal(error.code, problem, "on")
+        problem = f"the server refused all subscriptions of its worker: {error}"
+        return self._owners[0].refusal(error.code, problem)
+
+    def refusal_of_workflow(self, name: str, error: BatonError) -> BatonError | None:
+        """None if it declares nothing."""
+        problem = error.message.replace("runKey", "run_key")
+        problem = problem.replace("cancelOn", "cancel_on").replace("signalOn", "signal_on")
+        named = (option for option in ("cancel_on", "signal_on") if option in problem)
+        example = next(named, None) if error.code == "invalid_workflow" else None
+        own = (one for one in self.declared if one.kind == "workflow" and one.name == name)
+        return next((one.refusal(error.code, problem, example) for one in own), None)
+
+
+def _spec(subscriber: Subscriber, start: Mapping[str, Any]) -> wire.AppSubscriptionSpec:
+    target, input = subscriber._events, start.get("input")
+    if isinstance(input, dict):
+        _check_arguments(subscriber, start["event"], input)
+    return wire.AppSubscriptionSpec(
+        event=start["event"],
+        task=target.name if target.kind == "task" else None,
+        workflow=target.name if target.kind == "workflow" else None,
+        filter=start.get("filter"),
+        input=None if input is None else escape(to_json("input", input)),
+    )
+
+
+def _check_arguments(subscriber: Subscriber, event: str, names: Collection[str]) -> None:
+    """The server would quarantine every delivery."""
+    schema = subscriber.definition().get("inputSchema", {})
+    faults = [f'lacks "{name}"' for name in schema.get("required", ()) if name not in names]
+    if schema.get("additionalProperties") is False:
+        known = schema.get("properties", ())
+        faults += [f'has the unknown argument "{name}"' for name in names if name not in known]
+    if faults:
+        problem = f'the input for "{event}" {" and ".join(faults)}'
+        raise subscriber._events.refusal("invalid_argument", problem, "on")

@@ -1,0 +1,189 @@
+"""The operations on app events and their subscriptions."""
+
+import re
+from collections.abc import AsyncGenerator
+from datetime import datetime
+from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
+from urllib.parse import urlencode
+
+from typing_extensions import TypedDict
+
+from ..errors import BatonError, refuse, shown
+from ..json_text import tagged_json, to_json
+from ..options import read_options
+from ..secret_text import with_references
+from ..tasks import Task
+from ..typed.messages import with_classes
+from ..values import escape
+from .api import Api, Payload, body_of, new_id, segment
+from .guards import refuse_in_function
+from .http.driver import BlockingDriver
+from .http.transport import Request
+from .outbox_entry import entry_of
+from .remote import OUTBOX_PREFIX
+from .submissions import Submission, take_detour, workflow_name
+from .transaction import Transaction
+from .views import view_of
+
+if TYPE_CHECKING:
+    from .. import Workflow
+
+ENTRY_NAME = "*app event"
+"""In the outbox, an event is a run of this name, which no workflow can have."""
+
+Action = Literal["start", "cancel", "signal"]
+Selection = Literal["untaken", "pending", "quarantined"]
+
+
+class EmittedAppEvent(NamedTuple):
+    """An event that was written to the outbox has only `id` and `outbox_id`."""
+
+    id: str
+    is_duplicate: bool | None = None
+    subscriber_count: int | None = None
+    quarantined_count: int | None = None
+    outbox_id: str | None = None
+
+
+class AppEventDelivery(NamedTuple):
+    """What an app event did to one job or run."""
+
+    action: Action
+    state: Literal["delivered", "pending", "quarantined", "dismissed", "skipped", "unmatched"]
+    task: str | None
+    workflow: str | None
+    signal: str | None
+    key: str | None
+    job_id: str | None
+    run_id: str | None
+    error_code: str | None
+    error: str | None
+
+
+class AppEvent(NamedTuple):
+    """Only `get` fills `payload`, and `list` leaves `deliveries` empty."""
+
+    name: str
+    id: str
+    at: datetime
+    emitted_by: str
+    payload: Any
+    subscriber_count: int
+    pending_count: int
+    quarantined_count: int
+    deliveries: list[AppEventDelivery]
+
+
+class AppSubscription(NamedTuple):
+    """What the app events of one name do to a task or workflow."""
+
+    id: str
+    event: str
+    action: Action
+    task: str | None
+    workflow: str | None
+    signal: str | None
+    filter: str | None
+    input: Any
+    key: str | None
+    run_key: str | None
+    source: str | None
+    is_undeclared: bool
+
+
+class SubscribeOptions(TypedDict, total=False):
+    """Exactly one of `task` and `workflow`. The others are as in `on`."""
+
+    task: "Task[..., Any] | str"
+    workflow: "Workflow[..., Any] | str"
+    filter: str
+    input: Any
+
+
+class _Identity(TypedDict, total=False):
+    name: Annotated[str, 1, 128]
+    id: Annotated[str, 1, 255]
+
+
+def event_of(name: str, payload: Any, id: str | None) -> Submission:
+    """In the form of the outbox. It always has an id, so it is safe to repeat."""
+    refuse_in_function()
+    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][\w.:/-]*", name, re.A):
+        refuse(f"name must begin with a letter or digit, and may have _-.:/, got {shown(name)}")
+    read_options(_Identity, {"name": name, "id": id})
+    # Defaults are sent: filters, keys and subscribers do not know the model.
+    text = to_json("payload", with_classes(payload, "mark"))
+    options: dict[str, Any] = {
+        "correlationId": name,
+        "idempotencyKey": id or new_id(),
+        # Entries with one name and debounce key are relayed in order.
+        "debounce": {"key": "order", "delayMs": 1},
+    }
+    return Submission(ENTRY_NAME, Payload("payload", text, is_compared=True), options)
+
+
+async def emit(api: Api, name: str, payload: Any, id: str | None, tx: Any) -> EmittedAppEvent:
+    event = event_of(name, payload, id)
+    event_id = event.options["idempotencyKey"]
+    if tx is not ...:
+        transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
+        [entry_id] = await transaction.insert([entry_of(api.settings, "run", event)])
+        return EmittedAppEvent(event_id, outbox_id=entry_id)
+    if ids := take_detour(api.settings, "run", [event]):
+        return EmittedAppEvent(event_id, outbox_id=ids[0].removeprefix(OUTBOX_PREFIX))
+    [sealed] = await api.seal(event.input)
+    body = body_of({"name": name, "id": event_id}, payload=sealed)
+    emitted = view_of(EmittedAppEvent, await api.call(Request("POST", "/app-events", body)))
+    # A new id can only meet an earlier try of this call.
+    return emitted._replace(is_duplicate=False) if id is None else emitted
+
+
+async def each(
+    api: Api, name: str | None, only: Selection | None
+) -> AsyncGenerator[AppEvent, None]:
+    given: dict[str, str | None] = {"name": name, "only": only}
+    query = {field: value for field, value in given.items() if value is not None}
+    while True:
+        page = await api.get(f"/app-events?{urlencode(query)}")
+        for event in page["items"]:
+            yield view_of(AppEvent, event)
+        if not page.get("nextCursor"):
+            return
+        query["cursor"] = page["nextCursor"]
+
+
+async def get(api: Api, name: str, id: str) -> AppEvent:
+    return view_of(AppEvent, await api.get(_path(name, id)))
+
+
+async def repair(api: Api, name: str, id: str, verb: Literal["retry", "dismiss"]) -> AppEvent:
+    request = Request("POST", f"{_path(name, id)}/{verb}", headers="content-length: 0\r\n")
+    return view_of(AppEvent, await api.call(request))
+
+
+async def subscriptions(api: Api) -> list[AppSubscription]:
+    return [view_of(AppSubscription, one) for one in (await api.get("/app-subscriptions"))["items"]]
+
+
+async def subscribe(api: Api, event: str, options: SubscribeOptions) -> AppSubscription:
+    spec: dict[str, Any] = {**options, "event": event}
+    if isinstance(task := options.get("task"), Task):
+        spec["task"] = task.name
+    if workflow := options.get("workflow"):
+        spec["workflow"] = workflow_name(workflow)
+    spec = {field: value for field, value in spec.items() if value is not None}
+    body = escape(with_references(tagged_json("options", spec), api.settings.secrets_in_text))
+    return view_of(AppSubscription, await api.call(Request("PUT", "/app-subscriptions", body)))
+
+
+async def unsubscribe(api: Api, id: str) -> None:
+    try:
+        await api.call(Request("DELETE", f"/app-subscriptions/{segment('id', id)}"))
+    except BatonError as error:
+        # A repeat does not find what the first try has deleted.
+        if error.code != "subscription_not_found" or not error.details.get("mayHaveHappened"):
+            raise
+
+
+def _path(name: str, id: str) -> str:
+    return f"/app-events/{segment('name', name)}/{segment('id', id)}"
