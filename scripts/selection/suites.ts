@@ -65,7 +65,10 @@ export const SUITES: readonly Suite[] = [
       "test/torture/{operators,rolling,stale-lease,streams,two-servers,vanished-host}.test.ts",
       `${SERVER}/torture/laws/*.slow.test.ts`,
     ],
-    inputs: [`${SERVER}/{app-events,db,engine,torture,api/grpc}/**`, `${SDK}/{worker,transport}/**`],
+    inputs: [
+      `${SERVER}/{app-events,db,engine,torture,api/grpc}/**`,
+      `${SDK}/{worker,transport}/**`,
+    ],
     debianPackages: ["libfaketime"],
   },
   {

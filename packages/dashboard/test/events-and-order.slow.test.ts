@@ -90,7 +90,9 @@ describe("app events and ordered limits in the dashboard", { skip: whyNoBrowser(
     await checkScreen(page, "event");
     await subscribe("payload.sum > 0");
     await click(page, "Retry");
-    await row(page, /delivered/).getByRole("link").click();
+    await row(page, /delivered/)
+      .getByRole("link")
+      .click();
     await page.getByRole("heading", { name: "mail" }).waitFor();
 
     await page.goto(`${site.origin}/ui/subscriptions`);

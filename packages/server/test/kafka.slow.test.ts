@@ -214,6 +214,23 @@ describe("Kafka", { skip: missing }, () => {
     assert.deepEqual(await emitted(), ids.toReversed());
   });
 
+  it("accepts the ordered jobs of a partition in order, although a new queue takes longer", async (t) => {
+    const [jobsTopic, baton] = [await aTopic(), await anInstallation(t)];
+    const tasks = [{ name: "book", limits: [{ name: "order", ordered: true }] }];
+    const worker = await aPlayedWorker(baton, { tasks, queues: ["default", "new"] });
+    await baton.operations.submit([{ task: "book", input: "0" }]);
+    const jobs = [{ input: 1, queue: "new" }, { input: 2 }, { input: 3 }];
+    await produce(jobsTopic, 0, ...jobs.map((job) => JSON.stringify({ task: "book", ...job })));
+
+    await baton.connect({ jobsTopic });
+
+    for (const input of "0123") {
+      const job = await worker.job();
+      assert.equal(job.input, input);
+      await worker.succeed(job);
+    }
+  });
+
   describe("export", () => {
     it("sends every event of a job in order", async (t) => {
       const [baton, eventsTopic] = [await anInstallation(t), await aTopic()];

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 __version__ = "0.3.0"
 
 if TYPE_CHECKING:
-    from .batch import Batch as Batch
-    from .batch import BatchItem as BatchItem
     from .app_events.declaration import CancelOn as CancelOn
     from .app_events.declaration import On as On
     from .app_events.declaration import SignalOn as SignalOn
+    from .batch import Batch as Batch
+    from .batch import BatchItem as BatchItem
     from .client import AsyncClient as AsyncClient
     from .client import AsyncJobHandle as AsyncJobHandle
     from .client import AsyncRunHandle as AsyncRunHandle

@@ -10,8 +10,8 @@ from weakref import WeakValueDictionary
 
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
-from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
 from .app_events.declaration import Declaration, Starts, without_events
+from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
 from .celery_names import missing_attribute
 from .discovery import source_of
 from .duration import Duration

@@ -306,10 +306,18 @@ class StreamWorker implements Worker {
   }
 
   #onWelcome(welcome: Welcome): void {
+    this.#features = welcome.features?.split(" ") ?? [];
+    const ordered = [...this.#settings.tasks.values()].find(({ limits }) =>
+      limits?.some((limit) => limit.ordered),
+    );
+    if (ordered && !this.#features.includes("ordered")) {
+      const message = `task "${ordered.name}" has an ordered limit, but the server is too old to keep the order; upgrade it`;
+      this.#settings.logger.error(message);
+      return this.#refuse(new BatonError("invalid_argument", message));
+    }
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
     this.#leaseMs ||= welcome.defaultLeaseMs ?? WORKER_LEASE_MS_DEFAULT;
-    this.#features = welcome.features?.split(" ") ?? [];
     this.#outgoing.appends.isServerOld = !this.#features.includes("streams");
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
     this.#values.welcome(welcome);

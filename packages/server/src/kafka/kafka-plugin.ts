@@ -9,13 +9,15 @@ import {
   type SourceContext,
 } from "@baton/sdk";
 
+import { memberOf } from "../api/http/json-body.ts";
 import { parseBrokerEvent } from "../api/rest/app-events/broker-event.ts";
 import { reasonOf } from "../base/error-reason.ts";
+import { parseJsonText } from "../base/json/json-text.ts";
 import type { KafkaSettings } from "../config/config.ts";
 import type { Database } from "../db/db.ts";
 import { KafkaSender, openConsumer, type KafkaRecord } from "./connection.ts";
 import { isRecordError, isTopicError, KafkaError } from "./kafka-error.ts";
-import { installationId, topicGroup, topicGroupPut } from "./store/kafka.ts";
+import { installationId, orderedTasks, topicGroup, topicGroupPut } from "./store/kafka.ts";
 import { committedOffsets, type Topic } from "./subscription.ts";
 import { TopicConsumer, type MessageSource } from "./topic-consumer.ts";
 
@@ -137,15 +139,23 @@ function jobSource(
   name: string,
   { enqueue, db }: SourceContext & KafkaParts,
 ): MessageSource {
+  let ordered: ReadonlySet<unknown> = new Set();
+  const mayBeOrdered = (value: Buffer | undefined): boolean => {
+    const json = ordered.size > 0 && value ? parseJsonText(value) : undefined;
+    return json?.kind === "ok" && (ordered.has(null) || ordered.has(memberOf(json.value, "task")));
+  };
   return {
     topics: async () => [name],
+    beforeBatch: async () => {
+      ordered = await orderedTasks(db);
+    },
     startOffsets: async (topic) =>
       offsetsOf(config, (await topicGroup(db, name)) ?? SHARED_GROUP, topic),
     onJoined: (group) => topicGroupPut(db, name, group),
     submitsOf: ({ value }, key, namespace) => [
       {
         run: () => enqueue(value ?? Buffer.alloc(0), { key, namespace }),
-        isOrdered: parseBrokerEvent(value) !== undefined,
+        isOrdered: mayBeOrdered(value) || parseBrokerEvent(value) !== undefined,
       },
     ],
   };

@@ -25,6 +25,7 @@ import { Subscription, type GroupStart, type Topic } from "./subscription.ts";
 export interface MessageSource extends GroupStart {
   /** Asked every few seconds. */
   readonly topics: () => Promise<readonly string[]>;
+  readonly beforeBatch?: () => Promise<void>;
   /** @param key the message's position, as an idempotency key @param namespace from its header */
   readonly submitsOf: (
     message: { readonly topic: string; readonly value?: Buffer | undefined },
@@ -154,6 +155,7 @@ export class TopicConsumer {
       return undefined;
     }
     if (messages.length === 0) return undefined;
+    await this.#options.source.beforeBatch?.();
     const submits = messages.flatMap((message) => {
       return this.#options.source
         .submitsOf(message, this.#keyOf(message), namespaceOf(message))

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from ..outbox.store import (
     CLAIM_BYTES_MAX,
     CLAIM_ENTRIES_MAX,
-    JOBS_UP_TO,
     LEASE_SECONDS,
+    LINE,
     Entry,
     Refusal,
     Store,
@@ -51,7 +51,8 @@ _CLAIM = """
      where id in (select value from json_each(%s)) and due_at <= %s
     returning id, kind, name, input, options, request_id, attempts,
               max(0, cast((%s - created_at) * 1000 as integer))"""
-_JOBS_UP_TO = JOBS_UP_TO.format(
+_LINE = LINE.format(
+    which="{}",
     table="baton_outbox_entry",
     among="in (select value from json_each(%s))",
     size="length(input)",
@@ -79,8 +80,8 @@ class SqliteStore(Store):
         entries = (Entry(*row) for row in rows)
         return [one._replace(waited_ms=0) if is_followed[one.id] else one for one in entries]
 
-    def jobs_up_to(self, namespace: str, ids: Sequence[str]) -> list[Entry]:
-        rows = self._run(_JOBS_UP_TO, json.dumps(ids), namespace, time.time())
+    def line(self, namespace: str, which: str, ids: Sequence[str]) -> list[Entry]:
+        rows = self._run(_LINE.format(which), json.dumps(ids), namespace, time.time())
         return [Entry(*row) for row in rows]
 
     def delete(self, ids: Sequence[str]) -> None:

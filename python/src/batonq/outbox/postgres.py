@@ -8,8 +8,8 @@ from ..errors import BatonError
 from .store import (
     CLAIM_BYTES_MAX,
     CLAIM_ENTRIES_MAX,
-    JOBS_UP_TO,
     LEASE_SECONDS,
+    LINE,
     Entry,
     Refusal,
     Store,
@@ -43,7 +43,8 @@ _CLAIM = f"""
               case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
               end::bigint as waited_ms"""
-_JOBS_UP_TO = JOBS_UP_TO.format(
+_LINE = LINE.format(
+    which="{}",
     table="baton_outbox.entry",
     among="= any(%s::uuid[])",
     size="octet_length(input)",
@@ -72,8 +73,8 @@ class PostgresStore(Store):
     def claim(self, namespace: str) -> list[Entry]:
         return _entries(self._run(_CLAIM, namespace))
 
-    def jobs_up_to(self, namespace: str, ids: Sequence[str]) -> list[Entry]:
-        return _entries(self._run(_JOBS_UP_TO, list(ids), namespace))
+    def line(self, namespace: str, which: str, ids: Sequence[str]) -> list[Entry]:
+        return _entries(self._run(_LINE.format(which), list(ids), namespace))
 
     def delete(self, ids: Sequence[str]) -> None:
         self._run(_DELETE, list(ids))

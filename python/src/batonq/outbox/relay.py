@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 from typing_extensions import Self, Unpack
 
+from ..client.app_events import ENTRY_NAME
 from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse
 from ..values import Codec, read_codec
 from .postgres import PostgresStore, connector_of
-from .store import Entry, Refusal, Store
+from .store import BEHIND, JOBS_UP_TO, Entry, Refusal, Store
 
 if TYPE_CHECKING:
     from .delivery import Sender
@@ -111,11 +112,16 @@ class Relay:
         """Returns whether any entry was due."""
         claimed_at = time.time()
         entries = self._store.claim(self._endpoint.namespace)
+        # An app event takes those behind it along: each claim would read the whole backlog.
+        event = next((one for one in entries if one.name == ENTRY_NAME), None)
+        behind = self._store.line(self._endpoint.namespace, BEHIND, [event.id]) if event else []
         refusals = threads.map(lambda entry: sender.deliver(entry, claimed_at), entries)
         outcomes = list(zip(entries, refusals, strict=True))
         self._settle(outcomes)
+        if event and event.request_id in self._unreleased:
+            self._relay_in_order(sender, behind, claimed_at)
         if early := [one.id for one, refusal in outcomes if refusal and refusal.code == _EARLY]:
-            line = self._store.jobs_up_to(self._endpoint.namespace, early)
+            line = self._store.line(self._endpoint.namespace, JOBS_UP_TO, early)
             self._relay_in_order(sender, line, claimed_at)
         return bool(entries)
 

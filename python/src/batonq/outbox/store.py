@@ -13,15 +13,17 @@ CLAIM_ENTRIES_MAX = 100
 CLAIM_BYTES_MAX = 8 * 1024 * 1024
 
 # Jobs of other tasks are left out if their refusal shows that they have no order to keep.
-JOBS_UP_TO = f"""
-    with given as (select name, position from {{table}} where id {{among}}),
+JOBS_UP_TO = """
+    kind = 'job' and debounce_id is null and position <= (select max(position) from given)
+    and (name in (select name from given) or coalesce(error_code, '')
+         not in ('task_not_found', 'permission_denied', 'job_limit_reached'))"""
+BEHIND = "debounce_id = (select debounce_id from given) and position > (select position from given)"
+LINE = f"""
+    with given as (select name, position, debounce_id from {{table}} where id {{among}}),
     line as (
       select id, position, {{size}} as size
         from {{table}}
-       where namespace = %s and kind = 'job' and due_at is not null and debounce_id is null
-         and position <= (select max(position) from given)
-         and (name in (select name from given) or coalesce(error_code, '')
-              not in ('task_not_found', 'permission_denied', 'job_limit_reached'))
+       where namespace = %s and due_at is not null and {{which}}
        order by position
        limit {CLAIM_ENTRIES_MAX}
     )
@@ -75,9 +77,9 @@ class Store(ABC):
         the last get their full delay, so that a backlog still becomes one job.
         """
 
-    def jobs_up_to(self, namespace: str, ids: Sequence[str]) -> list[Entry]:
-        """The first pending jobs up to the last of these, in order, whoever has claimed them."""
-        raise NotImplementedError("this store cannot relay the jobs of ordered limits")
+    def line(self, namespace: str, which: str, ids: Sequence[str]) -> list[Entry]:
+        """The first pending `JOBS_UP_TO` these entries, or those `BEHIND` one, even if claimed."""
+        return []
 
     @abstractmethod
     def delete(self, ids: Sequence[str]) -> None:

@@ -139,6 +139,11 @@ class Runner(ConnectedHost):
             await warn_of_leftovers(self, settings.subscriptions, self.features)
 
         welcome = wire.Welcome.FromString(data)
+        is_ordered = any(one.ordered for task in self.settings.hello.tasks for one in task.limits)
+        if is_ordered and "ordered" not in welcome.features.split():
+            message = "the server is too old for ordered limits; upgrade it"
+            self._refusal = BatonError("invalid_argument", message)
+            return self.pipe.send("shut_down")
         refusal = judge_namesakes(self.settings, welcome.namesakes.namesakes)
         if refusal and not self.settings.has_connected:
             self._refusal = refusal

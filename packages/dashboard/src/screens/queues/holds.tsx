@@ -155,7 +155,6 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   limit_reached: "Its limit is reached",
   turn_awaited: "It waits for its turn",
   key_blocked: "A dead job blocks its key",
-  batch_filling: "Its batch is filling",
 };
 
 export function ShortHoldText({ held, hold }: HoldTextProps) {

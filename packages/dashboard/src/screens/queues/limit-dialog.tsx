@@ -29,7 +29,11 @@ export interface Edited {
 }
 
 /** Creates or edits a limit. */
-export function LimitDialog({ limit, updatedAt, onClose }: Edited & { readonly onClose: () => void }) {
+export function LimitDialog({
+  limit,
+  updatedAt,
+  onClose,
+}: Edited & { readonly onClose: () => void }) {
   const isNew = limit.name === "";
   const [wish, setWish] = useState(limit);
   const isOrdered = wish.ordered === true;

@@ -33,3 +33,10 @@ export async function topicGroup(db: Db, name: string): Promise<string | undefin
 export async function topicGroupPut(db: Db, name: string, group: string): Promise<void> {
   await db.query(sql`update baton.kafka_topic set jobs_group = ${group} where name = ${name}`);
 }
+
+/** The tasks of ordered limits, in all namespaces. Null stands for any task. */
+export async function orderedTasks(db: Db): Promise<ReadonlySet<unknown>> {
+  const rows = await db.query<{ task: string | null }>(sql`
+    select definition->>'task' as task from baton.job_limit where definition->>'ordered' = 'true'`);
+  return new Set(rows.map(({ task }) => task));
+}

@@ -101,7 +101,9 @@ async function startInQuarantine(scenario: Scenario): Promise<FindRuns> {
   const { name, checks } = scenario;
   const target = { event: name, workflow: BOOKING };
   const untaken = await emit(scenario, name, { label: "untaken", total: 1 });
-  let subscription = await scenario.insist(() => appEvents.subscribe({ ...target, filter: FILTER }));
+  let subscription = await scenario.insist(() =>
+    appEvents.subscribe({ ...target, filter: FILTER }),
+  );
   const event = await emit(scenario, name, { label: "open" });
   checks.push(checkEqual("app-events 3", `refusals of ${event.id}`, [event.quarantinedCount, 1]));
   return async () => {

@@ -56,7 +56,9 @@ export function judgeJobs(history: JobHistory): readonly Check[] {
     return call.items.map((item) => {
       const accepted = jobs
         .find(({ id }) => id === item.jobId)
-        ?.attempts.find(({ attempt, outcome }) => attempt === item.attempt && REPORTED.has(outcome));
+        ?.attempts.find(
+          ({ attempt, outcome }) => attempt === item.attempt && REPORTED.has(outcome),
+        );
       return { ...item, call, from, to, accepted };
     });
   });

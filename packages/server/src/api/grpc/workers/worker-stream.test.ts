@@ -148,8 +148,7 @@ describe("WorkerService.Connect", () => {
       idleHeartbeatIntervalMs: 8_000,
       defaultLeaseMs: undefined,
       namesakes: undefined,
-      features:
-              "streams messages ordered step-limits code-versions durable batches app-events",
+      features: "streams messages ordered step-limits code-versions durable batches app-events",
       valueBytesMax: 0,
       stale: [presented],
       messageBytesMax: MESSAGE_BYTES_MAX,
