@@ -1,5 +1,5 @@
 /** Runs a day of the shop on a temporary database, and prints its books. */
-import { mkdtempDisposable } from "node:fs/promises";
+import { chmod, mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -9,6 +9,8 @@ import { embedBaton } from "@baton/server";
 import { closeBooks, eventsOfDay, TABLES } from "./books.ts";
 
 await using directory = await mkdtempDisposable(join(tmpdir(), "baton-orders-"));
+// Under root, PostgreSQL runs as another user.
+await chmod(directory.path, 0o711);
 await using baton = await embedBaton({ dataDirectory: directory.path });
 process.env["SHOP_DATABASE_URL"] = baton.databaseUrl;
 const { book, fulfil, index, mail, pool } = await import("./shop.ts");

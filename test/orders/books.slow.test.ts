@@ -67,6 +67,8 @@ it("keeps the same books while servers and workers are killed", async (t) => {
   let killing = Promise.resolve();
   for (const [number, [name, order]] of [...eventsOfDay(120)].entries()) {
     if (number % 40 === 0) await killing;
+    // Halted before its kill, it holds jobs.
+    if ([55, 95].includes(number % 120)) workers[0]?.signal("SIGSTOP");
     const emitting = client.emit(name, order, { id: String(order.id) });
     if (number % 40 === 25) killing = kill(Math.floor(number / 40));
     await emitting;
