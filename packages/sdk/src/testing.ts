@@ -6,7 +6,7 @@ import { checkOptionNames, optionNames } from "./base/option-names.ts";
 import { invalidInput } from "./base/schema.ts";
 import { callHandler, resultOf } from "./batches/call-handler.ts";
 import { Item } from "./batches/item.ts";
-import type { HandlerJobInfo, HandlerContext } from "./jobs/context.ts";
+import type { HandlerJobInfo, HandlerContext, TaskContext } from "./jobs/context.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
 import { stepsOf, type Task } from "./jobs/task.ts";
@@ -103,12 +103,12 @@ export function testContext(options: TestContextOptions = {}): TestContext {
 export async function testBatch<Input, Output>(
   task: Task<Input, Output>,
   inputs: readonly NoInfer<Input>[],
-  contexts?: readonly TestContext[],
+  contexts?: readonly TaskContext[],
 ): Promise<PromiseSettledResult<Output>[]>;
 export async function testBatch(
   task: Task,
   inputs: readonly unknown[],
-  contexts: readonly TestContext[] = [],
+  contexts: readonly TaskContext[] = [],
 ): Promise<PromiseSettledResult<unknown>[]> {
   const { validate, handleBatch } = stepsOf(task);
   if (handleBatch === undefined)
