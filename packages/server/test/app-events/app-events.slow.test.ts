@@ -482,7 +482,7 @@ describe("app events", () => {
 
 describe("a key that is restricted to tasks", () => {
   const adminKey = "k".repeat(40);
-  const baton = new TestedBaton({ BATON_ADMIN_KEY: adminKey });
+  const baton = new TestedBaton({ BATON_ACCESS: "on", BATON_ADMIN_KEY: adminKey });
 
   it("can neither emit nor subscribe", async (t) => {
     const { address } = baton.server;
