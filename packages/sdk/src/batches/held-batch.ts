@@ -20,6 +20,8 @@ export class HeldBatch {
   readonly holder: Attempt;
   /** Those that have not ended, in the server's order. */
   readonly items = new Set<Attempt>();
+  /** As it has arrived. */
+  size = 0;
   readonly #handler: BatchHandler;
   readonly #awaited = new Set<Attempt>();
   readonly #joined = new Map<Attempt, Joined>();
@@ -33,9 +35,12 @@ export class HeldBatch {
   constructor(handler: BatchHandler, first: Attempt) {
     this.#handler = handler;
     this.holder = new Attempt(first.job, first.namespace);
+    this.holder.batch = this;
   }
 
   add(attempt: Attempt): void {
+    attempt.batch = this;
+    this.size += 1;
     this.items.add(attempt);
     this.#awaited.add(attempt);
   }

@@ -5,15 +5,13 @@ import { HeldBatch, shareSecrets } from "./held-batch.ts";
 
 export class HeldBatches {
   readonly #tasks: ReadonlyMap<string, Task>;
-  /** By items and holders. */
-  readonly #batches = new WeakMap<Attempt, HeldBatch>();
 
   constructor(tasks: ReadonlyMap<string, Task>) {
     this.#tasks = tasks;
   }
 
   of(attempt: Attempt): HeldBatch | undefined {
-    return attempt.job.batchId === undefined ? undefined : this.#batches.get(attempt);
+    return attempt.batch instanceof HeldBatch ? attempt.batch : undefined;
   }
 
   /** The items of a holder, or else the attempt itself. */
@@ -33,7 +31,6 @@ export class HeldBatches {
       if (batch === undefined) continue;
       batch.add(attempt);
       byId.set(attempt.job.batchId, batch);
-      this.#batches.set(attempt, batch).set(batch.holder, batch);
     }
     for (const { items } of byId.values()) shareSecrets([...items].map(({ job }) => job));
     return [...holders];

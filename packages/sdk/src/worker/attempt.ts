@@ -71,6 +71,8 @@ export class Attempt {
   isSealing = false;
   /** Its handler has outlived the grace period, and keeps its permits. */
   isOverdue = false;
+  /** The batch that it is an item of. */
+  batch: { readonly size: number } | undefined;
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 

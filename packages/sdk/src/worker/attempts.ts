@@ -392,7 +392,7 @@ export class Attempts {
     const ending = this.#batches.of(attempt)?.endingOf(attempt, own) ?? own;
     this.#freeSlots(attempt);
     this.#report(attempt, ending);
-    this.#options.failures.add(attempt.job, ending);
+    this.#options.failures.add(attempt.job, ending, attempt.batch?.size);
     if (thrown !== undefined && attempt.stopReason === undefined) {
       if (controlOf(thrown.error) === undefined) this.#tellError(thrown.error, attempt);
     }

@@ -27,7 +27,7 @@ export class FailureLog {
   }
 
   /** Takes note of how an attempt ended. Only failures and converted results are told. */
-  add(job: LeasedJob, ending: Ending): void {
+  add(job: LeasedJob, ending: Ending, batchSize = 1): void {
     if ("loss" in ending) this.#tellLoss(job, ending.loss);
     if (ending.kind !== "retry" && ending.kind !== "failed" && ending.kind !== "timed_out") return;
     const now = this.#clock.now();
@@ -38,7 +38,7 @@ export class FailureLog {
     }
     if (this.#lineCount < LINES_PER_WINDOW_MAX) {
       this.#lineCount += 1;
-      this.#tell(job, ending);
+      this.#tell(job, ending, batchSize);
       return;
     }
     this.#untold.set(job.task, (this.#untold.get(job.task) ?? 0) + 1);
@@ -71,7 +71,11 @@ export class FailureLog {
     });
   }
 
-  #tell(job: LeasedJob, ending: Extract<Ending, { readonly error: unknown }>): void {
+  #tell(
+    job: LeasedJob,
+    ending: Extract<Ending, { readonly error: unknown }>,
+    batchSize: number,
+  ): void {
     const { code, message } = ending.error;
     const error = `${code}: ${message}`.replaceAll(/\s+/g, " ").slice(0, ERROR_CHARACTERS_MAX);
     const traceId = traceIdOf(job.traceParent);
@@ -83,13 +87,18 @@ export class FailureLog {
       show: `baton status ${job.jobId}`,
     };
     const attempt = `attempt ${job.attempt} failed`;
-    if (isLast(job, ending)) this.#logger.error(`${attempt}, the job is dead`, fields);
+    if (isLast(job, ending, batchSize)) this.#logger.error(`${attempt}, the job is dead`, fields);
     else this.#logger.warn(`${attempt}, the job will be retried`, fields);
   }
 }
 
 /** Whether the server will not try again. */
-function isLast(job: LeasedJob, ending: Extract<Ending, { readonly error: unknown }>): boolean {
+function isLast(
+  job: LeasedJob,
+  ending: Extract<Ending, { readonly error: unknown }>,
+  batchSize: number,
+): boolean {
   if (ending.kind === "failed" || ending.error.code === "deadline_exceeded") return true;
+  if ("isShared" in ending || (ending.kind === "timed_out" && batchSize > 1)) return false;
   return job.failureCount + 1 >= job.maxAttempts;
 }

@@ -72,6 +72,7 @@ class HeldBatch:
 
     def __init__(self, serials: Iterable[int]) -> None:
         self._live = set(serials)
+        self._size = len(self._live)
         self._awaited = set(self._live)
         self._is_complete = asyncio.Event()
         self._joined: dict[Attempt, asyncio.Event] = {}
@@ -108,6 +109,9 @@ class HeldBatch:
         """An error of the whole batch ends no item: even a fatal one can be about another."""
         if attempt in self._sharing and not attempt.stop_reason and outcome.kind != "snoozed":
             outcome.kind, outcome.is_shared = "retry", True
+        elif outcome.kind == "timed_out":
+            # For the log of failures. The server knows it.
+            outcome.is_shared = self._size > 1
 
     def _arrive(self, serial: int) -> None:
         self._awaited.discard(serial)
