@@ -28,6 +28,8 @@ export const BUDGET_SECONDS: Readonly<Record<string, number>> = {
   "test/torture/workflows.test.ts": 120,
   "test/conformance/tasks.slow.test.ts": 130,
   "packages/server/test/kafka.slow.test.ts": 105,
+  "test/orders/books.slow.test.ts": 110,
+  "packages/server/src/torture/laws/laws.slow.test.ts": 70,
   "test/agent/chat.slow.test.ts": 120,
   "test/conformance/wire.slow.test.ts": 110,
   "packages/server/test/access/isolation.slow.test.ts": 90,

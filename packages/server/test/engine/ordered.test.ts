@@ -122,6 +122,17 @@ describe("an ordered limit", () => {
     });
   }
 
+  for (const key of ["${input.renamed}", "eu-${input.key}"]) {
+    it(`stays blocked when its key becomes ${key}`, async () => {
+      const { played, dead, later } = await aBlockedKey();
+      await operations.limitPut({ ...ORDER, key });
+      later.push(...(await submit({ task: "t", input: '{"key":"a","renamed":"a"}' })));
+      assert.equal((await holdOf(later[0] ?? ""))?.kind, "key_blocked");
+      await operations.redrive(dead);
+      assert.deepEqual(await work(played, 4), [dead, ...later]);
+    });
+  }
+
   it("puts a skipped job last when it is redriven", async () => {
     const { played, dead, later } = await aBlockedKey({ ...ORDER, whenDead: "skip" });
     await operations.redrive(dead);

@@ -8,7 +8,7 @@ import { setAsideNote } from "../store/set-aside.ts";
 import { jobIdBefore } from "../../base/job-id.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
-import type { Permits, PermitsOfJob } from "../domain/job-limit.ts";
+import { withFormerKeys, type Permits, type PermitsOfJob } from "../domain/job-limit.ts";
 import { LIVE_STATES } from "../domain/job.ts";
 import { jobLockMany, jobPromote } from "../store/jobs/job-change.ts";
 import { outboxIsUsable } from "../store/jobs/receipt.ts";
@@ -210,7 +210,8 @@ async function withLimits(
         inputContentType: job.input_content_type ?? undefined,
         tags: job.tags ?? undefined,
       };
-      found.push({ ...job, limits: limitsOf(job).permitsOf(spec, job.queue) });
+      const limits = limitsOf(job).permitsOf(spec, job.queue);
+      found.push({ ...job, limits: job.has_turn ? withFormerKeys(limits, job.permits) : limits });
     }
   }
   return found;

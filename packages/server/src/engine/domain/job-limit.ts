@@ -297,6 +297,17 @@ export class LimitedJobs {
   }
 }
 
+/** When the key template of an ordered limit changes, a job keeps its former keys too: the jobs that it waits for may have no others. */
+export function withFormerKeys(now: PermitsOfJob, before: Permits | null): PermitsOfJob {
+  const permits = { ...now.permits };
+  for (const key of now.orderedKeys ?? []) {
+    const former = Object.keys(before ?? {}).filter((one) => limitIdOf(one) === limitIdOf(key));
+    if (former.length > 0 && key === `${limitIdOf(key)}:${MISSING_KEY}`) delete permits[key];
+    for (const one of former) permits[one] = 1;
+  }
+  return now.orderedKeys ? { ...now, permits } : now;
+}
+
 /** The first problem of the limits that a task brings, or undefined. */
 export function checkTaskLimits(limits: readonly JobLimit[]): SpecProblem | undefined {
   const problem = checkLimitCount(limits.length) ?? limits.map(checkJobLimit).find(Boolean);
