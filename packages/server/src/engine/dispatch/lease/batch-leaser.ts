@@ -63,7 +63,7 @@ export class BatchLeaser {
     this.#timers.clear();
   }
 
-  #leaseFull(
+  async #leaseFull(
     lane: Lane,
     { size }: TaskBatch,
     workerIds: readonly number[],
@@ -72,12 +72,14 @@ export class BatchLeaser {
     const wanted = workerIds
       .slice(0, Math.ceil(LEASE_ITEMS_MAX / size))
       .map((workerId) => ({ id: newBatchId(), workerId }));
-    return fullBatchesLease(
-      this.#options.db,
-      { laneId: lane.id, from: LANE_HEAD, among },
-      size,
-      wanted,
-    );
+    const { db, now } = this.#options;
+    const startMs = now();
+    const from = lane.leaseStart.next(startMs);
+    const batches = await fullBatchesLease(db, { laneId: lane.id, from, among }, size, wanted);
+    const last = batches.flat().at(-1);
+    if (from === LANE_HEAD) lane.leaseStart.lookedFromHead(now() - startMs, now(), last !== undefined);
+    if (last !== undefined) lane.leaseStart.leased(last.priority, last.queue_position, now());
+    return batches;
   }
 
   async #leaseDue(
