@@ -96,12 +96,34 @@ describe("an ordered limit", () => {
     assert.deepEqual((await operations.limitList())[0]?.keys, [
       { key: "a", inUse: 0, waitingCount: 2, blockedBy: dead },
     ]);
+    assert.equal((await operations.queueExplain("default")).forecast?.kind, "unknown");
     assert.match(JSON.stringify(await riskList(db)), new RegExp(`key_blocked.*${dead}`));
 
     await operations.redrive(dead);
 
     assert.deepEqual(await work(played, 3), [dead, ...later]);
   });
+
+  const repairs: Record<string, (runId: string, dead: string) => Promise<unknown>> = {
+    redrive: (_, dead) => operations.redrive(dead),
+    retry: (runId) => operations.runRetry(runId),
+    rerun: (runId) => operations.runRerun(runId, "s", '{"key":"a","isFixed":true}'),
+    restart: (runId) => operations.runRestart(runId, undefined),
+  };
+  for (const [name, repair] of Object.entries(repairs)) {
+    it(`keeps the place of a graph's dead step through a ${name}`, async () => {
+      const played = await worker(ORDER);
+      await operations.workflowPut({ name: "w", steps: { s: { task: "t", input: { key: "a" } } } });
+      const { runId } = await operations.runStart({ workflow: "w", input: "null" });
+      const dead = await played.job();
+      await end(played, dead, "failed");
+      const [later] = await submit(spec("a"));
+
+      await repair(runId, dead.id);
+
+      assert.equal((await work(played, 2))[1], later);
+    });
+  }
 
   const releases = {
     "is skipped": (dead: string) => operations.jobSkip(dead),

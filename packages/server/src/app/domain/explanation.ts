@@ -171,7 +171,7 @@ const FORECAST_MS_MAX = 100 * 365 * 86_400_000;
 const TIMED: ReadonlySet<string> = new Set(["scheduled", "retry_delayed"]);
 
 function blockedForecast(holds: readonly Hold[]): Forecast {
-  if (holds.every(({ kind }) => kind === "crash_suspected")) {
+  if (holds.every(({ kind }) => kind === "crash_suspected" || kind === "turn_awaited")) {
     return { kind: "unknown", reason: "Not known: it depends on when other jobs end." };
   }
   if (holds.every(({ kind }) => kind === "batch_filling")) {
@@ -214,10 +214,12 @@ export function explainQueue(
   }
   const all = [...holds.values()];
   const blocking = all.filter(({ kind }) => kind !== "slots_busy");
-  const isBlocked = waiting.length > 0 && blocking.length > 0;
+  // The count lacks the jobs that wait for limits.
+  const isLimited = limits.length > 0;
+  const isBlocked = (waiting.length > 0 || isLimited) && blocking.length > 0;
   const summary =
     waitingCount === 0
-      ? `Nothing waits in the queue "${name}".`
+      ? `${isLimited ? "Jobs wait for limits" : "Nothing waits"} in the queue "${name}".`
       : `${waitingCount.toLocaleString("en-US")} ${waitingCount === 1 ? "job waits" : "jobs wait"} in the queue "${name}".`;
   return {
     kind: "queue",

@@ -107,7 +107,11 @@ export interface LimitFacts {
   /** A holder that was told to stop, and still runs. */
   readonly overdue?: { readonly jobId: string; readonly worker: string } | null;
   /** The first job of an ordered key. Without a state, it was dead and is deleted. */
-  readonly blocker?: { readonly jobId: string; readonly state: JobState | null } | null;
+  readonly blocker?: {
+    readonly jobId: string;
+    readonly state: JobState | null;
+    readonly runId?: string | null;
+  } | null;
   /** Of its key. */
   readonly pause?: Pause | undefined;
 }
@@ -188,15 +192,16 @@ export function limitHold(facts: LimitFacts): Hold {
   };
 }
 
-function turnHold(rule: string, { jobId, state }: NonNullable<LimitFacts["blocker"]>): Hold {
+function turnHold(rule: string, { jobId, state, runId }: NonNullable<LimitFacts["blocker"]>): Hold {
   if (state !== "dead" && state !== null) {
     const message = `${rule}, and job ${jobId} comes first. It is ${state}: baton explain ${jobId}`;
     return { kind: "turn_awaited", message };
   }
   const skip = `baton dlq skip ${jobId}`;
   const command = state === null ? skip : `baton dlq redrive ${jobId}`;
+  const unless = runId ? `, unless its run ${runId} has gone on without it` : "";
   const repair =
-    state === null ? "That job was deleted. To" : `Run it again with "${command}". Or, to`;
+    state === null ? "That job was deleted. To" : `Run it again with "${command}"${unless}. Or, to`;
   return {
     kind: "key_blocked",
     message: `${rule}, and the dead job ${jobId} blocks it. ${repair} go on without it: ${skip}`,

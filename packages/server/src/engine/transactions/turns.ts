@@ -48,6 +48,12 @@ function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
   });
 }
 
+/** A repaired run starts a new job for a dead step. That job must not wait behind the dead one. @param jobs inserted by this transaction */
+export async function inheritTurns(tx: Db, jobs: readonly NewJob[]): Promise<Effects> {
+  const ids = jobs.filter(isOrdered).map(({ id }) => id);
+  return wake(tx, await store.turnInherit(tx, ids));
+}
+
 /** Gives the turns of jobs that this transaction has ended to the next ones. @param hasRun whether attempts end; their keys must be locked */
 export async function passTurns(
   tx: Db,

@@ -6,8 +6,9 @@ import { isWithoutDefinition, queueOf } from "../../domain/new-job.ts";
 import { wantsText } from "../../domain/wants.ts";
 import { jobTakeBack } from "../../store/jobs/job-change.ts";
 import { refersToValues, valuesOwn } from "../../store/value-owner.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import { mergeEffects, type Effects } from "../../transactions/effects.ts";
 import type { OwnedJob } from "../../transactions/job-owner.ts";
+import { inheritTurns, isOrdered } from "../../transactions/turns.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Placement } from "./place.ts";
@@ -42,7 +43,9 @@ export class OwnedJobs {
     if (unknown.length > 0) await Promise.all(unknown.map((job) => this.#makeLane(job)));
     const all = placed.map((job) => this.#admit(job));
     if (refersToValues(all)) await valuesOwn(tx, all);
-    return this.#placement.insert(tx, all);
+    const inserted = this.#placement.insert(tx, all);
+    if (!all.some(isOrdered)) return inserted;
+    return mergeEffects([await inserted, await inheritTurns(tx, all)]);
   };
 
   #placed(job: NumberedJob): PlacedJob {

@@ -6,6 +6,7 @@
  * Inserts take no locks, so a concurrent one can commit a lower position after another job has started. The limit's one permit holds it
  * back during that attempt, and a job moves to the front when an attempt ends without success.
  */
+import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -72,6 +73,51 @@ export async function turnTake(
     `turn_take_${place}`,
   );
 }
+
+/**
+ * Gives new jobs the turns of the dead jobs of their runs that they repeat. A retry keeps the idempotency key. A rerun or restart changes
+ * it, so there the task and input must be the same, unless the rerun has replaced that step's input.
+ *
+ * @returns the keys of these turns
+ */
+export async function turnInherit(tx: Db, jobIds: readonly string[]): Promise<readonly string[]> {
+  const rows = await tx.query<{ readonly key: string }>(
+    sql`
+    with pair as materialized (
+      select distinct on (heir.id) heir.id as heir_id, dead.id as dead_id
+        from unnest(${uuidArray(jobIds)}::uuid[]) as given(id)
+       cross join lateral (select key from baton.job_turn where job_id = given.id limit 1) as own
+       cross join lateral (select job_id from baton.job_turn where key = own.key and is_dead offset 0) as blocker
+       cross join lateral (select ${WORK} from baton.job where id = given.id offset 0) as heir
+       cross join lateral (select ${WORK}, finished_at from baton.job_dead as job where id = blocker.job_id offset 0) as dead
+       where heir.run_id = dead.run_id and heir.keys = dead.keys
+         and (heir.effect_key = dead.effect_key
+              or (heir.task, heir.step, heir.branch) is not distinct from (dead.task, dead.step, dead.branch)
+                 and exists (select from baton.run_command as command
+                              where command.run_id = dead.run_id and command.at >= dead.finished_at
+                                and command.kind in ('rerun', 'restarted')
+                                and (heir.input::text = dead.input::text or command.step = dead.step and command.input is not null)))
+       order by heir.id, dead.id
+    ),
+    gone as (
+      delete from baton.job_turn where job_id = any(array(select dead_id from pair)) and is_dead
+      returning key, position, (select heir_id from pair where dead_id = job_id order by heir_id limit 1) as heir_id
+    )
+    update baton.job_turn
+       set position = gone.position
+      from gone
+     where job_turn.job_id = any(array(select heir_id from pair)) and job_turn.job_id = gone.heir_id and job_turn.key = gone.key
+    returning job_turn.key`,
+    "turn_inherit",
+  );
+  return rows.map(({ key }) => key);
+}
+
+/** What identifies the work of a row called `job`. */
+const WORK = sql`
+  id, run_id, step % ${STEP_NUMBERS}::integer as step, branch, input, coalesce(options->>'effectKey', id::text) as effect_key,
+  (select task from baton.lane where lane.id = job.lane_id) as task,
+  array(select key from baton.job_turn where job_id = job.id order by key) as keys`;
 
 export interface TurnEnd {
   readonly jobId: string;
@@ -188,7 +234,8 @@ export function blockerOf(key: Statement): Statement {
   return sql`(
     select json_build_object('jobId', first.id, 'state', coalesce(
              (select state from baton.job as live where live.id = first.id),
-             (select state from baton.job_dead as dead where dead.id = first.id)))
+             (select state from baton.job_dead as dead where dead.id = first.id)),
+             'runId', (select run_id from baton.job_dead as dead where dead.id = first.id))
       from (select ${firstOf(key)} as id) as first
      where first.id <> job.id and ${whenDeadOf(key)} is not null)`;
 }
