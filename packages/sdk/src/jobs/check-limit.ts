@@ -1,6 +1,7 @@
 import { BatonError } from "../base/errors.ts";
-import { checkOptionNames, withoutUnknown } from "../base/option-names.ts";
+import { checkOptionNames, isOneEditApart, withoutUnknown } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
+import { tolerate } from "../base/untidy.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
 const LIMIT_NAMES = [
@@ -18,6 +19,25 @@ const LIMIT_NAMES = [
   "counts",
 ];
 const RATE_NAMES = ["count", "perMs", "burst", "isWindowed"];
+
+/** Warns about an `ordered` that is misspelt, or on the task itself. Releases have accepted both. */
+export function checkOrderDeclared(task: {
+  readonly name: string;
+  readonly limits?: readonly TaskLimit[] | undefined;
+}): void {
+  const limits: readonly TaskLimit[] = Array.isArray(task.limits) ? task.limits : [];
+  if (limits.some(({ ordered }) => ordered !== undefined)) return;
+  const [option] =
+    [task, ...limits]
+      .flatMap((options) => Object.entries<unknown>({ ...options }))
+      .find(([name, value]) => Boolean(value) && isOneEditApart(name, "ordered")) ?? [];
+  if (option === undefined) return;
+  tolerate(
+    `"${option}" does not order the jobs of task "${task.name}"; write limits: [{ key: "\${input.account}", ordered: true }]`,
+    "They run in any order.",
+    { option },
+  );
+}
 
 /** Warns about unknown options: a misspelt one would leave jobs unlimited. */
 export function checkLimit(limit: TaskLimit): void {

@@ -20,7 +20,7 @@ import {
   type TaskSchedule,
 } from "../schedules/schedule-options.ts";
 import { readKnownOptions } from "../time/time-options.ts";
-import { checkLimit } from "./check-limit.ts";
+import { checkLimit, checkOrderDeclared } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
 import { readRetryPolicy, type OptionsAt } from "./enqueue-options.ts";
 import { checkFatal, type FatalErrors } from "./fatal-errors.ts";
@@ -149,6 +149,7 @@ export function task<Input = unknown, Output = unknown>(
 export function task(given: LooseTaskOptions): Task {
   const declared = readDeclared("task", { ...given });
   const options = readKnownOptions(given, OPTION_NAMES);
+  checkOrderDeclared(given);
   checkOptions(options);
   const { input: schema, run, batch, ...settings } = options;
   const handleBatch = batch === undefined ? undefined : run;
