@@ -1,7 +1,7 @@
 """What a batch task declares, and what its handler gets. See docs/batches.md."""
 
 import inspect
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from functools import cached_property, wraps
 from typing import Annotated, Any, Generic, get_args, get_origin
 
@@ -9,7 +9,7 @@ from typing_extensions import Required, TypedDict, TypeVar
 
 from .context import JobContext, current_job
 from .duration import Duration
-from .errors import BatonError, refuse
+from .errors import BatonError, Fatal, refuse
 from .options import read_options
 from .signature import Signature, signature_of
 
@@ -90,6 +90,28 @@ class BatchItem(Generic[In, Out]):
         return result
 
 
+def call_handler(handler: Callable[..., Any], items: list[BatchItem]) -> Awaitable[None] | None:
+    """A handler that returns its results has done its work, and each retry would repeat that."""
+
+    def refuse_results(returned: object) -> None:
+        has_results = isinstance(returned, list) and any(one is not None for one in returned)
+        if has_results and not any(item.has_outcome for item in items):
+            message = (
+                "a batch handler cannot return its results; call item.succeed(result) for each "
+                "item. A redrive repeats the handler's effects"
+            )
+            for item in items:
+                item.fail(Fatal(message, code="invalid_result"))
+
+    async def finish(running: Awaitable[object]) -> None:
+        refuse_results(await running)
+
+    if inspect.isawaitable(value := handler(list(items))):
+        return finish(value)
+    refuse_results(value)
+    return None
+
+
 class ItemSignature(Signature):
     """To callers, a handler of `list[BatchItem[In, Out]]` is `(input: In, /) -> Out`."""
 
@@ -111,7 +133,7 @@ def alone(handler: Callable[..., Any]) -> Callable[..., Any]:
     def begin(input: object, /) -> Any:
         item: BatchItem = BatchItem(input)
         try:
-            value = handler([item])
+            value = call_handler(handler, [item])
         except Exception as error:
             return item._result(error)
         return finish(item, value) if inspect.isawaitable(value) else item._result(None)

@@ -152,3 +152,13 @@ def test_a_bad_declaration_is_refused_by_name(options):
 
     with pytest.raises(BatonError, match=r"index"):
         task(**options)(index).definition()
+
+
+def test_a_handler_that_returns_its_results_is_not_retried():
+    @task(batch={"size": 2})
+    async def doubles(items: list[BatchItem[int, int]]):
+        return [item.input * 2 for item in items]
+
+    [error] = run_batch(doubles, [1])
+    assert isinstance(error, Fatal)
+    assert error.code == "invalid_result"

@@ -28,6 +28,14 @@ describe("a batch task", () => {
     );
   });
 
+  it("is not retried if it returns its results", async () => {
+    const returning = task({ name: "returning", batch: { size: 2 }, run: () => [1] });
+    await assert.rejects(returning.run(1, testContext()), {
+      name: "Fatal",
+      code: "invalid_result",
+    });
+  });
+
   for (const [options, problem] of [
     [{ batch: { size: 0 } }, /size must be/],
     [{ batch: { size: 2, wiat: "1s" } }, /unknown option "wiat"/],

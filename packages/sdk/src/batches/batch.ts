@@ -28,7 +28,7 @@ export interface BatchContext {
   readonly heartbeat: () => void;
 }
 
-/** Its return value is ignored. */
+/** Gives each item an outcome. It cannot return them. */
 export type BatchHandler<Input = unknown, Output = unknown> = (
   items: BatchItem<Input, Output>[],
   ctx: BatchContext,

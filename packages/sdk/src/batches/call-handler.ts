@@ -1,4 +1,5 @@
 /** One call of a batch handler, in a worker or in a test. */
+import { Fatal } from "../jobs/control-errors.ts";
 import type { TaskContext, TaskLog } from "../jobs/context.ts";
 import type { BatchContext, BatchHandler } from "./batch.ts";
 import { failure, Item, type ItemOutcome } from "./item.ts";
@@ -9,7 +10,7 @@ export async function callHandler(
   items: readonly Item[],
 ): Promise<ItemOutcome> {
   try {
-    if (items.length > 0) await handler([...items], contextOf(items));
+    if (items.length > 0) refuseResults(items, await handler([...items], contextOf(items)));
     return failure(
       "outcome_missing",
       "the handler returned without calling item.succeed(result) or item.fail(error)",
@@ -17,6 +18,15 @@ export async function callHandler(
   } catch (error) {
     return { kind: "threw", error, isShared: items.length > 1 };
   }
+}
+
+/** A handler that returns its results has done its work, and each retry would repeat that. */
+function refuseResults(items: readonly Item[], returned: unknown): void {
+  if (!Array.isArray(returned) || returned.every((result) => result === undefined)) return;
+  if (items.some((item) => item.hasOutcome)) return;
+  const message =
+    "a batch handler cannot return its results; call item.succeed(result) for each item. A redrive repeats the handler's effects";
+  for (const item of items) item.fail(new Fatal(message, { code: "invalid_result" }));
 }
 
 /** The handler of a single job that runs as a batch of one. */

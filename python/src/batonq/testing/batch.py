@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from contextvars import copy_context
 from typing import Any, TypeVar
 
-from ..batch import BatchItem
+from ..batch import BatchItem, call_handler
 from ..context import CURRENT_JOB
 from ..errors import refuse
 from ..tasks import Task
@@ -30,7 +30,7 @@ def run_batch(task: Task[[In], Out], inputs: Iterable[In]) -> list[Out | Excepti
     def call() -> Exception | None:
         CURRENT_JOB.set(items[0].job)
         try:
-            if inspect.isawaitable(value := handler(list(items))):
+            if inspect.isawaitable(value := call_handler(handler, items)):
                 _wait_for(value)
         except Exception as error:
             return error

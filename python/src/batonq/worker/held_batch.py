@@ -8,7 +8,7 @@ from functools import cached_property, partial
 from types import TracebackType
 from typing import Any
 
-from ..batch import BatchItem
+from ..batch import BatchItem, call_handler
 from ..context import JobContext
 from ..errors import refuse
 from ..gen import wire
@@ -146,7 +146,7 @@ class HeldBatch:
                 item.fail(attempt.stop_reason)
         whole.items = [one for one in whole.items if not self._items[one].has_outcome]
         items = [self._items[one] for one in whole.items]
-        value = task._batch_handler(items) if items and task._batch_handler else None
+        value = call_handler(task._batch_handler, items) if items and task._batch_handler else None
         if inspect.isawaitable(value):
             return self._finish(value)
         self._has_returned = True
