@@ -70,7 +70,11 @@ async function submitSealed(
   const { jobs: submitted, refused } = await submitOnce(services, submission, limits);
   if (refused === undefined) return submitted;
   const items = refused.jobs.map(({ index, code, message }) => ({ index, code, message }));
-  throw new BatonError("bulk_rejected", refused.message, { items, itemCount: items.length });
+  throw new BatonError("bulk_rejected", refused.message, {
+    items,
+    itemCount: items.length,
+    ...(refused.isOrdered === true && { isOrdered: true }),
+  });
 }
 
 function recovery(

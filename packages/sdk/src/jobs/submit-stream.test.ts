@@ -55,6 +55,16 @@ describe("client.submitStream", () => {
     assert.deepEqual(sizes, [2, 2, 1]);
   });
 
+  it("stops at a refused batch of ordered jobs", async (t) => {
+    const jobs = [{ index: 1, code: "invalid_argument", message: "no key" }];
+    const refused = { message: "refused", jobs, isOrdered: true };
+    const client = await aClient(t, answers({ jobs: [], refused }));
+
+    await assert.rejects(client.submitStream(requests(4), { batchJobs: 2 }), {
+      details: { index: 1, acceptedCount: 0, answeredCount: 0 },
+    });
+  });
+
   it("sends nothing for nothing", async (t) => {
     const client = await aClient(
       t,

@@ -53,7 +53,7 @@ const ENDING_CODES: ReadonlySet<string> = new Set([
  * Submits what the iterable yields. Two batches are in memory: one that waits for its answer, and one being filled.
  *
  * @throws BatonError invalid_input, invalid_argument, payload_too_large (of the request at `details.index`),
- *   connection_failed. The first `details.answeredCount` jobs were answered, and `details.acceptedCount` of them accepted; with
+ *   connection_failed, any refusal of ordered jobs. The first `details.answeredCount` jobs were answered, and `details.acceptedCount` of them accepted; with
  *   `details.mayHaveHappened`, the batch after them is in doubt. Also whatever the iterable throws, and the signal's reason
  */
 export async function submitStream(
@@ -76,6 +76,7 @@ export async function submitStream(
       if (!isRefusal(error)) throw error;
       if (error.code === "payload_too_large" && Number(error.details["bytes"]) > MESSAGE_BYTES_MAX)
         throw new BatonError(error.code, error.message, { index: answeredCount, ...error.details });
+      if (error.details["isOrdered"] === true) throw orderedRefusal(error, answeredCount);
       result.refusedBatchCount += 1;
       if (refused.length < REFUSED_BATCHES_MAX) {
         refused.push({ firstJobIndex: answeredCount, jobCount: jobs.length, error });
@@ -109,6 +110,20 @@ export async function submitStream(
     const details = { ...error.details, acceptedCount: result.acceptedCount, answeredCount };
     throw new BatonError(error.code, error.message, details, { cause: error.cause });
   }
+}
+
+/** Names the first bad job by its place in the stream. */
+function orderedRefusal(error: BatonError, firstIndex: number): BatonError {
+  const { items } = error.details;
+  const bad: readonly { readonly index: number; readonly message: string }[] = Array.isArray(items)
+    ? items
+    : [];
+  const [first] = bad;
+  const reason = (first ?? error).message.replace(/\.$/, "");
+  const message = `${reason}. The stream has stopped, because later jobs would overtake ordered ones`;
+  return new BatonError(error.code, message, first ? { index: firstIndex + first.index } : {}, {
+    cause: error,
+  });
 }
 
 function isRefusal(error: unknown): error is BatonError {

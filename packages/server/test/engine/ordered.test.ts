@@ -241,6 +241,10 @@ describe("an ordered limit", () => {
       submit(spec("a", { debounce: { key: "k", delayMs: 5 } })),
       /cannot be debounced/,
     );
+    const refusal = await submit(spec("a"), { task: "t", input: "{}" }).catch(
+      (thrown: unknown) => thrown,
+    );
+    assert.match(JSON.stringify(refusal), /"isOrdered":true/);
     await assert.rejects(operations.limitPut({ name: "order", count: 5 }), /is ordered/);
     await assert.rejects(worker({ ...ORDER, count: 2 }), /task "t".*Remove: count: 2/);
     await assert.rejects(worker({ ...ORDER, key: "account" }), /Write a template/);

@@ -75,7 +75,8 @@ export function refusedBulk(error: unknown): RefusedBulk | undefined {
     code,
     message: answerText(message),
   }));
-  return jobs && { message: answerText(error.message), jobs };
+  const order = error.details["isOrdered"] === true && { isOrdered: true };
+  return jobs && { message: answerText(error.message), jobs, ...order };
 }
 
 function answerText(message: string): string {

@@ -151,14 +151,22 @@ export class JobLimits {
     const key = `${namespaceId}\n${queue}\n${task}`;
     const known = this.#found.get(key);
     if (known !== undefined) return known;
-    const own = limits.filter(
-      (limit) => (limit.queue ?? queue) === queue && (limit.task ?? task) === task,
-    );
+    const own = limits.filter((limit) => covers(limit, queue, task));
     const found = own.length === 0 ? UNLIMITED : new LimitedJobs(own);
     if (this.#found.size >= LANES_KEPT_MAX) this.#found.clear();
     this.#found.set(key, found);
     return found;
   }
+
+  /** Caches nothing, so the names may be unchecked. */
+  isOrdered(namespaceId: number, queue: string, task: string): boolean {
+    const limits = this.#limits.get(namespaceId) ?? [];
+    return limits.some((limit) => limit.ordered === true && covers(limit, queue, task));
+  }
+}
+
+function covers(limit: JobLimit, queue: string, task: string): boolean {
+  return (limit.queue ?? queue) === queue && (limit.task ?? task) === task;
 }
 
 /** @throws AppError unavailable */

@@ -7,6 +7,7 @@ import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
 import { checkFilter, checkReason } from "../domain/check-spec.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
+import { queueOf } from "../domain/new-job.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import { jobOwner } from "../store/jobs/job-change.ts";
 import { jobHolders } from "../store/jobs/job-enqueue.ts";
@@ -214,6 +215,22 @@ async function submitJobs(
     submissions.submit(context, traced, unread, requestId, id);
   const results = await withRequestId(db, { namespaceId, requestId }, () =>
     quotas.submit(namespaceId, specs.length, () => spans?.submit(specs, submit) ?? submit()),
-  );
+  ).catch((error: unknown) => {
+    if (!(error instanceof AppError) || !hasOrdered(context, specs)) throw error;
+    // Tells a stream of bulks to stop.
+    throw new AppError(
+      error.code,
+      error.message,
+      { ...error.details, isOrdered: true },
+      { cause: error.cause },
+    );
+  });
   return holds.warn(namespaceId, specs, results);
+}
+
+function hasOrdered({ lanes, namespaceId }: EngineContext, specs: readonly JobSpec[]): boolean {
+  return specs.some((spec) => {
+    const queue = queueOf(spec, lanes.task(namespaceId, spec.task));
+    return lanes.limits.isOrdered(namespaceId, queue, spec.task);
+  });
 }

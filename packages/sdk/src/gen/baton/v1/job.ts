@@ -189,6 +189,8 @@ export interface RefusedBulk {
   message: string;
   /** Every bad job, in the order of the request. */
   jobs: RefusedJob[];
+  /** An ordered limit covers a job of the request, so later requests would overtake it. */
+  isOrdered?: boolean | undefined;
 }
 
 export interface RefusedJob {
@@ -1716,7 +1718,7 @@ export const ReleaseReceiptsResponse: MessageFns<ReleaseReceiptsResponse> = {
 };
 
 function createBaseRefusedBulk(): RefusedBulk {
-  return { message: "", jobs: [] };
+  return { message: "", jobs: [], isOrdered: undefined };
 }
 
 export const RefusedBulk: MessageFns<RefusedBulk> = {
@@ -1726,6 +1728,9 @@ export const RefusedBulk: MessageFns<RefusedBulk> = {
     }
     for (const v of message.jobs ?? []) {
       RefusedJob.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.isOrdered !== undefined) {
+      writer.uint32(24).bool(message.isOrdered);
     }
     return writer;
   },
@@ -1759,6 +1764,14 @@ export const RefusedBulk: MessageFns<RefusedBulk> = {
             message.jobs.push(RefusedJob.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isOrdered = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1778,6 +1791,7 @@ export const RefusedBulk: MessageFns<RefusedBulk> = {
     const message = createBaseRefusedBulk();
     message.message = object.message ?? "";
     message.jobs = object.jobs?.map((e) => RefusedJob.fromPartial(e)) || [];
+    message.isOrdered = object.isOrdered ?? undefined;
     return message;
   },
 };
