@@ -31,16 +31,20 @@ create table baton.run_rule (
 
 create index run_rule_event on baton.run_rule (namespace_id, event);
 
--- The keys of unfinished runs.
+-- The keys of runs that have not succeeded.
 create table baton.run_subscription (
-  run_id  uuid not null,
-  rule_id uuid not null,
+  run_id       uuid    not null,
+  rule_id      uuid    not null,
+  -- The last event before the run had this key.
+  after_number bigint  not null,
+  -- No event reaches it. A retry looks for those that it has missed.
+  is_ended     boolean not null default false,
   -- Null: it cannot be computed.
-  key     text collate "C",
+  key          text    collate "C",
   primary key (run_id, rule_id)
 );
 
-create index run_subscription_key on baton.run_subscription (rule_id, key);
+create index run_subscription_key on baton.run_subscription (rule_id, key, is_ended);
 
 create table baton.app_event (
   number           bigint      primary key generated always as identity,
@@ -49,6 +53,8 @@ create table baton.app_event (
   uuid             uuid        not null unique,
   namespace_id     integer     not null,
   subscriber_count integer     not null,
+  -- It prevents no retry of a run.
+  is_dismissed     boolean     not null default false,
   name             text        not null,
   id               text        not null,
   emitted_by       text        not null,
@@ -75,11 +81,12 @@ create table baton.app_delivery (
   task            text,
   workflow        text,
   signal          text,
-  key             text,
+  key             text   collate "C",
   error_code      text,
   error           text
 );
 
 create index app_delivery_event on baton.app_delivery (event_number, state);
+create index app_delivery_key on baton.app_delivery (subscription_id, key, event_number) where key is not null;
 create index app_delivery_pending on baton.app_delivery (run_id, number) where state = 'pending';
 create index app_delivery_open on baton.app_delivery (state, event_number) where state in ('pending', 'quarantined');

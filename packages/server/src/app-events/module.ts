@@ -1,6 +1,5 @@
 /** App events: one event starts jobs and runs, and cancels or signals the runs with its key (ADR 24). */
 import { SLOW_POLL_MS } from "../base/limits.ts";
-import { Hint } from "../engine/dispatch/hint-listeners.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
 import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
@@ -20,16 +19,11 @@ const KEPT_DAYS_MIN = 7;
 
 export function appEventModule(
   { core, dispatch: { check, announce }, parts: engine }: Engine,
-  { work, parts: { runs } }: Workflows,
+  { work, deliveryHint, parts: { runs } }: Workflows,
 ): Module {
   const { db, payloadBytesMax } = core;
-  const hint = new Hint();
   let restMs = SLOW_POLL_MS;
-  const wakePending = (): void => {
-    core.idleness.wake();
-    hint.wake();
-  };
-  const parts = { ...engine, check, payloadBytesMax, work, runs, wakePending };
+  const parts = { ...engine, check, payloadBytesMax, work, runs };
   const pending = new DueBatches(
     { ...core, announce },
     {
@@ -53,7 +47,7 @@ export function appEventModule(
       app_events: {
         ...unlessIdle(SLOW_POLL_MS, async () => (restMs = await pending.passOnce()) < SLOW_POLL_MS),
         rest: async () => {
-          await hint.wait(Math.max(1, restMs), core.stopping.signal);
+          await deliveryHint.wait(Math.max(1, restMs), core.stopping.signal);
           restMs = SLOW_POLL_MS;
         },
       },

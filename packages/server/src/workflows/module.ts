@@ -2,6 +2,7 @@
 import { partitionDrop } from "../engine/store/event.ts";
 import { RATE_MS_MAX, RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
+import { Hint } from "../engine/dispatch/hint-listeners.ts";
 import { historyDays, untilDone, type Prune } from "../engine/dispatch/loops/pruner.ts";
 import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
 import type { Engine } from "../engine/module.ts";
@@ -90,6 +91,8 @@ export interface Workflows extends Module {
   readonly parts: WorkflowParts;
   /** Starts runs in place of the jobs whose task names a workflow. */
   readonly work: OwnedWork;
+  /** Woken when app events have pending deliveries. */
+  readonly deliveryHint: Hint;
 }
 
 export async function workflowModule(
@@ -100,6 +103,7 @@ export async function workflowModule(
   const { db, owners, payloadBytesMax, idempotencyMs, lease } = core;
   const key = await atStart(core, () => linkKey(db));
   const runInputs = new InputCheck(core);
+  const deliveryHint = new Hint();
   const runs: RunParts = {
     ...{ owners, insertJobs, payloadBytesMax, ...translations },
     epoch: lease.epoch === 0 ? undefined : lease.epoch,
@@ -109,6 +113,10 @@ export async function workflowModule(
     journals: new Journals(),
     feed: new HistoryFeed(),
     awaitedReplies: new Map(),
+    wakeDeliveries: () => {
+      core.idleness.wake();
+      deliveryHint.wake();
+    },
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
     ensureLane: (...name) => engine.lanes.ensure(...name),
     readEnvironment,
@@ -159,6 +167,7 @@ export async function workflowModule(
   );
   return {
     parts,
+    deliveryHint,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
     loops: {
@@ -207,6 +216,7 @@ export const pruneRuns: Prune = (db, retention) => {
     run_unresolved: () => unresolvedPrune(db),
     run_value: () => untilDone((limit) => orphanPrune(db, "run_value", limit)),
     run_command: () => untilDone((limit) => orphanPrune(db, "run_command", limit)),
+    run_subscription: () => untilDone((limit) => orphanPrune(db, "run_subscription", limit)),
     run_entry: () => untilDone((limit) => orphanPrune(db, "run_entry", limit)),
     function_record: async () => {
       const beforeMs = (await clockMs(db)) - days * DAY_MS;

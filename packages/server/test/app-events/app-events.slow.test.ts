@@ -17,6 +17,8 @@ import { testFunction } from "@baton/sdk/testing";
 import { runOfEntry } from "../../../sdk/src/outbox/stored-entry.ts";
 import { eventPrune } from "../../src/app-events/store/app-event.ts";
 import type { Db } from "../../src/db/sql.ts";
+import { KEY_LOCK } from "../../src/engine/store/limits/permit.ts";
+import { locksOf } from "../../src/engine/transactions/key-locks.ts";
 import { present } from "../engine/a-job.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -41,6 +43,15 @@ describe("app events", () => {
   const findings = async () => JSON.stringify(await baton.client.diagnose());
   const subscriptionsTo = async (name: string) =>
     (await baton.client.appEvents.subscriptions()).filter(({ event }) => event === name);
+  const expireEvents = async () => {
+    const db: Db = {
+      query: async (statement) => {
+        const { text, values } = statement.compile();
+        return (await baton.pool.query(text, [...values])).rows;
+      },
+    };
+    await eventPrune(db, 0, 1_000);
+  };
   /** A graph that `<name>.placed` starts. It returns two signals. */
   const aGraph = async (name: string, more: Partial<WorkflowDefinition> = {}, input?: unknown) => {
     await baton.client.workflows.put({
@@ -77,6 +88,7 @@ describe("app events", () => {
     );
     assert.deepEqual(await resultOf("one", "a"), [1, "a"]);
     await assert.rejects(emit("one", { n: 2 }, "a"), { code: "idempotency_conflict" });
+    await assert.rejects(emit("one", {}, ".."), /no URL/);
     assert.deepEqual(await emit("other", 2, "a"), {
       id: "a",
       isDuplicate: false,
@@ -194,13 +206,7 @@ describe("app events", () => {
     for (const id of [1, 2]) await emit("slow.placed", { id }, String(id));
     await emit("slow.cancelled", { id: 1 });
     for (const n of [1, 2]) await emit("slow.paid", { id: 2, n });
-    const db: Db = {
-      query: async (statement) => {
-        const { text, values } = statement.compile();
-        return (await baton.pool.query(text, [...values])).rows;
-      },
-    };
-    await eventPrune(db, 0, 1_000);
+    await expireEvents();
 
     await aGraph("slow");
     for (const id of ["1", "2"]) await baton.client.appEvents.retry("slow.placed", id);
@@ -208,6 +214,70 @@ describe("app events", () => {
     assert.equal((await runOf("slow.placed", "1")).state, "cancelled");
     assert.deepEqual((await runOf("slow.placed", "2")).output, [1, 2]);
     await assert.rejects(deliveries("slow.cancelled", "early"), { code: "app_event_not_found" });
+  });
+
+  it("run no step of a retried start that was cancelled", async () => {
+    const shipped: unknown[] = [];
+    await baton.worker({ tasks: [task({ name: "ship", run: (id) => shipped.push(id) })] });
+    const graph = {
+      steps: { a: { task: "ship", input: "${input.id}" } },
+      output: 1,
+      signalOn: undefined,
+    };
+    await aGraph("held", graph, "${payload.typo}");
+    for (const id of ["1", "2"]) await emit("held.placed", { id }, id);
+    await emit("held.cancelled", { id: 1 });
+    await aGraph("held", graph);
+
+    for (const id of ["1", "2"]) await baton.client.appEvents.retry("held.placed", id);
+
+    await until(async () => shipped.includes("2"));
+    assert.deepEqual(shipped, ["2"]);
+  });
+
+  it("take the locks of run limits in ascending order", async () => {
+    for (const name of ["up", "down"]) {
+      await aGraph(name, {
+        limit: { key: "${input.id}", count: 1 },
+        cancelOn: [by(`${name}.placed`)],
+      });
+      for (const event of ["up.placed", "down.placed"])
+        await baton.client.appEvents.subscribe({ event, workflow: name });
+    }
+    const locks = `select pid, objid::integer, granted from pg_locks
+      where classid = ${KEY_LOCK + 3} and database = (select oid from pg_database where datname = current_database())`;
+    const {
+      rows: [{ id }],
+    } = await baton.pool.query("select id from baton.namespace where name = 'default'");
+    const [lowest] = locksOf([`${id} up 1`, `${id} down 1`]);
+
+    for (const event of ["up.placed", "down.placed", "up.placed"]) {
+      const holder = await baton.pool.connect();
+      await holder.query(`begin; select pg_advisory_xact_lock(${KEY_LOCK + 3}, ${lowest})`);
+      const emitted = emit(event, { id: 1 });
+      await until(async () => (await holder.query(`${locks} and not granted`)).rowCount !== 0);
+      const { rows } = await holder.query(
+        `${locks} and objid <> ${lowest} and pid in (select pid from pg_locks where not granted)`,
+      );
+      await holder.query("commit").finally(() => holder.release());
+      await emitted;
+      assert.deepEqual(rows, []);
+    }
+  });
+
+  it("warn of the subscription that a renamed task leaves", async (t) => {
+    const warn = t.mock.fn();
+    await baton.worker({ tasks: [echo("before", "renamed")] });
+
+    await baton.worker({
+      tasks: [echo("after", "renamed")],
+      logger: { debug: warn, info: warn, warn, error: warn },
+    });
+
+    assert.match(
+      warn.mock.calls.map((call) => call.arguments[0]).join(),
+      /"before".*renamed.*unsubscribe/,
+    );
   });
 
   it("cancel a start that is retried at the same time", async () => {
@@ -288,11 +358,57 @@ describe("app events", () => {
     await aGraph("any", { cancelOn: undefined });
     const cancel = async (id: number) => (await emit("any.cancelled", { id })).subscriberCount;
 
-    assert.deepEqual([await cancel(0), await cancel(1), await cancel(1)], [0, 5, 0]);
+    assert.deepEqual([await cancel(0), await cancel(1)], [0, 5]);
     await assert.rejects(parent.result());
     await runs.retry(parent.id);
-    assert.equal(await cancel(1), 1);
+    await cancel(1);
+    await assert.rejects(parent.result());
   });
+
+  for (const way of ["direct", "child"])
+    it(`give a retried run what it has missed (${way})`, async () => {
+      const { runs, workflows, appEvents } = baton.client;
+      const shipped: number[] = [];
+      let isBroken = true;
+      const order = durable({
+        name: way,
+        cancelOn: by(`${way}.cancelled`),
+        signalOn: { ...by(`${way}.paid`), signal: "paid" },
+        run: async ({ id }: { id: number }, ctx) => {
+          await ctx.step("ship", async () =>
+            isBroken ? Promise.reject(new Fatal("no")) : shipped.push(id),
+          );
+          return [await ctx.waitFor("paid"), await ctx.waitFor("paid")];
+        },
+      });
+      await baton.worker({ workflows: [order] });
+      await workflows.put({
+        name: "above",
+        steps: { a: { workflow: way, input: "${input}" } },
+        output: "${a.output}",
+      });
+      const start = (id: number) => runs.start(way === "child" ? "above" : way, { id });
+      await emit(`${way}.cancelled`, { id: 1 });
+      const [paid, cancelled] = [await start(1), await start(2)];
+      for (const run of [paid, cancelled]) await assert.rejects(run.result());
+      const payments = [1, 2].map((n) => ({ id: 1, n }));
+      for (const payment of payments) await emit(`${way}.paid`, payment);
+      await emit(`${way}.cancelled`, { id: 2 }, "c");
+      await expireEvents();
+      isBroken = false;
+
+      await assert.rejects(
+        runs.retry(cancelled.id).then(() => cancelled.result()),
+        /app-events dismiss/,
+      );
+      await runs.retry(paid.id);
+
+      assert.deepEqual(await paid.result(), payments);
+      assert.deepEqual(shipped, [1]);
+      await appEvents.dismiss(`${way}.cancelled`, "c");
+      await runs.retry(cancelled.id);
+      await until(async () => shipped.includes(2));
+    });
 
   it("buffer a signal, and follow a function through continueAsNew and a retry", async () => {
     let isBroken = true;

@@ -17,6 +17,7 @@ export const NO_PARTS: RunParts = {
   values: new ValueCache(),
   journals: new Journals(),
   feed: new HistoryFeed(),
+  wakeDeliveries: () => undefined,
   awaitedReplies: new Map(),
   knownTask: () => undefined,
   ensureLane: () => Promise.resolve({ id: 0 }),

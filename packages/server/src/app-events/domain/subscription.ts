@@ -74,6 +74,21 @@ export function hasTarget(
   return task === undefined ? workflows.includes(workflow) : tasks.includes(task);
 }
 
+/** Those that a new declaration may be meant to replace. They may as well belong to another worker of the same source. */
+export function maybeRenamed(
+  namespaceId: number,
+  stored: readonly Subscription[],
+  code: Declarations,
+): readonly Subscription[] {
+  const ids = new Set(stored.map(({ id }) => id));
+  const added = code.subscriptions.filter((one) => !ids.has(subscriptionId(namespaceId, one)));
+  const events = new Set(added.map(({ event }) => event));
+  return stored.filter(
+    ({ source, definition }) =>
+      source === code.source && events.has(definition.event) && !hasTarget(code, definition),
+  );
+}
+
 /** The subscriptions that a worker's start writes. It deletes none. */
 export function applyDeclarations(
   namespaceId: number,

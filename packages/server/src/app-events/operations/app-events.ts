@@ -84,7 +84,7 @@ export const APP_EVENTS = {
       return eventView(context, event);
     },
   }),
-  /** Gives up its quarantined deliveries. */
+  /** Gives up its quarantined deliveries, and the cancels that ended runs have missed. */
   appEventDismiss: operation({
     ...OF_EVENT,
     run: async (context: Context, name: string, id: string) => {
@@ -134,6 +134,8 @@ async function emit(context: Context, given: NewAppEvent, requestId?: string): P
 function checkAddress(name: string, id: string): void {
   refuse(checkName("name", name) ?? checkText("id", id, KEY_CHARACTERS_MAX));
   if (id === "") refuse(problemAt("id", "must not be empty"));
+  if (id === "." || id === "..")
+    refuse(problemAt("id", `must not be ${show(id)}, which no URL can name`));
 }
 
 async function requireEvent(

@@ -18,6 +18,7 @@ import {
   checkSubscription,
   hashOf,
   hasTarget,
+  maybeRenamed,
   subscriptionId,
   subscriptionText,
   type Declarations,
@@ -144,10 +145,16 @@ async function apply(context: EngineContext, code: Declarations): Promise<readon
       throw new AppError("invalid_argument", problem.message, { field: problem.field, index });
     hashes.set(id, hashOf(spec));
   }
+  let renamed: readonly Subscription[] = [];
   await withRetry(db, () =>
-    changeSubscriptions(db, namespaceId, (stored) => applyDeclarations(namespaceId, stored, code)),
+    changeSubscriptions(db, namespaceId, (stored) => {
+      renamed = maybeRenamed(namespaceId, stored, code);
+      return applyDeclarations(namespaceId, stored, code);
+    }),
   );
   return (await listAll(context)).flatMap((one) => {
+    if (renamed.some(({ id }) => id === one.id))
+      return `${subscriptionText(one)} stays in force beside the new one of this worker. If its target was renamed, each event starts both: run \`baton app-events unsubscribe ${one.id}\`.`;
     const differs = hashes.has(one.id)
       ? hashes.get(one.id) !== hashOf(one)
       : one.isUndeclared && hasTarget(code, one);

@@ -1,25 +1,9 @@
 /** Statements about app events. */
-import { textArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
 import type { AppEventFilter, AppEventView } from "../domain/app-event.ts";
 import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
 
 const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload`;
-
-/** Takes advisory locks until the end of the transaction. */
-export async function nameLock(
-  tx: Db,
-  namespaceId: number,
-  names: readonly string[],
-  mode: "shared" | "exclusive" = "exclusive",
-): Promise<void> {
-  if (names.length === 0) return;
-  const lock = mode === "shared" ? sql`pg_advisory_xact_lock_shared` : sql`pg_advisory_xact_lock`;
-  await tx.query(
-    sql`select ${lock}(hashtextextended('*app event ' || name, ${namespaceId})) from unnest(${textArray(names.toSorted())}::text[]) as name`,
-    `app_event_lock_${mode}`,
-  );
-}
 
 /** Waits for a concurrent insert of the same id. @returns its number; undefined if the id is taken */
 export async function eventInsert(
@@ -124,7 +108,7 @@ export function eventList(
      limit ${limit}`);
 }
 
-/** Keeps events with open deliveries, and those that the retry of an earlier start needs. @returns how many of at most `limit` */
+/** Keeps events with open deliveries, and those that the retry of an earlier start or run needs. @returns how many of at most `limit` */
 export async function eventPrune(db: Db, daysKept: number, limit: number): Promise<number> {
   const rows = await db.query(sql`
     with needed as materialized (
@@ -141,6 +125,9 @@ export async function eventPrune(db: Db, daysKept: number, limit: number): Promi
                 where at < (select baton.clock() - ${daysKept}::integer * interval '24 hours')
                   and not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
                   and not exists (select from needed where namespace_id = old.namespace_id and event = old.name and after_number < old.number)
+                  and not exists (select from baton.app_delivery as sent
+                                    join baton.run_subscription as own on rule_id = subscription_id and own.key = sent.key
+                                   where event_number = old.number and is_ended and after_number < old.number)
                 order by at
                 limit ${limit}
                   for update skip locked))

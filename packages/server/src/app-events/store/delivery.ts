@@ -41,7 +41,7 @@ export async function deliveryFanOut(
 ): Promise<{ readonly count: number; readonly runIds: readonly string[] }> {
   const [row] = await tx.query<{ count: number; runIds: string[] }>(sql`
     with matched as (
-      select run_id from baton.run_subscription where rule_id = ${subscriptionId} and key = ${key} limit ${runsMax + 1}
+      select run_id from baton.run_subscription where rule_id = ${subscriptionId} and key = ${key} and not is_ended limit ${runsMax + 1}
     ), inserted as (
       insert into baton.app_delivery (event_number, subscription_id, action, workflow, signal, key, state, run_id)
       select ${eventNumber}, ${subscriptionId}, ${action}, ${workflow}, ${signal ?? null}, ${key}, 'pending', run_id
@@ -139,7 +139,9 @@ export async function deliveryRequeue(
 
 export async function deliveryDismiss(db: Db, eventNumber: number): Promise<void> {
   await db.query(
-    sql`update baton.app_delivery set state = 'dismissed' where event_number = ${eventNumber} and state = 'quarantined'`,
+    sql`
+    with event as (update baton.app_event set is_dismissed = true where number = ${eventNumber})
+    update baton.app_delivery set state = 'dismissed' where event_number = ${eventNumber} and state = 'quarantined'`,
   );
 }
 

@@ -58,7 +58,7 @@ export function ruleList(
      order by workflow, id`);
 }
 
-/** Those of an event that new runs get, or that an unfinished run has. */
+/** Those of an event that new runs get, or that a run still has. */
 export function ruleListInUse(
   db: Db,
   namespaceId: number,

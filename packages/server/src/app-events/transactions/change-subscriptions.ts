@@ -2,10 +2,10 @@
 import { AppError } from "../../base/errors.ts";
 import type { Database } from "../../db/db.ts";
 import { ruleId, rulesOf, withRules } from "../../workflows/domain/messages/event-rules.ts";
+import { nameLock } from "../../workflows/store/missed-event.ts";
 import { workflowFind } from "../../workflows/store/workflow.ts";
 import { putWorkflow } from "../../workflows/transactions/put-workflow.ts";
 import type { Subscription } from "../domain/subscription.ts";
-import { nameLock } from "../store/app-event.ts";
 import {
   ruleList,
   subscriptionDelete,

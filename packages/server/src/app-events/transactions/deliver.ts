@@ -1,4 +1,4 @@
-/** Gives deliveries their effects. Each has a savepoint, so that a refusal quarantines it alone. */
+/** Gives deliveries their effects. Savepoints let a refusal quarantine one alone. */
 import assert from "node:assert/strict";
 
 import { newJobId } from "../../base/job-id.ts";
@@ -10,6 +10,7 @@ import { runCommandInsert } from "../../workflows/store/run-command.ts";
 import { runHold, runLock } from "../../workflows/store/run.ts";
 import { advanceRuns } from "../../workflows/transactions/advance-runs.ts";
 import { sendMessage } from "../../workflows/transactions/messages/send-message.ts";
+import { lockForEnds } from "../../workflows/transactions/run-limits.ts";
 import type { RunParts } from "../../workflows/transactions/run-parts.ts";
 import {
   quarantined,
@@ -30,25 +31,40 @@ export interface DeliveryParts {
   readonly runs: RunParts;
   readonly work: OwnedWork;
   readonly announce: (effects: Effects) => void;
-  readonly wakePending: () => void;
 }
 
-/** Creates the job or run of a start that has an input. */
-export async function deliverStart(
+/**
+ * Creates the jobs and runs of the starts that have an input: together, which takes the locks of their limits in order, and one by
+ * one after a refusal.
+ *
+ * @param delayMs of the runs
+ */
+export async function deliverStarts(
   tx: Transaction,
   parts: DeliveryParts,
-  { namespaceId, traceParent }: StoredEvent,
-  { input, ...delivery }: Start,
-): Promise<Delivery> {
-  if (input === undefined) return delivery;
-  const { task, workflow } = delivery;
-  const id = newJobId(Date.now());
-  const spec = { task: task ?? `workflow:${workflow}`, input, traceParent };
-  const outcome = await attempt(tx, parts, (part) =>
-    parts.work.insertJobs(part, [{ id, namespaceId, owner: undefined, spec }]),
-  );
-  const made = task === undefined ? { runId: id } : { jobId: id };
-  return { ...delivery, ...outcome, ...(outcome.state === "delivered" && made) };
+  event: StoredEvent,
+  starts: readonly Start[],
+  delayMs?: number,
+): Promise<readonly Delivery[]> {
+  const { namespaceId, traceParent } = event;
+  const planned = starts.map((start) => ({ ...start, id: newJobId(Date.now()) }));
+  const jobs = planned.flatMap(({ id, task, workflow, input }) => {
+    if (input === undefined) return [];
+    const spec = { task: task ?? `workflow:${workflow}`, input, traceParent };
+    return { id, namespaceId, owner: undefined, spec, run: { delayMs } };
+  });
+  if (jobs.length === 0) return starts;
+  const outcome = await attempt(tx, parts, (part) => parts.work.insertJobs(part, jobs));
+  const isMade = outcome.state === "delivered";
+  if (isMade || jobs.length === 1)
+    return planned.map(({ id, input, ...delivery }) => {
+      const made = delivery.task === undefined ? { runId: id } : { jobId: id };
+      return input === undefined ? delivery : { ...delivery, ...outcome, ...(isMade && made) };
+    });
+  const deliveries: Delivery[] = [];
+  for (const start of starts)
+    deliveries.push(...(await deliverStarts(tx, parts, event, [start], delayMs)));
+  return deliveries;
 }
 
 /** Gives runs their first pending deliveries, in order, under their locks. @returns how many */
@@ -62,6 +78,7 @@ export async function deliverPending(
     runHold(tx, runIds),
     deliveryLockPending(tx, runIds, DELIVERED_MAX),
   ]);
+  if (new Set(runIds).size > 1) await lockForEnds(tx, parts.runs.owners, await runLock(tx, runIds));
   let event: StoredEvent | undefined;
   for (const delivery of pending) {
     if (event?.number !== delivery.eventNumber)
@@ -70,7 +87,7 @@ export async function deliverPending(
     await deliverySettle(tx, delivery.number, await reachRun(tx, parts, event, delivery));
   }
   if (runIds.length >= INLINE_RUNS_MAX || pending.length === DELIVERED_MAX)
-    tx.onCommit(parts.wakePending);
+    tx.onCommit(parts.runs.wakeDeliveries);
   return pending.length;
 }
 

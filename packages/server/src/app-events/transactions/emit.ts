@@ -12,6 +12,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { valuesOwn } from "../../engine/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/domain/messages/message.ts";
+import { nameLock } from "../../workflows/store/missed-event.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import {
   quarantined,
@@ -21,16 +22,11 @@ import {
   type NamedEvent,
   type Start,
 } from "../domain/delivery.ts";
-import {
-  eventAddSubscribers,
-  eventFind,
-  eventInsert,
-  eventSummary,
-  nameLock,
-} from "../store/app-event.ts";
+import { eventAddSubscribers, eventFind, eventInsert, eventSummary } from "../store/app-event.ts";
 import { deliveryFanOut, deliveryInsert } from "../store/delivery.ts";
 import { ruleListInUse } from "../store/subscription.ts";
-import { deliverPending, deliverStart, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
+import { deliverPending, deliverStarts, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
+import { lockAhead } from "./lock-ahead.ts";
 
 /** Of one key. One statement inserts their deliveries, while the caller waits. */
 const RUNS_MAX = 200_000;
@@ -58,8 +54,10 @@ export async function emitEvent(
   const deliveries: Delivery[] = [];
   if (number !== undefined) {
     await valuesOwn(tx, [{ id: uuid, input: payload }]);
-    deliveries.push(...(await reachRuns(tx, parts, number, ofRules)));
-    for (const start of starts) deliveries.push(await deliverStart(tx, parts, stored, start));
+    const { runIds, others } = await matchRuns(tx, number, ofRules);
+    await lockAhead(tx, parts.runs, namespaceId, runIds, starts);
+    await deliverPending(tx, parts, runIds);
+    deliveries.push(...others, ...(await deliverStarts(tx, parts, stored, starts)));
   }
   const [, summary] = await Promise.all([
     deliveryInsert(tx, stored.number, deliveries),
@@ -95,13 +93,12 @@ async function lockRules(
   return deliveries;
 }
 
-/** @returns the deliveries that reach no run */
-async function reachRuns(
+/** @returns the first runs, and the deliveries that reach no run */
+async function matchRuns(
   tx: Transaction,
-  parts: DeliveryParts,
   eventNumber: number,
   ofRules: readonly Delivery[],
-): Promise<readonly Delivery[]> {
+): Promise<{ readonly runIds: readonly string[]; readonly others: readonly Delivery[] }> {
   const others = ofRules.filter(({ key }) => key === undefined);
   const runIds: string[] = [];
   let count = 0;
@@ -127,8 +124,7 @@ async function reachRuns(
     eventNumber,
     count + others.filter(({ state }) => state === "quarantined").length,
   );
-  await deliverPending(tx, parts, [...new Set(runIds)].slice(0, INLINE_RUNS_MAX));
-  return others;
+  return { runIds: [...new Set(runIds)].slice(0, INLINE_RUNS_MAX), others };
 }
 
 async function requireSame(tx: Transaction, event: NamedEvent) {

@@ -1,6 +1,9 @@
 /** Retries the quarantined deliveries of an event. */
+import assert from "node:assert/strict";
+
 import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import { nameLock } from "../../workflows/store/missed-event.ts";
 import { runSubscriptionList } from "../../workflows/store/run-subscription.ts";
 import {
   quarantined,
@@ -10,12 +13,14 @@ import {
   type Start,
   type StoredEvent,
 } from "../domain/delivery.ts";
-import { eventAddSubscribers, eventListLater, eventRead, nameLock } from "../store/app-event.ts";
+import { eventAddSubscribers, eventListLater, eventRead } from "../store/app-event.ts";
 import * as store from "../store/delivery.ts";
-import { deliverPending, deliverStart, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
+import { deliverPending, deliverStarts, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 
 /** Payloads in memory at once. */
 const READ_EVENTS_MAX = 50;
+/** Far longer than a pending cancel takes. */
+const HELD_MS = 86_400_000;
 
 /** Safe to repeat. @param starts of the event's subscriptions as they are now */
 export async function retryEvent(
@@ -29,7 +34,7 @@ export async function retryEvent(
   for (const { number, subscriptionId } of refused) {
     const start = starts.find((one) => one.subscriptionId === subscriptionId);
     const outcome = start
-      ? await deliverStart(tx, parts, event, start)
+      ? await startLate(tx, parts, event, start)
       : quarantined(
           new AppError(
             "subscription_not_found",
@@ -37,22 +42,46 @@ export async function retryEvent(
           ),
         );
     await store.deliverySettle(tx, number, outcome);
-    if (outcome.runId !== undefined) await catchUp(tx, parts, event, outcome.runId);
+    if (outcome.runId !== undefined) await deliverPending(tx, parts, [outcome.runId]);
+  }
+}
+
+/** Rolls a held start back. */
+class NotCancelled extends Error {}
+
+/** A run that a later event cancels is held, or its first job would reach a worker before the cancel. Its keys show only once it exists. */
+async function startLate(
+  tx: Transaction,
+  parts: DeliveryParts,
+  event: StoredEvent,
+  start: Start,
+): Promise<Delivery> {
+  const begin = async (part: Transaction, delayMs?: number): Promise<Delivery> => {
+    const [made] = await deliverStarts(part, parts, event, [start], delayMs);
+    assert(made !== undefined);
+    if (made.runId === undefined) return made;
+    const isCancelled = await catchUp(part, event, made.runId);
+    if (delayMs !== undefined && !isCancelled) throw new NotCancelled();
+    return made;
+  };
+  try {
+    return await tx.savepoint((part) => begin(part, HELD_MS));
+  } catch (error) {
+    if (error instanceof NotCancelled) return begin(tx);
+    throw error;
   }
 }
 
 /**
  * Gives a run that starts late the events that it has missed. An emit holds a shared lock on its name, so it either commits before
  * the search here, or finds the run itself.
+ *
+ * @returns whether one cancels it
  */
-async function catchUp(
-  tx: Transaction,
-  parts: DeliveryParts,
-  event: StoredEvent,
-  runId: string,
-): Promise<void> {
+async function catchUp(tx: Transaction, event: StoredEvent, runId: string): Promise<boolean> {
   const rules = await runSubscriptionList(tx, runId);
-  if (rules.length === 0) return;
+  if (rules.length === 0) return false;
+  let isCancelled = false;
   await nameLock(
     tx,
     event.namespaceId,
@@ -69,6 +98,7 @@ async function catchUp(
           : [];
       });
       if (missed.length === 0) continue;
+      isCancelled ||= missed.some(({ action }) => action === "cancel");
       await Promise.all([
         eventAddSubscribers(tx, later.number, missed.length),
         store.deliveryDeleteUnmatched(
@@ -80,5 +110,5 @@ async function catchUp(
       ]);
     }
   }
-  await deliverPending(tx, parts, [runId]);
+  return isCancelled;
 }

@@ -121,7 +121,7 @@ const appEventRisks = sql`
    union all
   (select distinct 'run_unsubscribed', namespace_id, run_id::text, null::timestamptz
      from baton.run_rule
-    cross join lateral (select run_id from baton.run_subscription where rule_id = id and key is null limit ${COUNTED_MAX}) as keyless
+    cross join lateral (select run_id from baton.run_subscription where rule_id = id and key is null and not is_ended limit ${COUNTED_MAX}) as keyless
     limit ${COUNTED_MAX})`;
 
 /** The risks that last, and those of the last day. */

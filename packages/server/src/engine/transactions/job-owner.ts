@@ -33,7 +33,7 @@ export interface OwnedJob {
   /** Defaults for a task without a definition. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
   /** Where the task is a workflow. */
-  readonly run?: RunOptions | undefined;
+  readonly run?: (RunOptions & { readonly delayMs?: number | undefined }) | undefined;
 }
 
 /** How an owner starts its jobs. */

@@ -71,6 +71,7 @@ const TABLES_OF_RUNS = {
   run_value: sql`baton.run_value`,
   run_command: sql`baton.run_command`,
   run_entry: sql`baton.run_entry`,
+  run_subscription: sql`baton.run_subscription`,
   run_key: sql`baton.run_key`,
   run_message: sql`baton.run_message`,
   run_published: sql`baton.run_published`,

@@ -1,4 +1,4 @@
-/** Statements about the rules of `cancelOn` and `signalOn`, and the keys that unfinished runs have for them. */
+/** Statements about the rules of `cancelOn` and `signalOn`, and the keys that runs have for them. */
 import { textArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import { ruleId, rulesOf } from "../domain/messages/event-rules.ts";
@@ -42,17 +42,38 @@ export interface RunSubscription {
   readonly key: string | undefined;
 }
 
-export async function runSubscriptionInsert(
+/** Replaces the keys of runs. One that has not changed keeps its place among the events. */
+export async function runSubscriptionReplace(
   tx: Db,
+  runIds: readonly string[],
   rows: readonly RunSubscription[],
 ): Promise<void> {
   await tx.query(
     sql`
-    insert into baton.run_subscription (run_id, rule_id, key)
-    select unnest(${uuidArray(rows.map((row) => row.runId))}::uuid[]),
-           unnest(${uuidArray(rows.map((row) => row.ruleId))}::uuid[]),
-           unnest(${textArray(rows.map((row) => row.key))}::text[])`,
-    "run_subscription_insert",
+    with given (run_id, rule_id, key) as (
+      select unnest(${uuidArray(rows.map((row) => row.runId))}::uuid[]),
+             unnest(${uuidArray(rows.map((row) => row.ruleId))}::uuid[]),
+             unnest(${textArray(rows.map((row) => row.key))}::text[])
+    ), dropped as (
+      delete from baton.run_subscription
+       where run_id = any(${uuidArray(runIds)}::uuid[]) and (run_id, rule_id) not in (select run_id, rule_id from given)
+    )
+    insert into baton.run_subscription as old (run_id, rule_id, key, after_number)
+    select run_id, rule_id, key, (select coalesce(max(number), 0) from baton.app_event)
+      from given
+        on conflict (run_id, rule_id) do update
+       set key = excluded.key, after_number = excluded.after_number
+     where old.key is distinct from excluded.key`,
+  );
+}
+
+export async function runSubscriptionSetEnded(
+  tx: Db,
+  runIds: readonly string[],
+  isEnded: boolean,
+): Promise<void> {
+  await tx.query(
+    sql`update baton.run_subscription set is_ended = ${isEnded} where run_id = any(${uuidArray(runIds)}::uuid[])`,
   );
 }
 
@@ -76,6 +97,6 @@ export function runSubscriptionList(
     select id, workflow, definition, key
       from baton.run_subscription
       join baton.run_rule on id = rule_id
-     where run_id = ${runId}
+     where run_id = ${runId} and not is_ended
      order by event, id`);
 }

@@ -23,6 +23,7 @@ import { programOf } from "./programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "./run-parts.ts";
 import { writeRuns } from "./write-runs.ts";
 import { closeMailbox } from "./messages/settle-messages.ts";
+import { resumeEvents } from "./messages/missed-events.ts";
 import { subscribeRuns } from "./messages/subscribe-runs.ts";
 
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */
@@ -85,22 +86,25 @@ export async function advanceRuns(
   for (const own of rows) {
     const happenings = [...happeningsOf(own)];
     if (happenings.length === 0) continue;
-    if (happenings.some(({ kind }) => kind === "continued" || kind === "repeated"))
-      continuedIds.push(own.id);
+    const program = programOf(programs, own.program_id);
+    const isContinued = happenings.some(({ kind }) => kind === "continued" || kind === "repeated");
+    if (isContinued) continuedIds.push(own.id);
+    const missedCancel = isContinued
+      ? await resumeEvents(tx, parts, { row: own, program })
+      : undefined;
     const { isPaused, isStopped } = inherit(own, above, programs);
-    if (isStopped) {
+    if (isStopped || missedCancel !== undefined) {
       const afterCommands =
         happenings.findLastIndex(({ kind }) => ["continued", "repeated", "undone"].includes(kind)) +
         1;
       happenings.splice(afterCommands, 0, {
         kind: "cancelled",
-        reason: PARENT_ENDS,
+        reason: missedCancel ?? PARENT_ENDS,
         isForced: false,
       });
     }
     const timed = own.state.delay?.afterIds === undefined ? own : await behindEarlierRuns(tx, own);
     const row = isPaused ? { ...timed, is_paused: true } : timed;
-    const program = programOf(programs, row.program_id);
     const run = await decideRun(tx, parts, { row, program }, happenings, budget);
     advanced.push(run);
     // A run that is stopped ends although it is paused, and so must the items in its `finally`.

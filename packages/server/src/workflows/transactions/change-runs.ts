@@ -54,6 +54,7 @@ import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
+import { resumeEventsOrRefuse } from "./messages/missed-events.ts";
 import { reclaimUniqueKey } from "./messages/unique-keys.ts";
 import { resubscribeRuns, subscribeRuns } from "./messages/subscribe-runs.ts";
 
@@ -188,6 +189,7 @@ async function admitRepair(
       throw new RefusedChange(
         `Run ${runId} is superseded: its parent ${row.parent_id}, or a run above it, has repeated or skipped its work. To do that work again, rerun a step or restart the run.`,
       );
+    await resumeEventsOrRefuse(tx, parts, { row, program });
     await reclaimUniqueKey(tx, row);
     if (wasOver) await requireOwnRoom(tx, parts, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
@@ -413,6 +415,7 @@ export function restartRun(
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }
     await resubscribeRuns(tx, parts, [runId]);
+    await resumeEventsOrRefuse(tx, parts, { row, program });
     const [restarted = row] = await store.runLock(tx, [runId]);
     const moved = await withNewLimit(tx, parts, before, {
       ...restarted,

@@ -13,11 +13,12 @@ import * as store from "../store/run-limit.ts";
 import type { RunRow } from "../store/run.ts";
 import { timerInsert } from "../store/timer.ts";
 
-/** Locks what changes when these locked runs end: first their schedules, then the keys of their limits. */
+/** Locks what changes when these locked runs end: first their schedules, then the keys of their limits. @param others are locked with those */
 export async function lockForEnds(
   tx: Transaction,
   owners: JobOwners,
   rows: readonly RunRow[],
+  others: readonly store.LimitKey[] = [],
 ): Promise<void> {
   const scheduleIds = rows.flatMap((row) => row.schedule_id ?? []);
   await lockOwners(
@@ -25,7 +26,7 @@ export async function lockForEnds(
     owners,
     scheduleIds.map((id) => ({ kind: "schedule", id })),
   );
-  await lockLimits(tx, keysOf(rows));
+  await lockLimits(tx, [...keysOf(rows), ...others]);
 }
 
 /** Lets no other transaction decide about the runs with these keys. */

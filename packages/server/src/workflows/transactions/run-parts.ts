@@ -42,6 +42,8 @@ export interface RunParts extends Translations {
   readonly feed: HistoryFeed;
   /** By `replyHint`, the replies that asks on this server wait for. A commit here fills them in, which saves a read. */
   readonly awaitedReplies: Map<string, string | undefined>;
+  /** Says that app events have pending deliveries. */
+  readonly wakeDeliveries: () => void;
   /** A task's definition, as far as this server knows it. */
   readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
   /** Finds or makes a lane, outside of the caller's transaction. @throws AppError resource_exhausted, unavailable */

@@ -100,6 +100,7 @@ async function startOf(
     input: spec.input,
     scheduleId: owner?.id,
     correlationId: run?.correlationId,
+    ...(run?.delayMs !== undefined && { delay: { forMs: run.delayMs } }),
     tags: spec.tags,
     traceParent: spec.traceParent,
   };

@@ -15,7 +15,6 @@ import {
   signalWaitInsert,
   type SignalWait,
 } from "../store/run-tree.ts";
-import { runSubscriptionDelete } from "../store/run-subscription.ts";
 import { unresolvedPut } from "../store/run-unresolved.ts";
 import { runValueSave } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
@@ -30,7 +29,7 @@ import {
 import { rootOf } from "./child-runs.ts";
 import { lockForEnds, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
-import { subscribeRuns } from "./messages/subscribe-runs.ts";
+import { subscribeRuns, unsubscribeRuns } from "./messages/subscribe-runs.ts";
 
 /** @param options `isNew`: the caller inserts the runs with their states */
 export async function writeRuns(
@@ -105,8 +104,7 @@ export async function writeRuns(
     valuesOwn(unawaited, payloadsOf(runs)),
   ]);
   if (children.length > 0) await subscribeRuns(tx, parts, children);
-  const subscribedIds = endedRuns.flatMap(({ row, program }) => (program.eventRules ? row.id : []));
-  if (subscribedIds.length > 0) await runSubscriptionDelete(unawaited, subscribedIds);
+  await unsubscribeRuns(tx, endedRuns);
   tx.onCommit(() => parts.feed.publish(runs));
   const stopped = await stopWork(tx, parts, runs);
   const settled = await tellSchedules(tx, parts, endedRuns);

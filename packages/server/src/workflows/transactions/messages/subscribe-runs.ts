@@ -4,7 +4,7 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { ruleId, runKeyOf } from "../../domain/messages/event-rules.ts";
 import * as store from "../../store/run-subscription.ts";
 import { programOf } from "../programs.ts";
-import type { RunParts, RunStart } from "../run-parts.ts";
+import type { DecidedRun, RunParts, RunStart } from "../run-parts.ts";
 
 /** Sends no statement for runs without rules. @param runs that this transaction has written */
 export async function subscribeRuns(
@@ -33,10 +33,7 @@ export async function resubscribeRuns(
   parts: RunParts,
   ids: readonly string[],
 ): Promise<void> {
-  const [runs] = await Promise.all([
-    store.runInputList(tx, ids),
-    store.runSubscriptionDelete(tx, ids),
-  ]);
+  const runs = await store.runInputList(tx, ids);
   const programs = await parts.programs.read(
     tx,
     runs.map((run) => run.program_id),
@@ -51,5 +48,19 @@ export async function resubscribeRuns(
       key: runKeyOf(rule, input),
     }));
   });
-  if (rows.length > 0) await store.runSubscriptionInsert(tx.unawaited(), rows);
+  await store.runSubscriptionReplace(tx.unawaited(), ids, rows);
+}
+
+/** Runs that have not succeeded keep their keys for a retry. */
+export async function unsubscribeRuns(
+  tx: Transaction,
+  ended: readonly DecidedRun[],
+): Promise<void> {
+  const own = ended.filter(({ program }) => program.eventRules !== undefined);
+  for (const [isKept, runs] of Map.groupBy(own, ({ end }) => end?.state !== "succeeded")) {
+    const ids = runs.map(({ row }) => row.id);
+    await (isKept
+      ? store.runSubscriptionSetEnded(tx.unawaited(), ids, true)
+      : store.runSubscriptionDelete(tx.unawaited(), ids));
+  }
 }

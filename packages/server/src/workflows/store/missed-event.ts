@@ -1,0 +1,63 @@
+/** Statements about the app events that had a run's key and have not reached it. */
+import { textArray } from "../../db/array-parameter.ts";
+import { sql, type Db, type Statement } from "../../db/sql.ts";
+
+/** Takes advisory locks until the end of the transaction. */
+export async function nameLock(
+  tx: Db,
+  namespaceId: number,
+  names: readonly string[],
+  mode: "shared" | "exclusive" = "exclusive",
+): Promise<void> {
+  if (names.length === 0) return;
+  const lock = mode === "shared" ? sql`pg_advisory_xact_lock_shared` : sql`pg_advisory_xact_lock`;
+  await tx.query(
+    sql`select ${lock}(hashtextextended('*app event ' || name, ${namespaceId})) from unnest(${textArray(names.toSorted())}::text[]) as name`,
+    `app_event_lock_${mode}`,
+  );
+}
+
+/** An event has at least one delivery with its key for each rule in use, even if it has matched no run. */
+function missedBy(runId: string, action: "cancel" | "signal"): Statement {
+  return sql`
+    select event_number, subscription_id, workflow, signal, own.key
+      from baton.run_subscription as own
+      join baton.app_delivery as sent on subscription_id = rule_id and sent.key = own.key and event_number > after_number
+     where own.run_id = ${runId} and action = ${action}
+     group by event_number, subscription_id, workflow, signal, own.key
+    having count(*) filter (where sent.run_id = own.run_id and state <> 'skipped') = 0`;
+}
+
+export async function missedCancelFind(
+  tx: Db,
+  runId: string,
+): Promise<{ readonly name: string; readonly id: string } | undefined> {
+  const [event] = await tx.query<{ name: string; id: string }>(sql`
+    select name, id
+      from baton.app_event
+     where number = any(array(select event_number from (${missedBy(runId, "cancel")}) as missed)) and not is_dismissed
+     order by number
+     limit 1`);
+  return event;
+}
+
+/** Gives each a pending delivery, in order. @returns whether there were any */
+export async function missedSignalsQueue(tx: Db, runId: string): Promise<boolean> {
+  const rows = await tx.query(sql`
+    with missed as (${missedBy(runId, "signal")}
+    ), queued as (
+      insert into baton.app_delivery (event_number, subscription_id, workflow, signal, key, action, state, run_id)
+      select event_number, subscription_id, workflow, signal, key, 'signal', 'pending', ${runId}
+        from missed
+       order by event_number
+    ), matched as (
+      delete from baton.app_delivery
+       where state = 'unmatched' and (event_number, subscription_id) in (select event_number, subscription_id from missed)
+    ), counted as (
+      update baton.app_event set subscriber_count = subscriber_count + added.count
+        from (select event_number, count(*) from missed group by event_number) as added
+       where number = added.event_number
+    )
+    select from missed limit 1`);
+  return rows.length > 0;
+}

@@ -1,0 +1,41 @@
+/**
+ * What app events have said to a run while it was over. An emit holds a shared lock on its name, so it either commits before the
+ * search here, or finds the run itself.
+ */
+import { AppError } from "../../../base/errors.ts";
+import { show } from "../../../base/names.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { missedCancelFind, missedSignalsQueue, nameLock } from "../../store/missed-event.ts";
+import { runSubscriptionSetEnded } from "../../store/run-subscription.ts";
+import type { LockedRun } from "../deciders/decider.ts";
+import type { RunParts } from "../run-parts.ts";
+
+/** Lets events reach a run that goes on, beginning with the signals that it has missed. @returns why it must not go on */
+export async function resumeEvents(
+  tx: Transaction,
+  parts: RunParts,
+  { row, program: { eventRules } }: LockedRun,
+): Promise<string | undefined> {
+  if (eventRules === undefined) return undefined;
+  await nameLock(
+    tx,
+    row.namespace_id,
+    eventRules.map(({ event }) => event),
+  );
+  const cancel = await missedCancelFind(tx, row.id);
+  if (cancel !== undefined)
+    return `The app event ${show(cancel.name)} with the id ${show(cancel.id)} cancels run ${row.id}, which had stopped before it. To continue the run anyway, give that event up with \`baton app-events dismiss\`.`;
+  await runSubscriptionSetEnded(tx, [row.id], false);
+  if (await missedSignalsQueue(tx, row.id)) tx.onCommit(parts.wakeDeliveries);
+  return undefined;
+}
+
+/** The same for a caller. @throws AppError change_refused */
+export async function resumeEventsOrRefuse(
+  tx: Transaction,
+  parts: RunParts,
+  run: LockedRun,
+): Promise<void> {
+  const reason = await resumeEvents(tx, parts, run);
+  if (reason !== undefined) throw new AppError("change_refused", reason, { runId: run.row.id });
+}
