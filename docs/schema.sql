@@ -395,12 +395,13 @@ create table baton.app_delivery (
   task text,
   workflow text,
   signal text,
-  key text,
+  key text collate "C",
   error_code text,
   error text,
   constraint app_delivery_pkey PRIMARY KEY (number)
 );
 CREATE INDEX app_delivery_event ON baton.app_delivery USING btree (event_number, state);
+CREATE INDEX app_delivery_key ON baton.app_delivery USING btree (subscription_id, key, event_number) WHERE (key IS NOT NULL);
 CREATE INDEX app_delivery_open ON baton.app_delivery USING btree (state, event_number) WHERE (state = ANY (ARRAY['pending'::text, 'quarantined'::text]));
 CREATE INDEX app_delivery_pending ON baton.app_delivery USING btree (run_id, number) WHERE (state = 'pending'::text);
 
@@ -410,6 +411,7 @@ create table baton.app_event (
   uuid uuid not null,
   namespace_id integer not null,
   subscriber_count integer not null,
+  is_dismissed boolean default false not null,
   name text not null,
   id text not null,
   emitted_by text not null,
@@ -1331,10 +1333,12 @@ alter table baton.run_step alter column changes set statistics 0;
 create table baton.run_subscription (
   run_id uuid not null,
   rule_id uuid not null,
+  after_number bigint not null,
+  is_ended boolean default false not null,
   key text collate "C",
   constraint run_subscription_pkey PRIMARY KEY (run_id, rule_id)
 );
-CREATE INDEX run_subscription_key ON baton.run_subscription USING btree (rule_id, key);
+CREATE INDEX run_subscription_key ON baton.run_subscription USING btree (rule_id, key, is_ended);
 
 create table baton.run_tree (
   root_id uuid not null,
