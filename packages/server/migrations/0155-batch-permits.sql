@@ -6,3 +6,7 @@ create table baton.batch_permit (
   item_count integer not null,
   primary key (key, batch_id)
 );
+
+-- The latest batch that a job was leased in. See engine/store/batches/membership.ts.
+alter table baton.job add column batch text;
+alter table baton.job alter column batch set statistics 10;

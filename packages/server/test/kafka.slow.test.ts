@@ -220,14 +220,14 @@ describe("Kafka", { skip: missing }, () => {
     const worker = await aPlayedWorker(baton, { tasks, queues: ["default", "new"] });
     await baton.operations.submit([{ task: "book", input: "0" }]);
     const jobs = [{ input: 1, queue: "new" }, { input: 2 }, { input: 3 }];
-    await produce(jobsTopic, 0, ...jobs.map((job) => JSON.stringify({ task: "book", ...job })));
+    await produce(jobsTopic, 0, ...jobs.map((one) => JSON.stringify({ task: "book", ...one })));
 
     await baton.connect({ jobsTopic });
 
     for (const input of "0123") {
-      const job = await worker.job();
-      assert.equal(job.input, input);
-      await worker.succeed(job);
+      const next = await worker.job();
+      assert.equal(next.input, input);
+      await worker.succeed(next);
     }
   });
 

@@ -20,6 +20,8 @@ export const SYNONYMS: readonly (readonly [typed: string, meant: string])[] = [
   ["debug, broken, not work", "troubleshooting doctor"],
   ["twice, double, dedupe, deduplicate, exactly once, only once", "duplicate idempotent"],
   ["fail, exception, throw, try again, backoff", "failure retry"],
+  ["fifo, in sequence, message group", "ordered"],
+  ["pubsub, pub sub, broadcast", "emit subscribe"],
   ["dlq, dead letter, requeue", "dead redrive"],
   ["stop, abort, kill, terminate", "cancel"],
   ["shutdown, shut down, graceful", "drain sigterm"],

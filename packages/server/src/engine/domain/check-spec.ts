@@ -19,7 +19,6 @@ import {
 } from "../../base/limits.ts";
 import { checkName, checkText, checkWorkName, show, type SpecProblem } from "../../base/names.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
-import type { Membership } from "./batches/membership.ts";
 import { checkInteger, checkOption, checkOptions, checkTag } from "./check-options.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { JobFilter } from "./views/job-filter.ts";
@@ -43,8 +42,6 @@ export interface JobOptions extends Pick<
   readonly afterIds?: readonly string[] | undefined;
   /** A later job has its debounce key, so it gets no further attempt. */
   readonly isSuperseded?: boolean | undefined;
-  /** The latest batch that it was leased in. */
-  readonly batch?: Membership | undefined;
   /** The largest batch that it may be in, since one has failed. */
   readonly batchSizeMax?: number | undefined;
   /** Of a job with a unique key whose submitter is restricted to these tasks. */

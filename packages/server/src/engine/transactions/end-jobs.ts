@@ -6,7 +6,6 @@
 import type { Database, Db } from "../../db/db.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { readingAfter, type Transaction } from "../../db/transaction.ts";
-import { batchOf } from "../domain/batches/membership.ts";
 import type { Permits } from "../domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
@@ -74,7 +73,7 @@ export function endedAttempt(row: HeldJob, retry: RetryPolicy): EndedAttempt {
     deadlineInMs: row.deadline_in_ms ?? undefined,
     retry,
     blockedError: row.blocked_error ?? undefined,
-    batch: batchOf(row),
+    batch: row.batch ?? undefined,
   };
 }
 

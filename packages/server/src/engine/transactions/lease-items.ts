@@ -24,7 +24,6 @@ export interface LeasedItems {
 }
 
 interface LockedItem extends ReadyJob {
-  readonly attempt: number;
   readonly batchId: string;
   readonly workerId: number;
   readonly lacksKey: true | undefined;
@@ -100,12 +99,11 @@ async function start(
 ): Promise<readonly LeaseRow[]> {
   if (items.length === 0) return [];
   const assigned = [...Map.groupBy(items, ({ batchId }) => batchId).values()].flatMap((own) =>
-    own.map(({ id, workerId, batchId, attempt, permits, lacksKey }) => ({
+    own.map(({ id, workerId, batchId, permits, lacksKey }) => ({
       id,
       workerId,
       batch: {
         id: batchId,
-        attempt: attempt + 1,
         size: own.length,
         permits: heldTogether(permits, keys),
         lacksKey,
@@ -117,7 +115,8 @@ async function start(
     itemsLease(tx, assigned),
     sharing.length === 0 ? undefined : batchPermitTake(tx, sharing),
   ]);
-  return rows;
+  const batches = new Map(assigned.map(({ id, batch }) => [id, batch]));
+  return rows.map((row) => Object.assign(row, { batch: batches.get(row.id) }));
 }
 
 function heldTogether(permits: Permits | null, keys: Keys): Permits | undefined {

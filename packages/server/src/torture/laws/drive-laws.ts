@@ -66,7 +66,11 @@ export async function driveLaws(options: LawOptions): Promise<LawVerdict> {
     await (await deploy(scenario, options, { worker: "first", isOld: false })).stop();
     const over = new AbortController();
     const all = Promise.all(Array.from({ length: concurrency }, runAll)).then(() => over.abort());
-    await redeploy(scenario, options, over.signal).finally(() => all);
+    try {
+      await redeploy(scenario, options, over.signal);
+    } finally {
+      await all;
+    }
   });
   return verdict;
 }

@@ -16,7 +16,6 @@ import type {
   StoppedAttempt,
   WorkerSink,
 } from "../../../engine/dispatch/workers/worker-session.ts";
-import { batchOf } from "../../../engine/domain/batches/membership.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import { inputToBytes } from "../jobs/input-bytes.ts";
 
@@ -150,7 +149,7 @@ export class WorkerStreamSink implements WorkerSink {
 const NO_TAGS: string[] = [];
 
 function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
-  const batch = batchOf(job);
+  const { batch } = job;
   return {
     jobId: job.id,
     attempt: job.attempt,

@@ -77,7 +77,8 @@ export class BatchLeaser {
     const from = lane.leaseStart.next(startMs);
     const batches = await fullBatchesLease(db, { laneId: lane.id, from, among }, size, wanted);
     const last = batches.flat().at(-1);
-    if (from === LANE_HEAD) lane.leaseStart.lookedFromHead(now() - startMs, now(), last !== undefined);
+    if (from === LANE_HEAD)
+      lane.leaseStart.lookedFromHead(now() - startMs, now(), last !== undefined);
     if (last !== undefined) lane.leaseStart.leased(last.priority, last.queue_position, now());
     return batches;
   }

@@ -2,7 +2,6 @@
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
-import { batchOf } from "../../domain/batches/membership.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import {
@@ -296,7 +295,7 @@ function endedOf(held: HeldAttempt, { lanes, now }: OutcomesOptions): EndedAttem
     isCancelRequested: held.isCancelRequested,
     deadlineInMs: held.deadlineAtMs === undefined ? undefined : held.deadlineAtMs - now(),
     retry: retryOf(held.options, held.lane, lanes),
-    batch: batchOf(held),
+    batch: held.batch,
   };
 }
 

@@ -182,6 +182,7 @@ function toDelivery(job: CheckedJob, createdAt: Date): JobDelivery {
     createdAt,
     tags: job.extra?.tags ?? NO_TAGS,
     options: job.extra?.options,
+    batch: undefined,
     deadlineInMs: job.extra?.deadlineMs,
     owner: job.extra?.owner,
     permits: job.extra?.permits,

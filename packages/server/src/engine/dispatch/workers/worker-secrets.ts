@@ -13,7 +13,6 @@ import {
   type GivenSecret,
   type SecretValue,
 } from "../../../base/secret-text.ts";
-import { batchOf } from "../../domain/batches/membership.ts";
 import type { AttemptRef, JobError, NewLogLine } from "../../domain/job.ts";
 import type { FilledLinks, OwnerLinks } from "../../transactions/job-owner.ts";
 import type { AttemptOutcome } from "../outcomes/outcomes.ts";
@@ -64,7 +63,7 @@ export class WorkerSecrets implements WorkerSink {
     if (jobs.length === 0) return;
     if (!jobs.some(needsFilling)) return sink.jobs(jobs);
     // A batch stays in one message.
-    const waits = (job: JobDelivery): boolean => needsFilling(job) || batchOf(job) !== undefined;
+    const waits = (job: JobDelivery): boolean => needsFilling(job) || job.batch !== undefined;
     const plain = jobs.filter((job) => !waits(job));
     if (plain.length > 0) sink.jobs(plain);
     const others = jobs.filter(waits);
@@ -219,7 +218,9 @@ export class WorkerSecrets implements WorkerSink {
           break;
       }
     }
-    this.share(ready.filter(batchOf).map(({ id, attempt }) => ({ jobId: id, attempt })));
+    this.share(
+      ready.filter(({ batch }) => batch).map(({ id, attempt }) => ({ jobId: id, attempt })),
+    );
     if (ready.length > 0) sink.jobs(ready);
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { GivenSecret } from "../../../base/secret-text.ts";
 import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
-import { batchOf } from "../../domain/batches/membership.ts";
+import type { Membership } from "../../domain/batches/membership.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { idleSilenceMsMax } from "../../domain/heartbeat.ts";
 import type { Permits } from "../../domain/job-limit.ts";
@@ -43,6 +43,7 @@ export interface Assignment {
   readonly createdAt: Date;
   readonly tags: readonly string[];
   readonly options: JobOptions | undefined;
+  readonly batch?: Membership | undefined;
   readonly deadlineInMs: number | undefined;
   readonly owner: Owner | undefined;
   /** What it takes of limits. */
@@ -88,6 +89,7 @@ export interface HeldAttempt {
   readonly lostCount: number;
   readonly crashCount: number;
   readonly options: JobOptions | undefined;
+  readonly batch?: Membership | undefined;
   readonly owner: Owner | undefined;
   readonly permits: Permits | undefined;
   /** When the job's total deadline passes. */
@@ -386,6 +388,7 @@ export class WorkerSession {
       lostCount: job.lostCount,
       crashCount: job.crashCount,
       options: job.options,
+      batch: job.batch,
       owner: job.owner,
       permits: job.permits,
       deadlineAtMs: job.deadlineInMs === undefined ? undefined : nowMs + job.deadlineInMs,
@@ -395,7 +398,7 @@ export class WorkerSession {
       stop: undefined,
       logLineCount: 0,
       isAfterDrain: this.isDraining,
-      shared: job.options === undefined ? undefined : this.#sharedSlots(job),
+      shared: job.batch && this.#sharedSlots(job.batch.id),
     };
     // Given one job after the other, a worker that never answers must not seem to have just begun.
     if (this.held.size === 0 && this.#heardAtMs >= this.#owesAnswerSinceMs) {
@@ -417,9 +420,7 @@ export class WorkerSession {
     return held;
   }
 
-  #sharedSlots(job: Assignment): SharedSlots | undefined {
-    const batchId = batchOf(job)?.id;
-    if (batchId === undefined) return undefined;
+  #sharedSlots(batchId: string): SharedSlots {
     const shared = this.heldBatches.get(batchId) ?? { batchId, items: new Set() };
     this.heldBatches.set(batchId, shared);
     return shared;
@@ -521,6 +522,7 @@ export function toDelivery(row: LeasedJob, lane: Lane): JobDelivery {
     createdAt: new Date(row.created_ms),
     tags: row.tags ?? [],
     options: row.options ?? undefined,
+    batch: row.batch ?? undefined,
     deadlineInMs: row.deadline_in_ms ?? undefined,
     owner: ownerOf(row.owner),
     permits: row.permits ?? undefined,

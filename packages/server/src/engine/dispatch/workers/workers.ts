@@ -7,7 +7,6 @@ import { DELIVERY_MS_MAX, JOBS_PER_MESSAGE_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { batchOf } from "../../domain/batches/membership.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import type { SchedulingPolicy } from "../../domain/scheduling-policy.ts";
 import { SUSPECT_CRASHES } from "../../domain/suspects.ts";
@@ -416,7 +415,7 @@ export class Workers {
   async #deliverMissing(session: WorkerSession, jobs: readonly SizedAssignment[]): Promise<void> {
     const known = session.fences();
     const missing = jobs.filter(({ id, attempt }) => !known.has(fenceOf(id, attempt)));
-    const parts = [...Map.groupBy(missing, (job) => batchOf(job)?.id).values()].flatMap((own) =>
+    const parts = [...Map.groupBy(missing, (job) => job.batch?.id).values()].flatMap((own) =>
       partsOf(own, JOBS_PER_MESSAGE_MAX, (job) => job.inputBytes),
     );
     for (const part of parts) {
@@ -427,7 +426,7 @@ export class Workers {
         const input = inputs.get(job.id);
         // It has ended meanwhile.
         if (input === undefined) continue;
-        const isOrdinary = job.crashCount < SUSPECT_CRASHES && batchOf(job) === undefined;
+        const isOrdinary = job.crashCount < SUSPECT_CRASHES && job.batch === undefined;
         if (session.prefetched && canPrefetch(job.lane) && isOrdinary) {
           session.prefetch({ ...job, input });
           if (job.isCancelRequested) session.recall();

@@ -15,6 +15,7 @@ import {
   type LeaseRow,
 } from "../jobs/job-lease.ts";
 import { insertBatches } from "../jobs/lease-batch.ts";
+import { leasedIn, membershipText } from "./membership.ts";
 
 /**
  * Leases the first jobs of a lane. It leases none if one of them needs a closer look: its batch was halved, or its input is large.
@@ -29,7 +30,8 @@ export async function fullBatchesLease(
 ): Promise<readonly (readonly LeaseRow[])[]> {
   const most = size * wanted.length;
   const shares = [{ ...lane, most }];
-  const rows = await db.query<LeaseRow>(
+  const batches = wanted.map(({ id }) => ({ id, size }));
+  const rows = await db.query<LeaseRow & { readonly number: number }>(
     sql`
     with ${openLane(shares)},
     candidate as materialized (
@@ -56,11 +58,10 @@ export async function fullBatchesLease(
       update baton.job
          set state = 'running', attempt = job.attempt + 1, leased_at = baton.clock(), start_by = null,
              worker_id = (${bigintArray(wanted.map(({ workerId }) => workerId))}::bigint[])[number],
-             options = coalesce(job.options, '{}') || jsonb_build_object('batch', jsonb_build_object(
-               'id', (${textArray(wanted.map(({ id }) => id))}::text[])[number], 'attempt', job.attempt + 1, 'size', ${size}::integer))
+             batch = ${leasedIn(sql`(${textArray(batches.map(membershipText))}::text[])[number]`)}
         from assigned
        where job.ctid = assigned.place and job.ctid = any(array(select place from assigned))
-      returning ${jobColumns}, job.input, job.queue_position, job.worker_id
+      returning ${jobColumns}, job.input, job.queue_position, job.worker_id, number::integer
     ),
     held as (${insertBatches(sql`leased`)}
     ),
@@ -72,6 +73,8 @@ export async function fullBatchesLease(
   const inOrder = rows.toSorted(
     (a, b) => b.priority - a.priority || a.queue_position - b.queue_position,
   );
-  const byId = Map.groupBy(inOrder, ({ options }) => options?.batch?.id);
-  return wanted.map(({ id }) => byId.get(id) ?? []);
+  const byNumber = Map.groupBy(inOrder, ({ number }) => number);
+  return batches.map((batch, index) =>
+    (byNumber.get(index + 1) ?? []).map((row) => Object.assign(row, { batch })),
+  );
 }

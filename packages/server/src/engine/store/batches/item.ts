@@ -16,6 +16,7 @@ import {
 } from "../jobs/job-lease.ts";
 import { insertBatches } from "../jobs/lease-batch.ts";
 import type { ReadyJob } from "../limits/permit.ts";
+import { leasedIn, membershipText } from "./membership.ts";
 
 export interface ItemHead {
   readonly id: string;
@@ -78,10 +79,10 @@ export function itemsLock(
   tx: Db,
   laneId: number,
   ids: readonly string[],
-): Promise<readonly (ReadyJob & ItemHead & { readonly attempt: number })[]> {
+): Promise<readonly (ReadyJob & ItemHead)[]> {
   return tx.query(
     sql`
-    select ${headColumns}, job.attempt, job.lane_id, job.queue_position, job.permits
+    select ${headColumns}, job.lane_id, job.queue_position, job.permits
       from baton.job
      where job.id = any(${uuidArray(ids)}::uuid[])
        and job.state = 'queued'
@@ -105,12 +106,12 @@ export function itemsLease(tx: Db, items: readonly AssignedItem[]): Promise<read
     with assigned as (
       select unnest(${uuidArray(items.map(({ id }) => id))}::uuid[]) as id,
              unnest(${bigintArray(items.map(({ workerId }) => workerId))}::bigint[]) as worker_id,
-             unnest(${textArray(items.map(({ batch }) => JSON.stringify({ batch })))}::text[])::jsonb as options
+             unnest(${textArray(items.map(({ batch }) => membershipText(batch)))}::text[]) as batch
     ),
     leased as (
       update baton.job
          set state = 'running', attempt = job.attempt + 1, worker_id = assigned.worker_id, leased_at = baton.clock(), start_by = null,
-             options = coalesce(job.options || assigned.options, assigned.options)
+             batch = ${leasedIn(sql`assigned.batch`)}
         from assigned
        where job.id = any(array(select id from assigned))
          and job.id = assigned.id

@@ -343,7 +343,7 @@ const moveBack: Statement = sql`
              worker_id = null, leased_at = null, progress = null,
              failure_count = held.failure_count, lost_count = held.lost_count,
              options = case when held.batch_size_max is null then job.options
-                            else job.options || jsonb_build_object('batchSizeMax', held.batch_size_max) end,
+                            else coalesce(job.options, '{}') || jsonb_build_object('batchSizeMax', held.batch_size_max) end,
              crash_count = case
                when held.batch_size_max is not null then job.crash_count
                when held.outcome = 'lost' then job.crash_count + (not ${hasCode(sql`held.error`, ...HARMLESS_LOSSES)})::integer

@@ -14,10 +14,12 @@ import { PRIORITY_MAX } from "../../../base/limits.ts";
 import { bigintArray, integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import type { Membership } from "../../domain/batches/membership.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import type { JobError } from "../../domain/job.ts";
 import { BLOCKED } from "../../domain/suspects.ts";
+import { runningBatch } from "../batches/membership.ts";
 import { insertJobEvents } from "../event.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { insertBatches, runsLongWith, runsWith } from "./lease-batch.ts";
@@ -39,6 +41,7 @@ interface JobRow {
   readonly created_ms: number;
   readonly tags: readonly string[] | null;
   readonly options: JobOptions | null;
+  readonly batch?: Membership | null | undefined;
   readonly owner: OwnerColumns | null;
   readonly permits: Permits | null;
   /** Milliseconds from now. */
@@ -63,7 +66,7 @@ export const jobColumns = sql`
     job.failure_count, job.lost_count, job.crash_count, date_part('epoch', job.created_at) * 1000 as created_ms, job.tags, job.options, job.permits, ${ownerColumn},
     date_part('epoch', job.finish_by - baton.clock()) * 1000 as deadline_in_ms`;
 
-const heldColumns = sql`${jobColumns},
+const heldColumns = sql`${jobColumns}, ${runningBatch} as batch,
     job.worker_id, job.cancel_requested_at is not null as is_cancel_requested,
     case when job.lost_count > 0 and ${hasCode(sql`job.error`, BLOCKED)} then job.error end as blocked_error`;
 
