@@ -708,6 +708,7 @@ create table baton.job (
   heard_at timestamp with time zone,
   crash_count smallint default 0 not null,
   leased_start_by timestamp with time zone,
+  batch text,
   constraint job_pkey PRIMARY KEY (id),
   constraint attempts_count_up CHECK (attempt >= 0 AND failure_count >= 0 AND lost_count >= 0),
   constraint leased_jobs_know_since_when CHECK ((worker_id IS NULL) = (leased_at IS NULL)),
@@ -761,6 +762,7 @@ alter table baton.job alter column waits_for set statistics 10;
 alter table baton.job alter column heard_at set statistics 0;
 alter table baton.job alter column crash_count set statistics 0;
 alter table baton.job alter column leased_start_by set statistics 0;
+alter table baton.job alter column batch set statistics 10;
 alter index baton.job_expiring alter column 1 set statistics 10;
 alter index baton.job_of_namespace alter column 1 set statistics 10;
 alter index baton.job_ready alter column 2 set statistics 10;

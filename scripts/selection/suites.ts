@@ -372,7 +372,10 @@ export const SUITES: readonly Suite[] = [
   {
     name: "example shop",
     tests: ["test/orders/*.slow.test.ts"],
-    inputs: ["{examples,test}/orders/**", `${SERVER}/{app-events,engine}/**`],
+    inputs: [
+      "{examples,test}/orders/**",
+      `${SERVER}/{app-events,engine/store/{batches,limits}}/**`,
+    ],
   },
   {
     name: "example agent",

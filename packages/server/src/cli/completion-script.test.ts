@@ -40,7 +40,7 @@ _baton; printf '%s\\n' "\${COMPREPLY[@]}"`;
     ],
     [
       ["baton", "dlq", ""],
-      ["list", "errors", "redrive", "--help"],
+      ["list", "errors", "redrive", "skip", "--help"],
     ],
     [["baton", "dlq", "re"], ["redrive"]],
     [["baton", "submit", "echo", "--retry-st"], ["--retry-strategy"]],

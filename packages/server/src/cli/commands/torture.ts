@@ -92,6 +92,11 @@ export function createCommand(): Command {
               ? "Nothing was lost or duplicated, and no limit, pause or step order was violated."
               : `${countText(verdict.violations.length, "violation")} with seed ${seed}. The logs are in ${site.logs}.`,
           );
+          // They would keep servers of an earlier release from starting.
+          for (const { name, task, ordered } of address === undefined
+            ? []
+            : await client.limits.list())
+            if (ordered && task?.startsWith("torture-")) await client.limits.delete(name);
         } finally {
           client.close();
           journals.close();

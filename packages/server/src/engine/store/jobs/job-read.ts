@@ -418,7 +418,6 @@ function toSpec(row: JobRow): JobSpec {
     effectKey: _key,
     hasStreams: _hasStreams,
     afterIds: _after,
-    batch: _batch,
     batchSizeMax: _sizeMax,
     isSuperseded: _superseded,
     resultBytesMax: _bytes,
