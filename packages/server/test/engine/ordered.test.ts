@@ -231,6 +231,14 @@ describe("an ordered limit", () => {
     }
   });
 
+  it("takes a relay's job only in order, and counts it once for a quota", async () => {
+    await operations.limitPut(ORDER);
+    await operations.quotaPut({ submitsPerSecond: 1 });
+    for (const early of [{ waitedMs: 0 }, { isInOrder: false }])
+      await assert.rejects(submit(spec("a", early)), { code: "order_required" });
+    assert.equal((await submit(spec("a", { waitedMs: 0, isInOrder: true }))).length, 1);
+  });
+
   it("refuses what would break the order", async () => {
     await operations.limitPut(ORDER);
     await assert.rejects(

@@ -15,7 +15,7 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
   readonly input: string;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
-  /** Its outbox has no earlier job left. */
+  /** Of a call's first job: whether its sender has no earlier job under way. @default true, but false from an outbox */
   readonly isInOrder?: boolean | undefined;
   readonly retry?: RetryPolicy | undefined;
   /** What counts when neither the job nor its task says. It is not checked here. */

@@ -72,6 +72,32 @@ function heldSubmit() {
 }
 
 describe("JobService.SubmitStream", () => {
+  it("submits ordered batches one by one, and none after a refused one", async () => {
+    const held = heldSubmit();
+    await using bench = await startGrpc({
+      submit: async (specs) => {
+        if (specs[0]?.input === "3") throw new AppError("invalid_input", "bad");
+        if (specs[0]?.isInOrder === false) throw new AppError("order_required", "early");
+        return held.submit(specs);
+      },
+    });
+    const { call, answer } = openStream(bench, requestSerialize);
+    for (const input of [1, 2, 3, 4]) call.write(aBatch(input));
+    call.end();
+
+    for (const index of [0, 1]) {
+      await held.whenStarted(index + 1);
+      assert.equal(held.started.length, index + 1);
+      held.commits[index]?.();
+    }
+
+    assert.deepEqual(
+      (await answer).refused.map(({ code }) => code),
+      ["invalid_input", "order_required"],
+    );
+    assert.deepEqual(held.started, ["1", "2"]);
+  });
+
   it("submits each batch and counts accepted jobs and the duplicates among them", async () => {
     const inputs: string[] = [];
     await using bench = await startGrpc({

@@ -6,6 +6,7 @@
 import type { ServerReadableStream } from "@grpc/grpc-js";
 import type { SubmitManyRequest, SubmitStreamResponse } from "@baton/sdk/contract";
 import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
 import { REFUSED_BATCHES_MAX } from "../../../base/limits.ts";
 import type { Decoded } from "../decode.ts";
 import { asciiJson, boundDetails, boundMessage } from "../error-bounds.ts";
@@ -46,9 +47,12 @@ export function submitStream(
   let nextIndex = 0;
   let inFlight = 0;
   let isOver = false;
+  let areAccepted = Promise.resolve(true);
 
   const submitNext = async (batch: Decoded<SubmitManyRequest>): Promise<void> => {
-    await submitBatch(batch, nextIndex++, answer, options);
+    const submitting = submitBatch(batch, nextIndex++, answer, options, areAccepted);
+    areAccepted = Promise.all([areAccepted, submitting]).then((both) => both.every(Boolean));
+    await submitting;
     inFlight -= 1;
     advance();
   };
@@ -89,28 +93,53 @@ export function submitStream(
   return promise;
 }
 
+/** Only a refusal tells that a batch has ordered jobs. It then waits for all earlier batches, and is refused if one of them was. */
+async function submitInOrder(
+  operations: Operations,
+  { specs, unread }: ReturnType<typeof jobSpecsFromMessages>,
+  areEarlierAccepted: Promise<boolean>,
+): ReturnType<Operations["submit"]> {
+  try {
+    return await operations.submit(
+      specs[0] ? specs.with(0, { ...specs[0], isInOrder: false }) : specs,
+      unread,
+    );
+  } catch (error) {
+    if (!(error instanceof AppError && error.code === "order_required")) throw error;
+    if (await areEarlierAccepted) return operations.submit(specs, unread);
+    throw new AppError(
+      "order_required",
+      "The batch has ordered jobs, and an earlier batch was refused.",
+    );
+  }
+}
+
+/** @returns whether it was accepted */
 async function submitBatch(
   batch: Decoded<SubmitManyRequest>,
   index: number,
   answer: SubmitStreamResponse,
   options: SubmitStreamOptions,
-): Promise<void> {
+  areEarlierAccepted: Promise<boolean>,
+): Promise<boolean> {
   const { operations, payloadBytesMax, path, logger } = options;
   try {
     const { jobs } = messageOf(batch, path);
-    const { specs, unread } = jobSpecsFromMessages(jobs, payloadBytesMax);
-    const results = await operations.submit(specs, unread);
+    const read = jobSpecsFromMessages(jobs, payloadBytesMax);
+    const results = await submitInOrder(operations, read, areEarlierAccepted);
     answer.acceptedCount += results.length;
     answer.duplicateCount += results.filter((result) => result.isDuplicate).length;
+    return true;
   } catch (error) {
     const { code, message, details } = publicError(error, path, logger);
     answer.refusedBatchCount += 1;
-    if (answer.refused.length >= REFUSED_BATCHES_MAX) return;
+    if (answer.refused.length >= REFUSED_BATCHES_MAX) return false;
     answer.refused.push({
       index,
       code,
       message: boundMessage(message, MESSAGE_BYTES_MAX),
       details: Buffer.from(asciiJson(boundDetails(details, DETAILS_BYTES_MAX, ITEMS_MAX))),
     });
+    return false;
   }
 }

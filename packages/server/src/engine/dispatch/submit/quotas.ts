@@ -74,6 +74,10 @@ export class Quotas {
     use.openCount += jobCount;
     try {
       return await submit();
+    } catch (error) {
+      // They are sent again at once, and would never find tokens.
+      if (error instanceof AppError && error.code === "order_required") use.tokens += jobCount;
+      throw error;
     } finally {
       use.openCount -= jobCount;
     }

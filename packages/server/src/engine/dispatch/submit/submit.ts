@@ -105,7 +105,7 @@ export class Submissions {
       const checked = await check.admit(scope.namespaceId, specs, unread);
       const jobs =
         id === undefined || checked.length > 1 ? checked : checked.map((job) => ({ ...job, id }));
-      if (specs[0]?.waitedMs !== undefined && specs[0].isInOrder !== true && jobs.some(isOrdered)) {
+      if (!(specs[0]?.isInOrder ?? specs[0]?.waitedMs === undefined) && jobs.some(isOrdered)) {
         const message =
           "The job is ordered, so it waits for earlier entries. If there are none, upgrade the relay.";
         throw new AppError("order_required", message);
