@@ -94,7 +94,8 @@ async function aBusyTenant(
     const job = { task: "t", queue: "q", input, maxAttempts: 1, ...keys };
     return present((await operations.submit([job]))[0]).jobId;
   };
-  const deadId = await submit();
+  await operations.limitPut({ name: "their-order", key: "${tags.account}", ordered: true });
+  const deadId = await submit({ tags: ["account:1"] });
   const fence = refOf(await worker.job());
   const line = {
     ...fence,
