@@ -85,7 +85,7 @@ export async function entryClaim<Entry extends ClaimedEntry>(
 }
 
 /**
- * The first pending jobs up to the last of these entries, in their order, whoever has claimed them. Jobs of other tasks are left out if
+ * The first pending jobs up to the last of these entries, in order, including claimed ones. Jobs of other tasks are left out if
  * their refusal shows that they have no order to keep.
  */
 export function jobsUpTo(
