@@ -1,6 +1,7 @@
 /** `on`, `cancelOn` and `signalOn`. Their shape is checked here, and their expressions by the server. */
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
+import { tolerate } from "../base/untidy.ts";
 import { isEventName } from "./emit.ts";
 
 /** Its filter and its template can name `payload`, `event.id` and `event.name`. */
@@ -67,7 +68,13 @@ export function readDeclared(
   kind: "task" | "workflow",
   settings: EventSettings & { readonly name: string },
 ): Declared | undefined {
-  const { name, on, cancelOn, signalOn } = settings;
+  const { name, cancelOn, signalOn } = settings;
+  // Releases ignore `on`, so a value that cannot be a declaration only warns.
+  const on = ["string", "object"].includes(typeof settings.on) ? settings.on : undefined;
+  if (on !== settings.on) {
+    const problem = `on of ${kind} ${shown(name)} must name an event; write it like on: "order.placed"`;
+    tolerate(problem, "It is ignored.", { option: "on" });
+  }
   if ((on ?? cancelOn ?? signalOn) === undefined) return undefined;
   const subject = `${kind} ${shown(name)}${callSite()}`;
   const read = <Entry>(

@@ -40,10 +40,15 @@ export function withoutUnknown<Options extends object>(
   return rest;
 }
 
+/** Releases lack these options, and ignore names that resemble them, such as `watch` and `fn`. */
+const NEWER_NAMES = ["batch", "on"];
+
 /** Refuses an unknown option that is one typing mistake away from an absent one: ignoring it would change the result. */
 export function refuseMisspelt(options: object, known: readonly string[]): void {
   const isMeant = (name: string, other: string): boolean =>
-    !(other in options) && isOneEditApart(name.toLowerCase(), other.toLowerCase());
+    !(other in options) &&
+    !NEWER_NAMES.includes(other) &&
+    isOneEditApart(name.toLowerCase(), other.toLowerCase());
   for (const name of unknownNames(options, known, [])) {
     if (known.some((other) => isMeant(name, other))) throw refusal(name, known);
   }

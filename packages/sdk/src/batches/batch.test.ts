@@ -50,3 +50,11 @@ describe("a batch task", () => {
     });
   }
 });
+
+it("keeps a task whose stray options resemble batch or on", async () => {
+  const strays: object[] = [{ batch: 50 }, { on: true }, { watch: true }, { fn: 1 }];
+  for (const stray of strays) {
+    const double = task({ name: "double", run: (n: number) => 2 * n, ...stray });
+    assert.equal(await double.run(2, testContext()), 4);
+  }
+});

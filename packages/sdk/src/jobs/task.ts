@@ -11,6 +11,7 @@ import {
   type Validation,
 } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
+import { tolerate } from "../base/untidy.ts";
 import { readBatch, type BatchContext, type BatchHandler } from "../batches/batch.ts";
 import { alone } from "../batches/call-handler.ts";
 import type { BatchSettings } from "../batches/settings.ts";
@@ -148,7 +149,7 @@ export function task<Input = unknown, Output = unknown>(
 ): Task<Input, Output>;
 export function task(given: LooseTaskOptions): Task {
   const declared = readDeclared("task", { ...given });
-  const options = readKnownOptions(given, OPTION_NAMES);
+  const options = readKnownOptions(withoutStrayBatch(given), OPTION_NAMES);
   checkOrderDeclared(given);
   checkOptions(options);
   const { input: schema, run, batch, ...settings } = options;
@@ -242,6 +243,15 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   batch: true,
   on: true,
 });
+
+/** Releases ignore `batch`, so a value that cannot be a declaration only warns. */
+function withoutStrayBatch(options: LooseTaskOptions): LooseTaskOptions {
+  const { name, batch } = { ...options };
+  if (batch === undefined || (typeof batch === "object" && batch !== null)) return options;
+  const problem = `batch of task "${name}" must be an object, got ${shown(batch)}; write it like batch: { size: 100 }`;
+  tolerate(problem, "The handler gets single jobs.", { option: "batch" });
+  return { ...options, batch: undefined };
+}
 
 function checkOptions(options: LooseTaskOptions): void {
   const { name, input, run, limits = [] } = options;
