@@ -467,16 +467,20 @@ proves(theGate("lock file"), {
   },
 });
 
-for (const name of ["release", "packages"] as const) {
-  proves(theGate(name), {
+proves(
+  {
+    name: "packages",
+    command: ["node", "--conditions=source", "scripts/release.ts", "--pack-only"],
+  },
+  {
     "an entry of a package that is not in it": {
       files: {
         "packages/sdk/package.json": (text) => text.replace("./dist/testing.js", "./dist/zz.js"),
       },
       says: /dist\/zz\.js/,
     },
-  });
-}
+  },
+);
 
 proves(theGate("schema"), {
   "a dump that is not what the migrations give": {
@@ -661,45 +665,4 @@ proves(theGate("house rules"), {
     files: { "CHANGELOG.md": "# Changelog\n\n## [Unreleased]\n\n## [0.1.0]\n\n- a\n" },
     says: /CHANGELOG\.md: say under Unreleased/,
   },
-});
-
-describe("npm test", () => {
-  const cases = {
-    "a failing test": {
-      text: 'import { it } from "node:test";\nit("fails", () => {\n  throw new Error("boom");\n});\n',
-      says: /1 failed/,
-    },
-    "a test that ends its process": {
-      text: 'import { it } from "node:test";\nit("a", () => {});\nit("b", () => process.exit(0));\n',
-      says: /zz-planted.*did not run to its end/,
-    },
-    "an error that no test catches": {
-      text: 'import { it } from "node:test";\nit("a", async () => {\n  await 1;\n  void Promise.reject(new Error("stray"));\n});\n',
-      says: /zz-planted.*\n.*stray/,
-    },
-    "a file that cannot be loaded": {
-      text: 'import "./missing.ts";\n',
-      says: /missing\.ts[^]*zz-planted/,
-    },
-    "a file without a test": { text: "export {};\n", says: /zz-planted.*no test ran/ },
-    "a skipped suite in a complete run": {
-      text: 'import { describe } from "node:test";\ndescribe("a", { skip: "needs b" }, () => {});\n',
-      says: /zz-planted.*needs b.*must not skip/,
-    },
-    "nothing to run": { text: undefined, says: /No test file matches zz-planted/ },
-  };
-  for (const [name, { text, says }] of Object.entries(cases)) {
-    it(`fails for ${name}`, async () => {
-      const path = join(clone, SERVER, "zz-planted.test.ts");
-      if (text !== undefined) writeFileSync(path, text);
-      const runner =
-        "env -u NODE_TEST_CONTEXT BATON_TEST_COMPLETE=true node --conditions=source scripts/test.ts zz-planted";
-
-      const result = await runTool(clone, ["sh", "-c", runner]);
-
-      rmSync(path, { force: true });
-      assert.equal(result.isOk, false);
-      assert.match(result.output, says);
-    });
-  }
 });

@@ -86,7 +86,7 @@ const RULES: readonly Rule[] = [
 ];
 
 const root = dirname(import.meta.dirname);
-const files = globSync(["**/*", ".ci/*", ".*.json"], {
+const files = globSync(["**/*", ".ci/*", ".github/**/*", ".*.json"], {
   cwd: root,
   exclude: (path) => EXCLUDED.test(basename(path)),
 }).filter((file) => TEXT.test(file));

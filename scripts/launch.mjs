@@ -22,7 +22,6 @@ const COMMANDS = {
   agent: { file: "examples/agent/start.ts" },
   demo: { file: "scripts/demo.ts" },
   test: { file: "scripts/test.ts" },
-  "test-programs": { file: "scripts/test-programs.ts" },
   verify: { file: "scripts/verify.ts" },
   "conductor-compare": { file: "test/compat/conductor/differential/compare-program.ts" },
   contracts: { file: "scripts/contracts.ts" },

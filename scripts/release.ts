@@ -1,7 +1,6 @@
 /**
  * `npm run release -- --dry-run`: packs the packages, checks them, and uses them in empty projects, installed from
  * the tarballs and from a git URL.
- * `npm run release -- --pack-only`: only packs and checks them.
  * `npm run release`: runs `.ci/run --all` and the dry run, then publishes exactly what was tested. Only from a clean tree whose
  * tag is the version. It also builds the Python wheels of this platform into dist/wheels.
  */
@@ -10,6 +9,8 @@ import { readFileSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+
+import { Command, Option } from "commander";
 
 import { PACKAGES } from "./build/root-package.ts";
 import { mustRun } from "./gates/run-tool.ts";
@@ -22,8 +23,18 @@ import { copyWorkingTree } from "./working-copy.ts";
 const STEP_MS_MAX = 5 * 60_000;
 
 const root = dirname(import.meta.dirname);
-const isPackOnly = process.argv.includes("--pack-only");
-const isDryRun = isPackOnly || process.argv.includes("--dry-run");
+const flags = new Command("npm run release --")
+  .option("--dry-run", "publish nothing")
+  .option("--pack-only", "a dry run that only packs and checks the tarballs")
+  .addOption(
+    new Option("--only <install>", "a dry run of one way to install").choices([
+      "tarballs",
+      "git-url",
+    ]),
+  )
+  .parse()
+  .opts<{ readonly dryRun?: true; readonly packOnly?: true; readonly only?: string }>();
+const isDryRun = flags.dryRun ?? flags.packOnly ?? flags.only !== undefined;
 const released = versionOf("server");
 
 // The checks take long enough for the tree to change meanwhile.
@@ -41,11 +52,11 @@ const copy = copyWorkingTree(root);
 const folder = await mkdtemp(join(tmpdir(), "baton-release-"));
 try {
   const tarballs: string[] = [];
-  for (const name of PACKAGES) tarballs.push(await pack(name));
-  if (!isPackOnly) {
+  if (flags.only !== "git-url") for (const name of PACKAGES) tarballs.push(await pack(name));
+  if (flags.packOnly !== true) {
     await chmod(folder, 0o755);
-    await tryTarballs(folder, tarballs);
-    await tryGitUrl(folder, copy);
+    if (flags.only !== "git-url") await tryTarballs(folder, tarballs);
+    if (flags.only !== "tarballs") await tryGitUrl(folder, copy);
   }
   if (!isDryRun) {
     await buildWheels(root, join(root, "dist/wheels"));

@@ -5,11 +5,11 @@ import { forbiddenSkips } from "./skips.ts";
 
 const DJANGO = "[1] python/tests/clients/test_django.py:10: django.tasks needs Django 6";
 const ALLOWED = [
-  `test/python/pytest.slow.test.ts: oldest: ${DJANGO}`,
+  `test/python/oldest-python.slow.test.ts: ${DJANGO}`,
   "packages/server/src/db/embedded/binaries.slow.test.ts: where PostgreSQL's account cannot go",
 ];
 const FORBIDDEN = [
-  `test/python/pytest.slow.test.ts: newest: ${DJANGO}`,
+  `test/python/pytest.ci.test.ts: ${DJANGO}`,
   "packages/server/src/db/embedded/binaries.slow.test.ts: a download (needs the registry)",
   "packages/server/test/kafka.slow.test.ts: Kafka (needs Java)",
   "skipped buf breaking: the clone is shallow",

@@ -1,34 +1,26 @@
-/** Which test files a run has. */
+/** The test files and their tiers. A file's name says its tier, so the same commit always runs the same tests. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-const PATTERNS = [
-  // Whole systems take longest: they go first, so that no core idles at the end.
-  "test/**/*.test.ts",
-  "scripts/**/*.test.ts",
-  "packages/*/test/**/*.test.ts",
-  "packages/*/src/**/*.test.ts",
-  "bench/src/**/*.test.ts",
-];
+const PATTERN = "{test,scripts,packages/*/test,packages/*/src,bench/src}/**/*.test.ts";
 
-/** `seeded`: the files of both tiers that generate their inputs. */
-export type Tier = "fast" | "slow" | "all" | "seeded";
+/** `npm test` runs the first, `.ci/run` the first two, and `.ci/run --all` all three. */
+export const TIERS = ["fast", "ci", "slow"] as const;
+export type Tier = (typeof TIERS)[number];
 
-export function isSlow(file: string): boolean {
-  return file.endsWith(".slow.test.ts") || file.startsWith("test/torture/");
+export function tierOf(file: string): Tier {
+  if (file.endsWith(".slow.test.ts")) return "slow";
+  return file.endsWith(".ci.test.ts") ? "ci" : "fast";
 }
 
-/** The files of a tier, relative to the root. @param parts when given, a file's path must contain one of them */
-export function chooseFiles(root: string, tier: Tier, parts: readonly string[]): readonly string[] {
-  const wanted = parts.map((part) => part.replace(/^\.\//, ""));
-  const isOfTier: Record<Tier, (file: string) => boolean> = {
-    fast: (file) => !isSlow(file),
-    slow: isSlow,
-    all: () => true,
-    seeded: (file) => /"fast-check"|\/seed\.ts"/.test(readFileSync(join(root, file), "utf8")),
-  };
-  return PATTERNS.flatMap((pattern) => globSync(pattern, { cwd: root }).sort())
+/** All test files, relative to the root and sorted. */
+export function testFiles(root: string): readonly string[] {
+  return globSync(PATTERN, { cwd: root })
     .map((file) => file.replaceAll("\\", "/"))
-    .filter((file) => wanted.length === 0 || wanted.some((part) => file.includes(part)))
-    .filter(isOfTier[tier]);
+    .sort();
+}
+
+/** Whether another seed gives the file other inputs. */
+export function isSeeded(root: string, file: string): boolean {
+  return /"fast-check"|\/seed\.ts"/.test(readFileSync(join(root, file), "utf8"));
 }

@@ -1,121 +1,146 @@
-/** The short report of a test run: failures as they happen, then skipped tests, costs and the totals. */
-import { relative } from "node:path";
+/** The short report of a test run: failures as they happen, a line for each process, then skipped tests and the totals. */
 import type { TestEvent } from "node:test/reporters";
 import { inspect } from "node:util";
 
-import type { Costs } from "../packages/server/test/cost.ts";
 import { forbiddenSkips } from "./skips.ts";
-import { costSections, progressLine, seconds, writeCostTable } from "./test-costs.ts";
-import { isSlow } from "./test-files.ts";
+import type { Group } from "./test-groups.ts";
 
-const TEST_PROCESS = "scripts/test-process.ts";
-/** Of the output of one process, which is shown only when the process fails. */
+/** Of the output of one file, which is shown only when it fails. */
 const OUTPUT_CHARACTERS_MAX = 8_000;
 /** Of each cause in the final list, which is often all that a viewer of logs shows. */
 const EXCERPT_CHARACTERS_MAX = 400;
+const SLOWEST_FILES_SHOWN = 5;
+/** The variables that change what a test does. */
+const VARIABLES = ["SEED", "SIZE", "CASES", "POSTGRES"].map((name) => `BATON_TEST_${name}`);
 
 type Result = Extract<TestEvent, { type: "test:pass" | "test:fail" }>;
 
-export class TestReport {
-  readonly #root: string;
+/** What one process has reported. */
+export class GroupReport {
+  readonly failures: string[] = [];
+  readonly skips: string[] = [];
+  /** Of the files that have run to their end. */
+  readonly durationsMs = new Map<string, number>();
+  passedCount = 0;
+
+  readonly #group: Group;
   readonly #startedAtMs = performance.now();
-  readonly #costs = new Map<string, Costs>();
   readonly #filesWithTests = new Set<string>();
-  readonly #outputs = new Map<string, string>();
-  readonly #failures: string[] = [];
-  readonly #skips: string[] = [];
-  #passedCount = 0;
+  #file: string;
+  #lastStarted: string | undefined;
+  #output = "";
+  #hasSummary = false;
 
-  constructor(root: string) {
-    this.#root = root;
+  constructor(group: Group) {
+    this.#group = group;
+    this.#file = group.name;
   }
 
-  addCosts(file: string, costs: Costs): void {
-    this.#costs.set(file, costs);
-    if (isSlow(file)) console.log(progressLine(file, costs));
-  }
-
-  /** @param running the file that the event's process runs */
-  add(event: TestEvent, running: string): void {
+  add(event: TestEvent): void {
     if (event.type === "test:pass" || event.type === "test:fail") {
-      this.#addResult(event, running);
+      this.#addResult(event);
+    } else if (event.type === "test:dequeue" && event.data.nesting > 0) {
+      this.#lastStarted = event.data.name;
+    } else if (event.type === "test:start" && this.#group.files.includes(event.data.name)) {
+      this.#file = event.data.name;
     } else if (event.type === "test:stdout" || event.type === "test:stderr") {
-      this.#addOutput(running, event.data.message);
+      this.#addOutput(event.data.message);
     } else if (event.type === "test:diagnostic") {
-      if (event.data.file !== undefined)
-        this.#addOutput(this.#fileOf(event.data, running), `${event.data.message}\n`);
-      // Activity after the end of a test is reported only here.
-      if (event.data.message.startsWith("Error:"))
-        console.log(`\n✖ ${running}\n${event.data.message}`);
-    } else if (event.type === "test:summary" && event.data.file === undefined) {
-      if (!event.data.success && this.#failures.length === 0) this.#failures.push("the run failed");
+      const { message, nesting } = event.data;
+      // An error that comes after the end of its test is reported only here.
+      if (nesting === 0 && message.startsWith("Error:"))
+        this.#fail(this.#group.name, "an uncaught error", message);
+      else if (nesting > 0) this.#addOutput(`${message}\n`);
+    } else if (event.type === "test:summary") {
+      if (event.data.file !== undefined) this.#hasSummary = true;
+      if (!event.data.success && this.failures.length === 0)
+        this.#fail(this.#group.name, "failed outside its tests", "");
     }
   }
 
-  /**
-   * Prints the end of the report.
-   *
-   * @param files each must have run to its end
-   * @param isFiltered otherwise each must also have had a test
-   * @returns whether the run has passed
-   */
-  finish(files: readonly string[], isFiltered: boolean, seed: number): boolean {
-    const incomplete = files.flatMap((file) => {
-      if (!this.#costs.has(file)) return [`${file}: did not run to its end`];
-      return isFiltered || this.#filesWithTests.has(file) ? [] : [`${file}: no test ran`];
-    });
-    const failures = [...this.#failures, ...incomplete, ...forbiddenSkips(this.#skips)];
-    if (this.#passedCount + this.#skips.length + failures.length === 0)
-      failures.push("no test ran");
-    printList("Skipped", this.#skips);
-    for (const [title, lines] of costSections(this.#costs)) printList(title, lines);
-    writeCostTable(this.#root, this.#costs);
-    printList("Failed", failures);
-    console.log(`\n${seconds(performance.now() - this.#startedAtMs)} s, BATON_TEST_SEED=${seed}`);
-    console.log(
-      `${this.#passedCount} passed, ${failures.length} failed, ${this.#skips.length} skipped`,
-    );
-    return failures.length === 0;
+  /** Call it when the process has ended. @param isFiltered otherwise each file must have had a test */
+  end(isFiltered: boolean): void {
+    const { name, files } = this.#group;
+    if (!this.#hasSummary) {
+      const file = files.find((one) => !this.durationsMs.has(one)) ?? name;
+      const last = `The last test that was seen to start: ${this.#lastStarted ?? "none"}`;
+      this.#fail(file, "did not run to its end", last);
+    } else if (!isFiltered && this.failures.length === 0) {
+      for (const file of files)
+        if (!this.#filesWithTests.has(file)) this.#fail(file, "no test ran", "");
+    }
+    const mark = this.failures.length === 0 ? "✔" : "✖";
+    console.log(`${mark} ${name} (${seconds(performance.now() - this.#startedAtMs)} s)`);
   }
 
-  #fileOf({ file }: { readonly file?: string | undefined }, running: string): string {
-    const own = relative(this.#root, file ?? "");
-    return own === TEST_PROCESS ? running : own;
-  }
-
-  #addResult({ type, data }: Result, running: string): void {
-    // A process that crashes is reported as one test.
-    const isOfPool = relative(this.#root, data.file ?? "") === TEST_PROCESS;
-    const file = this.#fileOf(data, running);
-    if (!isOfPool) this.#filesWithTests.add(file);
+  #addResult({ type, data }: Result): void {
+    const isTest = data.nesting > 0;
+    const isFile = !isTest && this.#group.files.includes(data.name);
+    if (isTest) this.#filesWithTests.add(this.#file);
+    if (isFile) this.durationsMs.set(data.name, data.details.duration_ms);
     if (type === "test:fail") {
       const { error } = data.details;
       const kind: unknown = Reflect.get(error, "failureType");
+      // The test or suite that is the cause has a result of its own.
       if (kind === "subtestsFailed") return;
-      const title = isOfPool
-        ? `${file}: failed outside its tests`
-        : `${file}:${data.line ?? 1}: ${data.name}`;
-      if (kind === "cancelledByParent") return void this.#failures.push(title);
-      const cause = inspect(error.cause ?? error, { depth: 4 });
-      const excerpt = cause.replaceAll(/\s+/g, " ").slice(0, EXCERPT_CHARACTERS_MAX);
-      this.#failures.push(`${title}\n    ${excerpt}`);
-      console.log(`\n✖ ${title}\n${this.#outputs.get(file) ?? ""}${cause}`);
-      this.#outputs.delete(file);
-    } else if (data.skip !== undefined && !isOfPool) {
-      this.#skips.push(`${file}: ${data.name}${data.skip === true ? "" : ` (${data.skip})`}`);
-    } else if (!isOfPool && data.details.type !== "suite") {
-      this.#passedCount += 1;
+      this.#fail(
+        isTest || isFile ? this.#file : this.#group.name,
+        isTest ? data.name : "failed outside its tests",
+        kind === "cancelledByParent" ? error.message : inspect(error.cause ?? error, { depth: 4 }),
+      );
+    } else if (isTest && data.skip !== undefined) {
+      this.skips.push(`${this.#file}: ${data.name}${data.skip === true ? "" : ` (${data.skip})`}`);
+    } else if (isTest && data.details.type !== "suite") {
+      this.passedCount += 1;
     }
   }
 
-  #addOutput(file: string, text: string): void {
-    this.#outputs.set(
-      file,
-      `${this.#outputs.get(file) ?? ""}${text}`.slice(-OUTPUT_CHARACTERS_MAX),
+  /** @param place a file, or the name of the group */
+  #fail(place: string, title: string, cause: string): void {
+    const { name } = this.#group;
+    const variables = VARIABLES.filter((one) => process.env[one]).map(
+      (one) => `${one}=${process.env[one]}`,
     );
+    const command = `${variables.join(" ")} npm test --`;
+    const lines = [
+      `${place}: ${title}`,
+      cause.replaceAll(/\s+/g, " ").slice(0, EXCERPT_CHARACTERS_MAX),
+      `Repeat: ${command} ${place}`,
+      place === name ? "" : `With the other files of its process: ${command} ${name}`,
+    ];
+    this.failures.push(lines.filter((line) => line !== "").join("\n    "));
+    console.log(`\n✖ ${place}: ${title}\n${this.#output}${cause}`);
+    this.#output = "";
   }
+
+  #addOutput(text: string): void {
+    this.#output = `${this.#output}${text}`.slice(-OUTPUT_CHARACTERS_MAX);
+  }
+}
+
+/** Prints the end of the report. @returns whether the run has passed */
+export function printTotals(reports: readonly GroupReport[], durationMs: number): boolean {
+  const skips = reports.flatMap((report) => report.skips);
+  const failures = [...reports.flatMap((report) => report.failures), ...forbiddenSkips(skips)];
+  const passedCount = reports.reduce((sum, report) => sum + report.passedCount, 0);
+  if (passedCount + skips.length + failures.length === 0) failures.push("no test ran");
+  const slowest = reports
+    .flatMap((report) => [...report.durationsMs])
+    .sort(([, left], [, right]) => right - left)
+    .slice(0, SLOWEST_FILES_SHOWN)
+    .map(([file, ms]) => `${seconds(ms).padStart(6)} s  ${file}`);
+  printList("Slowest files", slowest);
+  printList("Skipped", skips);
+  printList("Failed", failures);
+  console.log(`\n${seconds(durationMs)} s, BATON_TEST_SEED=${process.env["BATON_TEST_SEED"]}`);
+  console.log(`${passedCount} passed, ${failures.length} failed, ${skips.length} skipped`);
+  return failures.length === 0;
 }
 
 function printList(title: string, lines: readonly string[]): void {
   if (lines.length > 0) console.log(`\n${title}:\n  ${lines.join("\n  ")}`);
+}
+
+function seconds(ms: number): string {
+  return (ms / 1_000).toFixed(1);
 }

@@ -6,47 +6,53 @@ import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { spec, type TestEvent } from "node:test/reporters";
 
-import { Command } from "commander";
+import { Command, InvalidArgumentError, Option } from "commander";
 
 import { compileCacheDirectory } from "../packages/server/src/cli/run/compile-cache.ts";
 import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { SEED } from "../packages/server/test/seed.ts";
-import {
-  filesToRun,
-  selectionsOf,
-  withSelectionFlags,
-  type SelectionFlags,
-} from "./selection/selection-flags.ts";
-import { costliestFirst } from "./selection/split-files.ts";
-import { chooseFiles, type Tier } from "./test-files.ts";
+import { changedFiles } from "./selection/changed-files.ts";
+import { readSuites } from "./selection/select-suites.ts";
+import { isSeeded, testFiles, tierOf, TIERS, type Tier } from "./test-files.ts";
+import { groupNameOf, groupsOf, shardOf, type Group, type Shard } from "./test-groups.ts";
 import { runInPool } from "./test-pool.ts";
-import { TestReport } from "./test-report.ts";
+import { GroupReport, printTotals } from "./test-report.ts";
 
 const ROOT = dirname(import.meta.dirname);
 const EXIT_INTERRUPTED = 130;
+const SHARDS_MAX = 1_000;
 
-interface Flags extends SelectionFlags {
+interface Flags {
   readonly name?: readonly string[];
+  readonly ci?: boolean;
   readonly slow?: boolean;
-  readonly torture?: boolean;
+  readonly all?: boolean;
+  readonly since?: string;
+  readonly shard?: Shard;
+  readonly list?: boolean;
   readonly long?: boolean;
   readonly rounds: number;
   readonly verbose?: boolean;
 }
 
-const command = withSelectionFlags(new Command("npm test --"))
+const command = new Command("npm test --")
   .argument(
     "[files...]",
-    "files of either tier, folders or parts of paths (default: the fast tier)",
+    "files of any tier, parts of paths, or groups such as fast:engine (default: the fast tier)",
   )
   .option("--name <pattern>", "only tests whose names match; can be repeated", append)
-  .option("--slow", "the slow tier: test/torture and *.slow.test.ts")
-  .option("--torture", "both tiers")
+  .option("--ci", "the CI tier: *.ci.test.ts")
+  .option("--slow", "the slow tier: *.slow.test.ts")
+  .option("--all", "all three tiers")
+  .addOption(new Option("--torture").implies({ all: true }).hideHelp())
+  .option("--since <revision>", "all tiers, but only the slow files whose inputs have changed")
+  .option("--shard <number/count>", "one of several equal parts, such as 2/8", parseShard)
+  .option("--list", "print each file after its group, and run nothing")
   .option("--long", "the tests with generated inputs, with a new seed in each round")
   .option("--rounds <count>", "rounds of --long", Number, 10)
   .option("--verbose", "list every test, with its output")
   .parse();
-const parts = command.args;
+const parts = command.args.map((part) => part.replace(/^\.\//, ""));
 const options = command.opts<Flags>();
 if (!Number.isSafeInteger(SEED)) command.error("BATON_TEST_SEED must be an integer.");
 if (!Number.isInteger(options.rounds) || options.rounds < 1) {
@@ -65,19 +71,12 @@ onParentExit(() => interrupt.abort());
 // `npm test | head`: nobody reads on.
 process.stdout.on("error", () => interrupt.abort());
 
-const candidates = chooseFiles(ROOT, tierOf(options), parts);
-const selections = await selectionsOf(ROOT, options);
-const decisions = selections
-  .filter(({ selected, omitted }) =>
-    [...selected, ...omitted].some((file) => candidates.includes(file)),
-  )
-  .flatMap(({ lines }) => lines);
-const files = filesToRun(candidates, selections, options.shard);
-for (const line of decisions) console.log(line);
-if (candidates.length === 0) {
-  console.error(`No test file matches ${parts.join(" ")}.`);
-  process.exitCode = 1;
-} else if (files.length > 0) {
+const groups = shardOf(groupsOf(await chooseFiles()), options.shard ?? { number: 1, count: 1 });
+if (options.list === true) {
+  for (const { name, files } of groups) for (const file of files) console.log(`${name}\t${file}`);
+} else if (groups.length === 0) {
+  console.log("No test file is left for this shard or these changes.");
+} else {
   process.exitCode = await runWithPostgres();
 }
 
@@ -85,10 +84,35 @@ function append(pattern: string, before: readonly string[] = []): readonly strin
   return [...before, pattern];
 }
 
-function tierOf({ long, slow, torture }: Flags): Tier {
-  if (long === true) return "seeded";
-  if (slow === true) return "slow";
-  return torture === true || parts.length > 0 ? "all" : "fast";
+function parseShard(text: string): Shard {
+  const [, number = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(text)?.map(Number) ?? [];
+  if (number >= 1 && number <= count && count <= SHARDS_MAX) return { number, count };
+  throw new InvalidArgumentError(`Expected a shard from 1/N to N/N, with N at most ${SHARDS_MAX}.`);
+}
+
+function chooseTiers({ all, long, since, ...flags }: Flags): readonly Tier[] {
+  const named = (["ci", "slow"] as const).filter((tier) => flags[tier]);
+  if (all !== true && named.length > 0) return named;
+  return all === true || long === true || since !== undefined || parts.length > 0
+    ? TIERS
+    : ["fast"];
+}
+
+async function chooseFiles(): Promise<readonly string[]> {
+  const ofTiers = testFiles(ROOT)
+    .filter((file) => chooseTiers(options).includes(tierOf(file)))
+    .filter((file) => options.long !== true || isSeeded(ROOT, file));
+  const matching = (part: string): readonly string[] => {
+    const found = ofTiers.filter((file) => file.includes(part) || groupNameOf(file) === part);
+    return found.length > 0 ? found : command.error(`No test file matches ${part}.`);
+  };
+  const files = parts.length === 0 ? ofTiers : [...new Set(parts.flatMap(matching))];
+  if (options.since === undefined) return files;
+  const changed = await changedFiles(ROOT, options.since).catch((error: unknown) =>
+    command.error(String(error)),
+  );
+  const affected = readSuites(ROOT)(changed);
+  return files.filter((file) => tierOf(file) !== "slow" || affected.includes(file));
 }
 
 async function runWithPostgres(): Promise<number> {
@@ -128,37 +152,34 @@ async function runRounds(): Promise<number> {
 async function runFiles(seed: number): Promise<number> {
   process.env["BATON_TEST_SEED"] = String(seed);
   const shard = options.shard && `, shard ${options.shard.number} of ${options.shard.count}`;
-  console.log(
-    `Running ${files.length} test ${files.length === 1 ? "file" : "files"}${shard ?? ""}.`,
-  );
-  const report = new TestReport(ROOT);
-  await runInPool(costliestFirst(files), {
+  const { length } = groups.flatMap(({ files }) => files);
+  console.log(`Running ${length} test ${length === 1 ? "file" : "files"}${shard ?? ""}.`);
+  const startedAtMs = performance.now();
+  const reports: GroupReport[] = [];
+  await runInPool(groups, {
     root: ROOT,
-    namePatterns: options.name,
+    namePatterns: options.name ?? [],
     signal: interrupt.signal,
-    read: (events, fileOf) => read(events, (event) => report.add(event, fileOf())),
-    onCosts: (file, costs) => report.addCosts(file, costs),
+    read: async (group, events) => void reports.push(await read(group, events)),
   });
   if (interrupt.signal.aborted) {
     console.error("The tests were interrupted.");
     return EXIT_INTERRUPTED;
   }
-  // Again, because the end of a long log is what people read.
-  for (const line of decisions) if (line.startsWith("NOT RUN")) console.log(line);
-  return report.finish(files, options.name !== undefined, seed) ? 0 : 1;
+  return printTotals(reports, performance.now() - startedAtMs) ? 0 : 1;
 }
 
-/** Hands on the events of one process, and lists them for `--verbose`. */
-async function read(
-  events: AsyncIterable<TestEvent>,
-  add: (event: TestEvent) => void,
-): Promise<void> {
+/** Reports the events of one process, and lists them for `--verbose`. */
+async function read(group: Group, events: AsyncIterable<TestEvent>): Promise<GroupReport> {
+  const report = new GroupReport(group);
   const listed = new Readable({ objectMode: true, read: () => undefined });
   // Not pipe(): it stops reading when the output breaks, and the run would never end.
   listed.compose(spec).on("data", (text: string) => process.stdout.write(text));
   for await (const event of events) {
-    if (!interrupt.signal.aborted) add(event);
+    if (!interrupt.signal.aborted) report.add(event);
     if (options.verbose === true) listed.push(event);
   }
   listed.push(null);
+  if (!interrupt.signal.aborted) report.end(options.name !== undefined);
+  return report;
 }

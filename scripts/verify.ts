@@ -12,15 +12,9 @@ import { Command } from "commander";
 
 import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { GATES, runGate, type Gate } from "./gates/gates.ts";
-import {
-  selectionsOf,
-  withSelectionFlags,
-  type SelectionFlags,
-} from "./selection/selection-flags.ts";
-import { INSTALL_SUITE } from "./selection/suites.ts";
 import { forbiddenSkips } from "./skips.ts";
 
-interface Flags extends SelectionFlags {
+interface Flags {
   readonly tests: boolean;
   readonly only?: string;
   readonly except?: readonly string[];
@@ -28,7 +22,7 @@ interface Flags extends SelectionFlags {
 
 const root = dirname(import.meta.dirname);
 
-const command = withSelectionFlags(new Command("npm run verify --"))
+const command = new Command("npm run verify --")
   .option("--no-tests", "only the gates")
   .option("--only <name>", "only the gates whose names start with this")
   .option("--except <name...>", "omit the gates whose names start with this")
@@ -37,32 +31,21 @@ const command = withSelectionFlags(new Command("npm run verify --"))
   .parse();
 const flags = command.opts<Flags>();
 
-const gates = await chooseGates(flags);
+const gates = chooseGates(flags);
 if (gates.length === 0) command.error("No gate has such a name.");
 const failed = [
   ...(await runGates([...gates])),
-  ...(flags.tests ? await runTests([...command.args, ...shardArguments(flags)]) : []),
+  ...(flags.tests ? await runTests(command.args) : []),
 ];
 if (failed.length > 0) {
   console.error(`\nverify failed: ${failed.join(", ")}`);
   process.exitCode = 1;
 }
 
-function shardArguments({ shard }: Flags): readonly string[] {
-  return shard === undefined ? [] : [`--shard=${shard.number}/${shard.count}`];
-}
-
-async function chooseGates({ only, except = [], ...selection }: Flags): Promise<readonly Gate[]> {
-  const install = (await selectionsOf(root, selection)).find(
-    ({ suite }) => suite === INSTALL_SUITE,
+function chooseGates({ only = "", except = [] }: Flags): readonly Gate[] {
+  return GATES.filter(
+    ({ name }) => name.startsWith(only) && !except.some((start) => name.startsWith(start)),
   );
-  for (const line of install?.lines ?? []) console.log(line);
-  const all: readonly Gate[] = GATES;
-  if (only !== undefined) return all.filter(({ name }) => name.startsWith(only));
-  const omitted = [...except, install?.selected.length === 0 ? "release" : "packages"];
-  return all
-    .filter(({ isForCi }) => isForCi !== true || process.env["CI"] === "true")
-    .filter(({ name }) => !omitted.some((start) => name.startsWith(start)));
 }
 
 /** Runs the gates, as many at a time as there are cores; returns the names of those that failed. */

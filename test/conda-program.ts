@@ -6,6 +6,7 @@ import { homedir } from "node:os";
 import path from "node:path";
 
 const PACKAGES = {
+  actionlint: "actionlint",
   "docker-compose": "docker-compose",
   etcd: "etcd",
   helm: "kubernetes-helm",

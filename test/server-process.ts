@@ -14,7 +14,6 @@ import {
   runningPostmaster,
   stopPostmaster,
 } from "../packages/server/src/db/embedded/postmaster.ts";
-import { charge } from "../packages/server/test/cost.ts";
 import { startProgram, type RunningProgram } from "./child-process.ts";
 import { logFile, tellLogOnFailure } from "./log-tail.ts";
 import type { Stage } from "./stage.ts";
@@ -131,7 +130,7 @@ async function startServerProcess(
   const [httpPort = 0, grpcPort = 0, metricsPort = 0] = await freePorts(3);
   const ports = { httpPort, grpcPort, metricsPort };
   let program = run(ports);
-  await charge("starting servers and the CLI", () => program.message());
+  await program.message();
   return {
     address: `127.0.0.1:${ports.grpcPort}`,
     origin: `http://127.0.0.1:${ports.httpPort}`,
@@ -147,7 +146,7 @@ async function startServerProcess(
     stop: () => program.end("SIGTERM"),
     start: async () => {
       program = run(ports);
-      await charge("starting servers and the CLI", () => program.message());
+      await program.message();
     },
   };
 }

@@ -1,8 +1,6 @@
 import os from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { CostMeter } from "../packages/server/test/cost.ts";
-
 /**
  * Looks again and again until there is something to see.
  *
@@ -14,7 +12,6 @@ export async function until<Seen>(
   deadlineMs: number,
   look: () => Promise<Seen | undefined> | Seen | undefined,
 ): Promise<Seen> {
-  using _ = CostMeter.current?.open("polling");
   const startMs = performance.now();
   for (;;) {
     const seen = await look();

@@ -8,25 +8,12 @@ export interface Gate {
   readonly command: readonly [string, ...string[]];
   /** Where it runs, below the clone. */
   readonly directory?: string;
-  /** It builds the packages, which takes long: only CI runs it unasked. */
-  readonly isForCi?: boolean;
 }
 
 const PYTHON = ["node", "scripts/python-check.ts"] as const;
 
 /** The gates of `npm run verify`, slow ones first. gates.slow.test.ts breaks each of them once. */
 export const GATES = [
-  {
-    name: "release",
-    command: ["node", "--conditions=source", "scripts/release.ts", "--dry-run"],
-    isForCi: true,
-  },
-  {
-    // The first part of `release`; it runs in place of that.
-    name: "packages",
-    command: ["node", "--conditions=source", "scripts/release.ts", "--pack-only"],
-    isForCi: true,
-  },
   {
     name: "contracts",
     command: ["node", "--conditions=source", "scripts/contracts.ts", "--check"],

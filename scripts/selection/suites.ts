@@ -1,24 +1,18 @@
-/**
- * The checks that `--changed` runs when their inputs have changed, and otherwise in rotation. Every test file and gate that is not
- * here always runs.
- */
+/** The slow test files by what they test. `--since` runs a suite when one of its inputs has changed. */
 
-export interface Suite {
+interface Suite {
   readonly name: string;
   /** Globs of its test files. These, and the test helpers that only suites import, are inputs too. */
   readonly tests: readonly string[];
   /** Globs of the modules that it tests; `node_modules/pg` stands for the locked version of `pg`. */
   readonly inputs: readonly string[];
-  /** What its tests install. */
-  readonly debianPackages?: readonly string[];
 }
 
 const SERVER = "packages/server/src";
 const SERVER_TESTS = "packages/server/test";
 const SDK = "packages/sdk/src";
 const MIGRATIONS = "packages/server/migrations/*";
-const PODMAN = ["runc", "podman", "busybox-static"];
-/** How Baton is built. The gate `packages` always builds it, but installs nothing. */
+/** How Baton is built. */
 const PACKAGING = [
   "packages/*/tsconfig.build.json",
   "scripts/build/{dashboard,embedded-bundle,root-package,vendor}.ts",
@@ -29,26 +23,23 @@ const PACKAGING = [
 /** Inputs of every suite: the version of Node. */
 export const COMMON_INPUTS = ["scripts/runtime/package.json"];
 
-/** Is the gate `release`, not test files. */
-export const INSTALL_SUITE: Suite = {
-  name: "install",
-  tests: [],
-  inputs: [
-    ...PACKAGING,
-    "scripts/build/entries.ts",
-    "package.json",
-    "{packages,scripts/bundled}/*/package.json",
-    "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",
-    "examples/baton-plugin-ntfy/**",
-    "docs/{embedding,testing}.md",
-    `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
-    `${SERVER}/cli/run/{compile-cache,node-version,relaunch,supported-node}.ts`,
-    "packages/tasks/src/{import-file,find-tsconfig,is-native-module}.ts",
-  ],
-};
-
 export const SUITES: readonly Suite[] = [
-  INSTALL_SUITE,
+  {
+    name: "install",
+    tests: ["test/install/*.slow.test.ts"],
+    inputs: [
+      ...PACKAGING,
+      "scripts/build/entries.ts",
+      "package.json",
+      "{packages,scripts/bundled}/*/package.json",
+      "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",
+      "examples/baton-plugin-ntfy/**",
+      "docs/{embedding,testing}.md",
+      `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
+      `${SERVER}/cli/run/{compile-cache,node-version,relaunch,supported-node}.ts`,
+      "packages/tasks/src/{import-file,find-tsconfig,is-native-module}.ts",
+    ],
+  },
   {
     name: "engine",
     tests: [
@@ -56,35 +47,28 @@ export const SUITES: readonly Suite[] = [
       "test/troubled-workers.slow.test.ts",
     ],
     inputs: [`${SERVER}/{base,db,engine}/**`, MIGRATIONS, `${SDK}/{worker,transport}/**`],
-    debianPackages: ["postgresql"],
   },
   {
     name: "fault injection",
     tests: [
-      "test/torture/{clock-step,database-faults,distant-database,idle-worker,late-connection,leases}.test.ts",
-      "test/torture/{operators,rolling,stale-lease,streams,two-servers,vanished-host}.test.ts",
+      "test/torture/{clock-step,database-faults,distant-database,idle-worker,late-connection,leases}.slow.test.ts",
+      "test/torture/{operators,rolling,stale-lease,streams,two-servers,vanished-host}.slow.test.ts",
       `${SERVER}/torture/laws/*.slow.test.ts`,
     ],
     inputs: [
       `${SERVER}/{app-events,db,engine,torture,api/grpc}/**`,
       `${SDK}/{worker,transport}/**`,
     ],
-    debianPackages: ["libfaketime"],
   },
   {
     name: "database",
-    tests: [
-      `${SERVER}/db/*.slow.test.ts`,
-      "test/deploy/backup.slow.test.ts",
-      "scripts/schema-dump.slow.test.ts",
-    ],
+    tests: [`${SERVER}/db/*.slow.test.ts`, "scripts/schema-dump.slow.test.ts"],
     inputs: [
       `${SERVER}/{db/**,startup/start-database.ts}`,
       MIGRATIONS,
       "scripts/{schema-dump.ts,schema/**}",
       "node_modules/pg*",
     ],
-    debianPackages: ["postgresql", "pgbouncer"],
   },
   {
     name: "embedding",
@@ -98,17 +82,16 @@ export const SUITES: readonly Suite[] = [
     name: "schedules",
     tests: [
       `${SERVER_TESTS}/schedules/*.slow.test.ts`,
-      "test/torture/{schedules,clock-changes}.test.ts",
+      "test/torture/{schedules,clock-changes}.slow.test.ts",
     ],
     inputs: [`${SERVER}/schedules/**`, `${SDK}/schedules/**`],
-    debianPackages: ["libfaketime"],
   },
   {
     name: "workflows and functions",
     tests: [
       `${SERVER_TESTS}/{workflows,triage}/*.slow.test.ts`,
-      `${SERVER_TESTS}/functions/{code-versions,function-commands,step-limits,unread-messages}.slow.test.ts`,
-      "test/torture/workflows.test.ts",
+      `${SERVER_TESTS}/functions/{code-versions,function-commands,function-model,step-limits,unread-messages}.slow.test.ts`,
+      "test/torture/workflows.slow.test.ts",
     ],
     inputs: [
       `${SERVER}/{workflows,app,torture}/**`,
@@ -123,15 +106,6 @@ export const SUITES: readonly Suite[] = [
       `${SERVER_TESTS}/values/{repairs,transfers,values}.slow.test.ts`,
     ],
     inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`],
-  },
-  {
-    name: "app events",
-    tests: [`${SERVER_TESTS}/app-events/*.slow.test.ts`],
-    inputs: [
-      `{${SERVER},${SERVER}/api/*,${SDK}}/app-events/**`,
-      `${SERVER}/workflows/transactions/**`,
-      `${SDK}/outbox/**`,
-    ],
   },
   {
     name: "notifications and webhooks",
@@ -168,7 +142,6 @@ export const SUITES: readonly Suite[] = [
       "proto/**",
       "node_modules/{fastify,@grpc/*}",
     ],
-    debianPackages: ["nginx", "haproxy"],
   },
   {
     name: "telemetry",
@@ -178,7 +151,6 @@ export const SUITES: readonly Suite[] = [
       "deploy/{grafana,prometheus}/**",
       "node_modules/@opentelemetry/*",
     ],
-    debianPackages: ["prometheus"],
   },
   {
     name: "command line",
@@ -210,9 +182,12 @@ export const SUITES: readonly Suite[] = [
     inputs: [`${SERVER}/compat/**`],
   },
   {
-    name: "rolling upgrades",
-    tests: ["test/upgrade/rolling.slow.test.ts"],
+    name: "older releases",
+    tests: [
+      "test/upgrade/{rolling,from-*,function-histories,untidy-programs,behaviour/*}.slow.test.ts",
+    ],
     inputs: [
+      `{${SDK}/functions,${SERVER}/workflows}/**`,
       MIGRATIONS,
       "proto/**",
       `${SERVER}/{db/**,api/grpc/**,*/store/**,startup/**}`,
@@ -284,7 +259,6 @@ export const SUITES: readonly Suite[] = [
       "docs/{deploying,containers}.md",
       `${SERVER}/api/http/health.ts`,
     ],
-    debianPackages: [...PODMAN, "debootstrap", "systemd", "curl"],
   },
   {
     name: "containers",
@@ -295,7 +269,6 @@ export const SUITES: readonly Suite[] = [
       "node_modules/{dockerode,tar-stream,@kubernetes/client-node}",
       "docs/containers.md",
     ],
-    debianPackages: [...PODMAN, "docker-registry"],
   },
   {
     name: "Kafka",
@@ -314,7 +287,6 @@ export const SUITES: readonly Suite[] = [
       `${SERVER}/compat/conductor/{events/**,event-worker.ts,routes/events.ts}`,
       "node_modules/{amqplib,@nats-io/*}",
     ],
-    debianPackages: ["rabbitmq-server", "nats-server"],
   },
   {
     name: "S3",
@@ -348,7 +320,6 @@ export const SUITES: readonly Suite[] = [
       "scripts/build/dashboard.ts",
       "node_modules/{react*,@tanstack/*,@codemirror/*,vite,playwright-core}",
     ],
-    debianPackages: ["chromium-headless-shell"],
   },
   {
     name: "manual",
@@ -358,7 +329,6 @@ export const SUITES: readonly Suite[] = [
       `${SERVER}/{manual/**,api/http/manual.ts}`,
       "node_modules/{minisearch,stemmer}",
     ],
-    debianPackages: ["chromium-headless-shell"],
   },
   {
     name: "Next.js and NestJS",
@@ -387,7 +357,6 @@ export const SUITES: readonly Suite[] = [
       "scripts/launch/{install,dependencies}.mjs",
       "node_modules/{ai,@ai-sdk/*,react*,playwright-core}",
     ],
-    debianPackages: ["chromium-headless-shell"],
   },
   {
     name: "embedded PostgreSQL",
@@ -403,7 +372,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["scripts/gates.slow.test.ts"],
     inputs: [
       "scripts/{gates,contracts,docs,schema}/**",
-      "scripts/{contracts,docs-check,gen,house-check,lock,python-check,release,schema-dump,skips,test-*}.ts",
+      "scripts/{contracts,docs-check,gen,house-check,lock,python-check,release,schema-dump}.ts",
       "node_modules/{oxlint,oxlint-tsgolint,oxfmt,knip,typescript,publint,@bufbuild/buf}",
       "{.oxlintrc,.oxfmtrc,knip,tsconfig,packages/dashboard/tsconfig}.json",
       "proto/buf*.yaml",

@@ -4,7 +4,6 @@ import { chmod, cp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
-import { charge } from "../../packages/server/test/cost.ts";
 import { extractTree, installRuntime, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { until } from "../until.ts";
 
@@ -23,7 +22,7 @@ export function releaseTree(commit: ReleaseCommit): Promise<string> {
   return until(`release ${commit} to be built`, BUILD_MS_MAX, async () => {
     // Making the folder takes the lock.
     if (mkdirSync(tree, { recursive: true }) !== undefined) {
-      await charge("building releases", () => build(commit, tree));
+      await build(commit, tree);
       writeFileSync(built, "");
     }
     return existsSync(built) ? tree : undefined;

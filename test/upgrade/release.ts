@@ -11,7 +11,6 @@ import { promisify } from "node:util";
 import type * as Sdk from "@baton/sdk";
 
 import { freePorts } from "../../packages/server/src/cli/cluster/free-ports.ts";
-import { charge } from "../../packages/server/test/cost.ts";
 import { commandOf, entryPointsOf, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { startProgram, type RunningProgram } from "../child-process.ts";
 import { tellLogOnFailure } from "../log-tail.ts";
@@ -78,7 +77,7 @@ export class Release {
       const started = this.#start(tree, ["server"], { ...ports, ...settings, ...more });
       // An embedded PostgreSQL outlives a server that is killed.
       this.#stage.after(() => started.end("SIGTERM"));
-      await charge("starting servers and the CLI", () => started.message());
+      await started.message();
       return started;
     };
     let program = await start(first);

@@ -14,7 +14,6 @@ import type { AttemptRef } from "../src/engine/domain/job.ts";
 import type { TaskDefinition } from "../src/engine/domain/views/task-view.ts";
 import { startModules } from "../src/main.ts";
 import type { ModuleOptions } from "../src/startup/module-options.ts";
-import { charge } from "./cost.ts";
 
 /** An engine, and its operations in the default namespace. */
 export type StartedEngine = App & { readonly operations: Operations };
@@ -25,21 +24,19 @@ export async function anEngine(
   cleanup: { readonly after: (stop: () => Promise<void>) => void },
   different: Partial<ModuleOptions> = {},
 ): Promise<StartedEngine> {
-  const engine = await charge("starting servers and the CLI", () =>
-    startModules({
-      db,
-      reads: db,
-      leases: db,
-      logger: pino({ level: "silent" }),
-      name: "test-server",
-      version: "0.0.0",
-      payloadBytesMax: 1024 * 1024,
-      valueBytesMax: 4 * 1024 * 1024,
-      idempotencyMs: 60_000,
-      retention: { finishedDays: 7, deadDays: 30 },
-      ...different,
-    }),
-  );
+  const engine = await startModules({
+    db,
+    reads: db,
+    leases: db,
+    logger: pino({ level: "silent" }),
+    name: "test-server",
+    version: "0.0.0",
+    payloadBytesMax: 1024 * 1024,
+    valueBytesMax: 4 * 1024 * 1024,
+    idempotencyMs: 60_000,
+    retention: { finishedDays: 7, deadDays: 30 },
+    ...different,
+  });
   cleanup.after(() => engine.stop());
   const operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR);
   return { ...engine, operations };

@@ -10,7 +10,6 @@ import { pino } from "pino";
 
 import { readConfig } from "../src/config/config.ts";
 import { startServer } from "../src/main.ts";
-import { charge } from "./cost.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
 
 type Cleanup = Pick<TestContext, "after">;
@@ -104,7 +103,7 @@ export async function runCli(
   const { canRunInProcess, runInProcess } = await import("./cli-in-process.ts");
   if (canRunInProcess(args, options))
     return runInProcess(args, { ...options, env: { ...cleanEnvironment(), ...options.env } });
-  return charge("starting servers and the CLI", () => startCli(t, args, options).ended);
+  return startCli(t, args, options).ended;
 }
 
 export interface TestServer {
@@ -120,18 +119,16 @@ export async function aServer(
   settings: Readonly<Record<string, string>> = {},
 ): Promise<TestServer> {
   const url = databaseUrl(await aDatabaseConnection(t));
-  const server = await charge("starting servers and the CLI", () =>
-    startServer({
-      config: readConfig({
-        DATABASE_URL: url,
-        BATON_HTTP_PORT: "0",
-        BATON_GRPC_PORT: "0",
-        BATON_CHANNEL_ADDRESSES: "local",
-        ...settings,
-      }),
-      logger: pino({ level: "silent" }),
+  const server = await startServer({
+    config: readConfig({
+      DATABASE_URL: url,
+      BATON_HTTP_PORT: "0",
+      BATON_GRPC_PORT: "0",
+      BATON_CHANNEL_ADDRESSES: "local",
+      ...settings,
     }),
-  );
+    logger: pino({ level: "silent" }),
+  });
   t.after(() => server.stop());
   return {
     address: `127.0.0.1:${server.grpcPort}`,

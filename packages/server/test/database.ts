@@ -5,7 +5,6 @@ import pg from "pg";
 
 import { openDatabase, type Database, type DatabaseOptions } from "../src/db/db.ts";
 import { Statement } from "../src/db/sql.ts";
-import { charge } from "./cost.ts";
 import { lend } from "./lend-database.ts";
 import { resetDatabase } from "./reset-database.ts";
 import { startTestPostgres } from "./run-postgres.ts";
@@ -51,8 +50,7 @@ export async function aDatabase(t: Cleanup, wanted: Wanted = {}): Promise<Databa
   const loan = lend(database, closed);
   t.after(async () => {
     await loan.end();
-    if (await charge("cloning databases", () => resetDatabase(database)))
-      return void free.push(own);
+    if (await resetDatabase(database)) return void free.push(own);
     await database.close();
     await drop();
   });
@@ -128,9 +126,9 @@ async function startOwnServer(): NonNullable<typeof ownServer> {
 }
 
 async function cloneOf(template: string): Promise<Clone> {
-  const { server, admin } = await (ownServer ??= charge("starting PostgreSQL", startOwnServer));
+  const { server, admin } = await (ownServer ??= startOwnServer());
   const administer = async (text: string): Promise<void> => {
-    await charge("cloning databases", () => admin.query(new Statement([text], [])));
+    await admin.query(new Statement([text], []));
   };
   const name = `test_${randomBytes(8).toString("hex")}`;
   // PostgreSQL's own way writes each page to its log first, which takes three times as much work.

@@ -65,10 +65,13 @@ export async function prepareData(
   const draft = path.join(await aFolder(run), "data");
   const server = await startOn(draft, {});
   try {
-    // The default of 4,096 rounds costs each connection 3 ms.
+    // The default of 4,096 rounds costs each connection 3 ms. PostgreSQL 15 lacks the setting.
     await onServer(server.connection, async (client) => {
       const password = client.escapeLiteral(String(server.connection.password));
-      await client.query(`set scram_iterations = 1; alter role current_user password ${password}`);
+      await client.query(
+        "select set_config(name, '1', false) from pg_settings where name = 'scram_iterations'",
+      );
+      await client.query(`alter role current_user password ${password}`);
     });
     await fill(server.connection);
   } finally {
@@ -85,6 +88,7 @@ function startOn(
 ): Promise<EmbeddedPostgres> {
   return startEmbeddedPostgres({
     dataDirectory,
+    installed: process.env["BATON_TEST_POSTGRES"] || undefined,
     isThrowAway: true,
     environment: KEEP_FREED_MEMORY,
     // No database lives long enough to need autovacuum, and plans do not change in the middle of a test.

@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
-import { CostMeter } from "./cost.ts";
-
 /** Far above what any wait of a test takes on a busy machine. */
 const WAIT_MS_MAX = 120_000;
 /** Much of what tests wait for in their own process comes within this number of turns of the event loop. */
@@ -13,7 +11,6 @@ const QUESTION_PAUSE_MS_MIN = 10;
 
 /** Waits for something that is under way. Throws when it never comes. */
 export async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  using _ = CostMeter.current?.open("polling");
   const startMs = performance.now();
   for (let turn = 0; ; turn += 1) {
     const seen = isSo();

@@ -28,9 +28,14 @@ export interface PostgresBinaries {
  * Finds the programs that npm installed and proves that they run.
  *
  * @param account who will run them
+ * @param installed other programs to take, as the directory that has their `bin`
  * @throws AppError postgres_start_failed when this platform has none, or they do not run here
  */
-export async function postgresBinaries(account: Account | undefined): Promise<PostgresBinaries> {
+export async function postgresBinaries(
+  account: Account | undefined,
+  installed?: string,
+): Promise<PostgresBinaries> {
+  if (installed !== undefined) return probe(installed, account);
   return usableBinaries({ installed: installedDirectory(), copyParents: copyParents(), account });
 }
 

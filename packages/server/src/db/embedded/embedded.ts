@@ -31,6 +31,8 @@ export interface EmbeddedPostgresOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** For tests: settings of PostgreSQL that win over all others. */
   readonly settings?: Readonly<Record<string, string>>;
+  /** For tests: another installation of PostgreSQL, as the directory that has its `bin`. */
+  readonly installed?: string | undefined;
   /** Told what takes time: one sentence each. */
   readonly onLog?: (message: string) => void;
   /**
@@ -70,7 +72,7 @@ export async function startEmbeddedPostgres(
   options: EmbeddedPostgresOptions,
 ): Promise<EmbeddedPostgres> {
   const directory = await openDataDirectory(options.dataDirectory);
-  const binaries = await postgresBinaries(directory.account);
+  const binaries = await postgresBinaries(directory.account, options.installed);
   options.signal?.throwIfAborted();
   if (await initialiseData(directory, binaries, options))
     options.onLog?.(`Created a database in ${directory.path}.`);

@@ -1,6 +1,6 @@
 /**
  * States and outcomes of jobs, and the one table of transitions. The diagram in docs/concepts.md is generated from it. Tests
- * hold the rest to it: engine/store/jobs/job-state.test.ts the checks of the tables, test/engine/jobs.test.ts each change that a random sequence of
+ * hold the rest to it: engine/store/jobs/job-state.test.ts the checks of the tables, test/engine/jobs.ci.test.ts each change that a random sequence of
  * commands makes to them, and engine/domain/outcome.test.ts each decision about an attempt.
  */
 

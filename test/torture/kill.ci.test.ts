@@ -1,14 +1,14 @@
 /**
  * kill -9 of the server, the workers and the embedded PostgreSQL, each and together, under load.
  *
- * BATON_TORTURE_ROUNDS  rounds, one kill each (default 12)
+ * BATON_TORTURE_ROUNDS  rounds, one kill each (default 4, and 12 at full size)
  * BATON_TORTURE_RATE    jobs a second (default 1,000)
  * BATON_TORTURE_SEED    chooses the plan (default: BATON_TEST_SEED)
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { TORTURE_SEED } from "../../packages/server/test/seed.ts";
+import { sized, TORTURE_SEED } from "../../packages/server/test/seed.ts";
 import { aStage } from "../stage.ts";
 import { onThisMachine } from "../until.ts";
 import { checkHistory, RULES } from "../../packages/server/src/torture/history.ts";
@@ -27,7 +27,7 @@ const SHOWN_MAX = 10;
 
 const ordeal = {
   seed: TORTURE_SEED,
-  roundCount: Number(process.env["BATON_TORTURE_ROUNDS"] ?? 12),
+  roundCount: Number(process.env["BATON_TORTURE_ROUNDS"] ?? sized({ usual: 4, full: 12 })),
   ratePerSecond: Number(process.env["BATON_TORTURE_RATE"] ?? 1_000),
   workerCount: 2,
 };

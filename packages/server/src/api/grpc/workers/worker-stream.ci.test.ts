@@ -1,4 +1,4 @@
-/** What goes over a worker's stream, with the engine behind it. Worse lies are told in test/torture/streams.test.ts. */
+/** What goes over a worker's stream, with the engine behind it. Worse lies are told in test/torture/streams.slow.test.ts. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it, type TestContext } from "node:test";

@@ -71,7 +71,8 @@ function allDifferences(commit: ReleaseCommit, observed: readonly Observation[])
   );
 }
 
-for (const { commit } of RELEASES) {
+/** Declares the tests of one release. */
+export async function compareRelease(commit: ReleaseCommit): Promise<void> {
   it(`programs of ${commit}`, { skip: await missingHistory(TODAY, commit) }, async (t) => {
     const release = await Release.build(aStage(t), commit);
     const { sdk, directory } = release;

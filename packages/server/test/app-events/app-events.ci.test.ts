@@ -483,7 +483,7 @@ describe("app events", () => {
       await assert.rejects(
         start,
         new RegExp(
-          `"wrong" \\(.*app-events.slow.test.ts:\\d+\\).*${problem.source}.*Write it like`,
+          `"wrong" \\(.*app-events.ci.test.ts:\\d+\\).*${problem.source}.*Write it like`,
           "s",
         ),
       );

@@ -1,0 +1,19 @@
+name: Prepare the machine
+description: Installs what .ci/run expects in a Debian container. The tests install the rest.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v4
+      with:
+        # The oldest that can start a clone. The launcher installs the Node that runs the tests.
+        node-version: 20
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+        generate-run-shell: false
+    - name: Trust the checkout, which belongs to the runner's account
+      shell: bash
+      run: git config --system --add safe.directory '*'
+    - name: Update the package lists
+      shell: bash
+      run: apt-get update

@@ -1,0 +1,29 @@
+name: Pull request
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    # The tests install Debian's packages, as root. Without --init, killed processes stay as zombies and look alive.
+    container:
+      image: python:3.13-bookworm
+      options: --init --shm-size=2g
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build each release from the history.
+          fetch-depth: 0
+      - uses: ./.github/actions/prepare
+      - run: .ci/run
