@@ -6,7 +6,7 @@ import { after, before, describe, it } from "node:test";
 
 import { lacksPython } from "../test/python-environment.ts";
 import { GATES, runGate, type Gate } from "./gates/gates.ts";
-import { runTool, type ToolResult } from "./gates/run-tool.ts";
+import type { ToolResult } from "./gates/run-tool.ts";
 import { git, missingHistory, RELEASES } from "./revisions.ts";
 import { copyWorkingTree } from "./working-copy.ts";
 
