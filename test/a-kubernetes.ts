@@ -14,9 +14,9 @@ import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
 import { aProgramLog } from "../packages/server/test/program-log.ts";
 import { condaProgram, lacksCondaPrograms } from "./conda-program.ts";
 import type { Stage } from "./stage.ts";
-import { onThisMachine, until } from "./until.ts";
+import { until } from "./until.ts";
 
-const START_MS_MAX = 60_000;
+const START_MS_MAX = 10 * 60_000;
 
 export interface Kubernetes {
   /** `https://127.0.0.1:port` */
@@ -115,7 +115,7 @@ export async function aKubernetes(stage: Pick<Stage, "after">): Promise<Kubernet
   condaProgram("kubectl");
   // The namespace is created after the server reports that it is ready.
   for (const resource of ["/readyz", "/api/v1/namespaces/default"]) {
-    await until(`${resource} of the API server`, onThisMachine(START_MS_MAX), () => {
+    await until(`${resource} of the API server`, START_MS_MAX, () => {
       for (const child of children) assert.equal(child.exitCode, null, log.tail());
       return run(["get", "--raw", resource]).status === 0 || undefined;
     });

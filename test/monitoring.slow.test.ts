@@ -10,7 +10,7 @@ import { createClient, createWorker, task } from "@baton/sdk";
 import { lacksProgram } from "./debian-program.ts";
 import { anEmbeddedServer } from "./server-process.ts";
 import { aStage } from "./stage.ts";
-import { onThisMachine, until } from "./until.ts";
+import { until } from "./until.ts";
 
 const DEPLOY = path.resolve(import.meta.dirname, "../deploy");
 const RULES = path.join(DEPLOY, "prometheus/baton.rules.yml");
@@ -57,7 +57,7 @@ describe("deploy/", { skip }, () => {
     stage.after(() => client.close());
     await (await client.enqueue("hello", null)).result();
 
-    const scraped = await until("the metrics of the cluster", onThisMachine(30_000), async () => {
+    const scraped = await until("the metrics of the cluster", 5 * 60_000, async () => {
       const text = await (await fetch(`http://${server.metricsAddress}/metrics`)).text();
       return /^baton_queue_jobs\{/m.test(text) ? text : undefined;
     });

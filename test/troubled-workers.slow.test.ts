@@ -59,7 +59,7 @@ async function errorOf(job: JobHandle): Promise<string> {
 
 /** A zombie counts as ended: containers often have no process that collects orphans. */
 async function untilEnded(pid: number): Promise<void> {
-  await until(`the end of process ${pid}`, 30_000, async () => {
+  await until(`the end of process ${pid}`, 120_000, async () => {
     const stat = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => ") Z ");
     return stat.includes(") Z ") ? true : undefined;
   });

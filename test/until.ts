@@ -1,4 +1,3 @@
-import os from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /**
@@ -26,22 +25,6 @@ export async function until<Seen>(
 /** Pauses grow with the wait: a test that waits must not take the processor from what it waits for. */
 const PAUSE_MS_MIN = 25;
 const PAUSE_MS_MAX = 200;
-
-/**
- * How long may take here what takes `ms` at most on a machine that has nothing else to do: longer by as much as programs wait for
- * its processors, and never less than twice as long.
- *
- * @param load load average of the time that is judged
- */
-export function onThisMachine(ms: number, load = loadAverage()): number {
-  return ms * Math.max(2, (2 * load) / os.availableParallelism());
-}
-
-/** How many programs ran or waited for a processor, on average of the last minute. */
-export function loadAverage(): number {
-  const [load = 0] = os.loadavg();
-  return load;
-}
 
 /** Waits for a promise, but not for ever. @throws Error that names `what` after `deadlineMs` */
 export async function within<Value>(

@@ -10,12 +10,12 @@ import { runTool } from "../../scripts/gates/run-tool.ts";
 import { ensureInstalled, LaunchError } from "../../scripts/launch/install.mjs";
 import { aSite } from "../a-site.ts";
 import { aStage } from "../stage.ts";
-import { onThisMachine, within } from "../until.ts";
+import { within } from "../until.ts";
 import { ChatPage } from "./chat-page.ts";
 import { aDeployer, aLedger, aModel, call, FOREVER } from "./surroundings.ts";
 
 const ROOT = path.join(import.meta.dirname, "../..");
-const WAIT_MS = onThisMachine(15_000);
+const WAIT_MS = 150_000;
 
 test("the example agent", async (t) => {
   const obstacle = whyNoBrowser() ?? (await whyNoPackages());

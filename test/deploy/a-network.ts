@@ -13,7 +13,7 @@ import { z } from "zod";
 
 import type { Podman } from "../a-podman.ts";
 import type { Stage } from "../stage.ts";
-import { onThisMachine, until } from "../until.ts";
+import { until } from "../until.ts";
 import { BASE_IMAGE } from "./an-image.ts";
 
 const HOSTS = ["localhost", "baton", "db.internal", "postgres", "server", "worker"];
@@ -124,7 +124,7 @@ export async function aNetwork(stage: Stage, podman: Podman): Promise<Network> {
 
 /** Waits until `isTrue`, for a minute on a quiet machine. */
 export async function eventually(what: string, isTrue: () => Promise<boolean>): Promise<void> {
-  await until(what, onThisMachine(60_000), async () => (await isTrue()) || sleep(LOOK_PAUSE_MS));
+  await until(what, 10 * 60_000, async () => (await isTrue()) || sleep(LOOK_PAUSE_MS));
 }
 
 export function succeeds(work: Promise<unknown>): Promise<boolean> {

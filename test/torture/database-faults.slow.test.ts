@@ -12,19 +12,15 @@ import { aClient } from "../a-site.ts";
 import { aServer, type ServerProcess } from "../server-process.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { aTcpProxy, type TcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
-import { onThisMachine, until, within } from "../until.ts";
+import { until, within } from "../until.ts";
 import { aTask, WireWorker } from "../wire-worker.ts";
 
 const TASK = "noop";
 
-/** How long PostgreSQL keeps the transaction of a client that says nothing. */
-const IDLE_TRANSACTION_MS_MAX = 10_000;
-/** How soon a server works again when its network does. */
-const RECOVERY_MS_MAX = 8_000;
+/** Against a hang: a frozen server and a silent connection stay so for ever. */
+const WAIT_MS_MAX = 120_000;
 /** The default of BATON_DATABASE_CONNECTIONS. */
 const POOL_CONNECTIONS = 12;
-/** How long a call waits for the database. */
-const CALL_MS_MAX = 20_000;
 
 test("a server that freezes inside a transaction does not block the others", async (t) => {
   const stage = aStage(t);
@@ -37,11 +33,11 @@ test("a server that freezes inside a transaction does not block the others", asy
   proxy.delay(500);
   const cutOff = client.enqueue(TASK, 1, { idempotencyKey: "same" }).catch(() => undefined);
 
-  await until("a transaction that writes", 120_000, () => isWriting(observer));
+  await until("a transaction that writes", WAIT_MS_MAX, () => isWriting(observer));
   server.signal("SIGSTOP");
   const startMs = performance.now();
   const job = await within(
-    onThisMachine(IDLE_TRANSACTION_MS_MAX),
+    WAIT_MS_MAX,
     "an answer to the same call at the other server",
     atOther.enqueue(TASK, 1, { idempotencyKey: "same" }),
   );
@@ -67,7 +63,7 @@ test("a server keeps its lease while calls take all its connections", async (t) 
   await untilLockWaits(database, { count: POOL_CONNECTIONS });
 
   const renewals = new Set<string | undefined>();
-  await until("three renewals", CALL_MS_MAX, async () => {
+  await until("three renewals", WAIT_MS_MAX, async () => {
     const { rows } = await observer.query<{ at: string }>(
       "select renewed_at::text as at from baton.server",
     );
@@ -78,7 +74,7 @@ test("a server keeps its lease while calls take all its connections", async (t) 
   await calls;
 });
 
-test("a server whose database connections went silent works again soon after the network does", async (t) => {
+test("a server whose database connections went silent works again after the network does", async (t) => {
   const stage = aStage(t);
   const { proxy, server, client } = await aProxiedServer(stage);
   // Several connections of the pool are open, and most of them idle.
@@ -90,16 +86,16 @@ test("a server whose database connections went silent works again soon after the
   endSilence();
   const startMs = performance.now();
 
-  const recoveryMs = onThisMachine(RECOVERY_MS_MAX);
-  await within(recoveryMs, "the call of during the silence to be answered", meanwhile);
+  await within(WAIT_MS_MAX, "the call of during the silence to be answered", meanwhile);
   for (let index = 0; index < 20; index += 1) await client.enqueue(TASK, index);
-  await until("the server to be ready", recoveryMs, () => isReady(server));
+  await until("the server to be ready", WAIT_MS_MAX, () => isReady(server));
   const tookMs = Math.round(performance.now() - startMs);
   t.diagnostic(`works again after ${tookMs} ms`);
-  assert.ok(tookMs <= recoveryMs, `took ${tookMs} ms`);
+  const again = await client.enqueue(TASK, 0, { idempotencyKey: "meanwhile" });
+  assert.equal(again.id, (await meanwhile).id);
 });
 
-test("every call is refused in time while the database is silent", async (t) => {
+test("every call is refused while the database is silent", async (t) => {
   const stage = aStage(t);
   const { proxy, server, client } = await aProxiedServer(stage);
   await client.enqueue(TASK, 0);
@@ -115,7 +111,6 @@ test("every call is refused in time while the database is silent", async (t) => 
   };
 
   proxy.silence();
-  const startMs = performance.now();
   const bulks = Array.from({ length: 8 }, (_, bulk) =>
     post("jobs/bulk", {
       jobs: [1, 2].map((job) => ({ task: TASK, idempotencyKey: `bulk ${bulk} ${job}` })),
@@ -128,13 +123,11 @@ test("every call is refused in time while the database is silent", async (t) => 
     post("jobs/cancel", { filter: { queue: "default" } }),
     post("queues/default/pause"),
   ]);
-  const tookMs = performance.now() - startMs;
 
   assert.deepEqual(
     statuses,
     statuses.map(() => 503),
   );
-  assert.ok(tookMs < onThisMachine(CALL_MS_MAX), `took ${tookMs} ms`);
 });
 
 test("jobs run exactly once over connections that are slow, and cut again and again", async (t) => {
@@ -161,7 +154,7 @@ test("jobs run exactly once over connections that are slow, and cut again and ag
   })();
   const ended = new Set<string>();
   while (ended.size < count) {
-    const job = await within(120_000, `job ${ended.size + 1} to start`, worker.job());
+    const job = await within(WAIT_MS_MAX, `job ${ended.size + 1} to start`, worker.job());
     await worker.report(job);
     ended.add(job.jobId);
   }

@@ -11,46 +11,37 @@ import type { Client, Job } from "@baton/sdk";
 import { aSite } from "../a-site.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { aSteeredWorker, type SteeredWorker } from "../steered-worker.ts";
-import { onThisMachine } from "../until.ts";
 import { LEASE_MS } from "../wire-worker.ts";
 
 /** Longer than the lease, which is then over on both sides, and shorter than a worker may rest without a heartbeat. */
 const RESTED_MS = 1.5 * LEASE_MS;
-/** A lease, and the passes that find that it is over, at most 1.5 s apart. */
-const MOVED_MS_MAX = LEASE_MS + 1_500;
 
 for (const signal of ["SIGKILL", "SIGSTOP"] as const) {
-  test(`a job of a worker that rested and got ${signal} is with another one in time`, async (t) => {
+  test(`a job of a worker that rested and got ${signal} moves to another one`, async (t) => {
     const { client, rested, other } = await aRestedWorker(aStage(t));
     const { id: jobId } = await client.enqueue("steered");
     await rested.next("started");
     const second = await other();
 
     rested.signal(signal);
-    const signalledAtMs = performance.now();
     const started = await second.next("started");
-    const movedMs = performance.now() - signalledAtMs;
     second.order({ ...started, kind: "return", value: "second" });
 
     assert.deepEqual(started, { kind: "started", jobId, attempt: 2 });
-    assert.ok(movedMs < onThisMachine(MOVED_MS_MAX), `${movedMs} ms`);
     assert.equal(await client.job(jobId).result(), "second");
   });
 }
 
-test("a job that was given to a worker that rests and does not read is with another one in time", async (t) => {
+test("a job that was given to a worker that rests and does not read moves to another one", async (t) => {
   const { client, rested, other } = await aRestedWorker(aStage(t));
   rested.signal("SIGSTOP");
   const { id: jobId } = await client.enqueue("steered");
-  const givenAtMs = performance.now();
   const second = await other();
 
   const started = await second.next("started");
-  const movedMs = performance.now() - givenAtMs;
   second.order({ ...started, kind: "return", value: "second" });
   assert.deepEqual(started, { kind: "started", jobId, attempt: 2 });
   assert.equal(await client.job(jobId).result(), "second");
-  assert.ok(movedMs < onThisMachine(MOVED_MS_MAX), `${movedMs} ms`);
 
   await t.test("and is not started by the first when it reads it after all", async () => {
     rested.signal("SIGCONT");

@@ -5,7 +5,7 @@ import { gapsOf } from "../../packages/server/src/torture/contact.ts";
 import type { History } from "../../packages/server/src/torture/history.ts";
 import type { JournalEntry } from "../../packages/server/src/torture/journal.ts";
 import type { Stage } from "../stage.ts";
-import { loadAverage, until } from "../until.ts";
+import { until } from "../until.ts";
 import { aLoadedSite, type LoadedSite, type LoadedSiteOptions } from "./loaded-site.ts";
 import { restartsOf } from "./resume.ts";
 import { planRounds, type Round } from "./rounds.ts";
@@ -26,8 +26,6 @@ export interface RoundReport extends Round {
   readonly serverStartMs: number | undefined;
   /** By the clock of the machine. */
   readonly killedAtMs: number;
-  /** Load average of the machine at its end. */
-  readonly load: number;
   /** Of a round that killed the server only: what ran meanwhile on workers that were back within their lease. */
   readonly healthyCount: number;
   /** Those of them that were given up all the same. */
@@ -107,7 +105,6 @@ async function playRound(site: LoadedSite, round: Round): Promise<PlayedRound> {
     serverStartMs,
     resumeMs: resumedAtMs === undefined ? undefined : resumedAtMs - restartedAtMs,
     killedAtMs,
-    load: loadAverage(),
     ranMeanwhile: round.kind === "server" ? ranMeanwhile : [],
   };
 }

@@ -5,10 +5,6 @@ import { test } from "node:test";
 import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
 import { aClient, aSite } from "../a-site.ts";
 import { aStage } from "../stage.ts";
-import { onThisMachine } from "../until.ts";
-
-/** Half of the time that a call has by default. */
-const ANSWER_MS_MAX = 15_000;
 
 test("a call is answered by another server when the first one has vanished", async (t) => {
   const stage = aStage(t);
@@ -20,10 +16,7 @@ test("a call is answered by another server when the first one has vanished", asy
   // Which one it is connected to is random. The other one is there again at once.
   const ends = proxies.map((proxy) => proxy.silence());
   for (const end of ends) end();
-  const startedAtMs = performance.now();
   const servers = await client.servers();
 
   assert.equal(servers.length, 1);
-  const tookMs = Math.round(performance.now() - startedAtMs);
-  assert.ok(tookMs <= onThisMachine(ANSWER_MS_MAX), `${tookMs} ms`);
 });

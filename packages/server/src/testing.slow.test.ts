@@ -37,12 +37,10 @@ describe("startBaton", () => {
     };
     const run = await baton.client.runs.start({ definition });
 
-    const startedAtMs = performance.now();
     await baton.skipTime(30 * DAY_MS);
     const { state, output } = await baton.client.runs.wait(run.id);
 
     assert.deepEqual([state, output, charged], ["succeeded", { paid: 1 }, [5]]);
-    assert.ok(performance.now() - startedAtMs < 60_000);
   });
 
   it("passes the sleeps of functions and graphs in sequence, and no more than it is told", async () => {

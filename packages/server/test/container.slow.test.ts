@@ -54,7 +54,7 @@ describe("a server whose migration waits", () => {
     assert.equal(await early, 200);
   });
 
-  it("stops on SIGTERM", { timeout: 30_000 }, async (t) => {
+  it("stops on SIGTERM", async (t) => {
     const { server } = await aServerWhoseMigrationWaits(t);
 
     server.child.kill("SIGTERM");

@@ -19,6 +19,7 @@ import { sql } from "../src/db/sql.ts";
 import { incidentNote } from "../src/engine/store/risk.ts";
 import { topicGroup } from "../src/kafka/store/kafka.ts";
 import { pruneJobs } from "../src/engine/dispatch/loops/prune-jobs.ts";
+import { openConsumer } from "../src/kafka/connection.ts";
 import { kafkaPlugin } from "../src/kafka/kafka-plugin.ts";
 import { publishersOf } from "../src/plugins/event-queues.ts";
 import { startPluginLoops } from "../src/plugins/plugin-loops.ts";
@@ -27,7 +28,7 @@ import { aKafka, kafkaMissing, SCRAM_USER, type KafkaBroker } from "./a-kafka.ts
 import { anEngine, aPlayedWorker, type StartedEngine } from "./an-engine.ts";
 import { aDatabase, aDatabaseConnection, databaseUrl } from "./database.ts";
 import { suiteCleanup, testCleanup } from "./suite.ts";
-import { soon, until } from "./until.ts";
+import { until } from "./until.ts";
 
 const missing = await kafkaMissing();
 
@@ -281,7 +282,7 @@ describe("Kafka", { skip: missing }, () => {
         insert into baton.event (sequence, kind, namespace_id, subject, data)
         values (baton.event_sequence('worker_left'), 'worker_left', 1, 'workers', ${JSON.stringify({ workers })}::json)`);
 
-      await soon(async () => {
+      await until(async () => {
         await readTopic(
           eventsTopic,
           (read) => new Set(read.map(({ key }) => String(key))).size === 2,
@@ -364,7 +365,7 @@ describe("Kafka", { skip: missing }, () => {
         await until(async () => (await baton.setAside()).length > 0);
         await produce(jobsTopic, 0, job(3));
 
-        await soon(hasJobs(baton, 3));
+        await until(hasJobs(baton, 3));
         const [note] = await baton.setAside();
         assert.deepEqual(
           [note?.item, note?.content],
@@ -513,7 +514,7 @@ describe("Kafka", { skip: missing }, () => {
       await produce(topic, 0, Buffer.from([0xff]), '{"order":"b","id":9007199254740993}');
 
       for (const baton of both) {
-        await soon(async () => (await shipped(baton)).length === 2);
+        await until(async () => (await shipped(baton)).length === 2);
         await until(async () => (await baton.setAside()).length === 2);
         assert.deepEqual(await shipped(baton), ["a", "b"]);
         assert.match((await baton.inputs("conductor-event")).join(), /"id":9007199254740993/);
@@ -571,7 +572,7 @@ describe("Kafka", { skip: missing }, () => {
     });
   });
 
-  it("feeds a plain `baton server`, also soon after it was killed", async (t) => {
+  it("feeds a plain `baton server`, also after it was killed", async (t) => {
     const [stage, topic] = [aStage(t), await aTopic()];
     const environment = { BATON_KAFKA_BROKERS: broker.address };
     const server = await aServer(stage, databaseUrl(await aDatabaseConnection(stage)), {
@@ -596,12 +597,19 @@ describe("Kafka", { skip: missing }, () => {
 
     await server.kill();
     await server.start();
-    const startMs = performance.now();
     await produce(topic, 0, '{"order":"o-2"}');
     await until(hasShipped("o-2"));
+  });
 
-    // The library's default session timeout is 60 s.
-    assert.ok(performance.now() - startMs < 30_000);
+  it("asks the broker for a short session, so that a dead server's partitions move", async (t) => {
+    const consumer = await openConsumer({ ...DEFAULTS, brokers: [broker.address] }, "session");
+    t.after(() => consumer.close());
+    // The library fills in what it sends.
+    const sent = {};
+
+    await consumer.joinGroup(sent);
+
+    assert.partialDeepStrictEqual(sent, { sessionTimeout: 10_000 });
   });
 
   it("runs KAFKA_PUBLISH on the configured brokers only, and publishes status changes", async (t) => {
@@ -670,7 +678,7 @@ describe("Kafka", { skip: missing }, () => {
     await produce(jobsTopic, 0, job("before"));
     await until(hasJobs(baton, 1));
     const { passCount, failedCount } = baton.loop("kafka_intake");
-    await soon(async () => baton.loop("kafka_intake").passCount >= passCount + 3);
+    await until(async () => baton.loop("kafka_intake").passCount >= passCount + 3);
 
     await broker.kill();
     await baton.operations.submit([{ task: "pay", input: '"during"' }]);

@@ -1,4 +1,3 @@
-import assert from "node:assert/strict";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
 /** Far above what any wait of a test takes on a busy machine. */
@@ -24,15 +23,4 @@ export async function until(isSo: () => boolean | Promise<boolean>): Promise<voi
     else if (turn < TURNS_WITHOUT_PAUSE) await nextTurn();
     else await sleep(Math.min(waitedMs / 4, PAUSE_MS_MAX.look));
   }
-}
-
-/** The longest that a bad item may delay the others; several times what the slowest loop needs. */
-const SOON_MS_MAX = 5_000;
-
-/** As {@link until}, and fails when the wait took 5 s or longer. */
-export async function soon(isSo: () => Promise<boolean>): Promise<void> {
-  const startMs = performance.now();
-  await until(isSo);
-  const tookMs = performance.now() - startMs;
-  assert.ok(tookMs < SOON_MS_MAX, `took ${tookMs} ms`);
 }

@@ -94,7 +94,7 @@ exerciseTask("data_analysis", () => {
       "no rows wanted": { source, format, rowsMax: 0 },
       "a field that is unknown": { source, format, table: "x" },
     },
-    long: { input: { source, format, sql: ENDLESS } },
+    long: { input: { source, format, sql: ENDLESS, timeoutMs: 3_600_000 } },
     [Symbol.asyncDispose]: () => Promise.resolve(),
   });
 });

@@ -47,7 +47,7 @@ exerciseTask("http", async () => {
       "a response bound over the limit": { url, responseBytesMax: 16 * 1024 * 1024 + 1 },
       "a field that is unknown": { url, proxy: "http://example.com" },
     },
-    long: { input: { url: `${url}/slow` }, underWay: asked.promise },
+    long: { input: { url: `${url}/slow`, timeoutMs: 900_000 }, underWay: asked.promise },
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 });

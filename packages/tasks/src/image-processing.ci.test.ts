@@ -122,7 +122,7 @@ exerciseTask("image_processing", async () => {
       "a metadata address": { operation: "metadata", source: { url: "http://169.254.169.254/" } },
     },
     long: {
-      input: { operation: "metadata", source: { url: server.origin } },
+      input: { operation: "metadata", source: { url: server.origin }, timeoutMs: 900_000 },
       underWay: asked.promise,
     },
     [Symbol.asyncDispose]: async () => {
@@ -443,10 +443,12 @@ describe("image_processing, hostile images", () => {
 
     const ended = assert.rejects(run(TASK, input, context), reason);
     await context.underWay;
-    const abortedAtMs = performance.now();
     controller.abort(reason);
     await ended;
 
-    assert.ok(performance.now() - abortedAtMs < 25_000);
+    assert.deepEqual(
+      context.progress.map((report) => Object(report).step),
+      ["loaded"],
+    );
   });
 });

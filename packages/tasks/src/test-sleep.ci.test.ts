@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { exerciseTask, run } from "../test/exercise-task.ts";
 import { endsForGood, transient } from "../test/refusals.ts";
@@ -21,7 +22,7 @@ exerciseTask("test_sleep", () =>
       "a list": [],
       "too many failures": { durationMs: 1, failTimes: 1_001 },
     },
-    long: { input: { durationMs: 60_000 } },
+    long: { input: { durationMs: 3_600_000 }, underWay: nextTurn() },
     [Symbol.asyncDispose]: () => Promise.resolve(),
   }),
 );
@@ -82,21 +83,20 @@ describe("test_sleep", () => {
     );
   });
 
-  it("takes a payload that is no JSON for a sleep of 30 s", async () => {
+  it("takes a payload that is no JSON for a sleep of 30 s", async (t) => {
+    const now = t.mock.method(performance, "now", () => 0);
     const controller = new AbortController();
     const context = testContext({ signal: controller.signal });
     const reason = new Error("stop");
 
     const running = run(testSleepTask(), Buffer.from("test data"), context);
     const ended = assert.rejects(running, reason);
+    await nextTurn();
+    now.mock.mockImplementation(() => 3_000);
     await context.underWay;
     controller.abort(reason);
     await ended;
 
-    // The first report comes after a twentieth of the whole, or a little later: it tells the time that has passed.
-    const [first, ...more] = context.progress;
-    const { percent } = Object(first);
-    assert.ok(percent >= 5 && percent < 50, `${percent} %`);
-    assert.deepEqual(more, []);
+    assert.deepEqual(context.progress, [{ percent: 10 }]);
   });
 });

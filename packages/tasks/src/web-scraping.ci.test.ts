@@ -65,7 +65,7 @@ exerciseTask("web_scraping", async () => {
       "what is no page": { url: `${server.origin}/data` },
       "a field that is unknown": { url, ignoreRobots: true },
     },
-    long: { input: { url: `${server.origin}/slow` }, underWay: asked.promise },
+    long: { input: { url: `${server.origin}/slow`, timeoutMs: 300_000 }, underWay: asked.promise },
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 });

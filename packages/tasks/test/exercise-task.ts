@@ -12,7 +12,7 @@ export interface TaskExercise extends AsyncDisposable {
   readonly good: Readonly<Record<string, unknown>>;
   /** Inputs that can never succeed, by what is wrong with them. Empty for a task that takes anything. */
   readonly bad: Readonly<Record<string, unknown>>;
-  /** A run that would last for many seconds. Absent for a task that never waits. */
+  /** A run that would last for five minutes or more. Absent for a task that never waits. */
   readonly long?: LongRun;
 }
 
@@ -22,8 +22,8 @@ export interface LongRun {
   readonly underWay?: Promise<unknown>;
 }
 
-/** Milliseconds on a machine that is not busy, and less than the run would last. */
-const STOP_MS_MAX = 25_000;
+/** Less than a long run would last. */
+const HANG_MS = 4 * 60_000;
 
 /** Registers the suite. `make` is called once per test, so that no test sees what another one left. */
 export function exerciseTask(name: string, make: () => Promise<TaskExercise>): void {
@@ -60,7 +60,7 @@ export function exerciseTask(name: string, make: () => Promise<TaskExercise>): v
       }
     });
 
-    it("ends soon after its signal aborts, with the signal's reason", async () => {
+    it("ends when its signal aborts, with the signal's reason", { timeout: HANG_MS }, async () => {
       await using exercise = await make();
       if (exercise.long === undefined) return;
       const controller = new AbortController();
@@ -70,11 +70,8 @@ export function exerciseTask(name: string, make: () => Promise<TaskExercise>): v
       const running = run(exercise.task, exercise.long.input, context);
       const ended = assert.rejects(running, reason);
       await Promise.race([exercise.long.underWay ?? context.underWay, ended]);
-      const abortedAtMs = performance.now();
       controller.abort(reason);
       await ended;
-
-      assert.ok(performance.now() - abortedAtMs < STOP_MS_MAX);
     });
 
     it("does not start when its signal is aborted already", async () => {

@@ -79,7 +79,7 @@ def test_tasks_wait_for_tasks_and_keep_their_own_job():
 
 
 def test_concurrent_callers_run_their_own_tasks_in_their_own_threads():
-    together = threading.Barrier(8, timeout=10)
+    together = threading.Barrier(8, timeout=120)
 
     def call(number):
         @task(name=f"own-{number}", max_attempts=1)

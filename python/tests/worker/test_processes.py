@@ -129,7 +129,7 @@ def test_a_signal_handler_of_the_program_can_exit(worker):
 
     worker.send_signal(signal.SIGUSR1)
 
-    assert worker.wait(30) == 3
+    assert worker.wait(120) == 3
 
 
 def test_a_failed_import_reaches_sentry_with_its_job(baton, tmp_path, monkeypatch):

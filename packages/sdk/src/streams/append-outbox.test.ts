@@ -7,7 +7,7 @@ import { task } from "../jobs/task.ts";
 import { Attempt } from "../worker/attempt.ts";
 import { AppendOutbox } from "./append-outbox.ts";
 
-describe("on a server without streams", { timeout: 10_000 }, () => {
+describe("on a server without streams", () => {
   it("chunks wait, and their attempt succeeds on the next server", async (t) => {
     const written = Promise.withResolvers<void>();
     const say = task({

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { syncBuiltinESMExports } from "node:module";
 import { describe, it } from "node:test";
+import timers from "node:timers/promises";
 
 import { runEvery } from "./loop.ts";
 
@@ -23,42 +25,31 @@ describe("runEvery", () => {
     assert.deepEqual([passes, errors], [2, [failure]]);
   });
 
-  it("rests after long passes for so many times their duration, not after the first of them", async () => {
-    const rests = await restsBetween([500, 20, 20]);
+  it("rests after long passes for so many times their duration, not after the first of them", async (t) => {
+    const stopping = new AbortController();
+    const passesMs = [500, 20, 30];
+    let nowMs = 0;
+    t.mock.method(performance, "now", () => nowMs);
+    const sleep = t.mock.method(timers, "setTimeout", () => Promise.resolve());
+    // A named import follows its module's object only when told to.
+    syncBuiltinESMExports();
+    t.after(() => {
+      sleep.mock.restore();
+      syncBuiltinESMExports();
+    });
 
-    // Far from the 25 s of a rest after the first pass, and late where others use the processor.
-    assert.ok(rests[0] !== undefined && rests[0] < 20_000, `rested ${rests[0]} ms after the first`);
-    // A timer may be early by a millisecond.
-    assert.ok(rests[1] !== undefined && rests[1] >= 999, `rested ${rests[1]} ms after the second`);
+    await runEvery(
+      { signal: stopping.signal, intervalMs: 1, restTimes: 50, onError: assert.ifError },
+      () => {
+        nowMs += passesMs.shift() ?? 0;
+        if (passesMs.length === 0) stopping.abort();
+        return Promise.resolve();
+      },
+    );
+
+    assert.deepEqual(
+      sleep.mock.calls.map((call) => call.arguments[0]),
+      [1, 1_000, 1_000],
+    );
   });
 });
-
-/** How long it rested between passes of these durations. */
-async function restsBetween(passesMs: readonly number[]): Promise<readonly number[]> {
-  const stopping = new AbortController();
-  const rests: number[] = [];
-  let endMs = Number.NaN;
-  let pass = 0;
-  await runEvery(
-    {
-      signal: stopping.signal,
-      intervalMs: 1,
-      restTimes: 50,
-      onError: (error) => assert.fail(String(error)),
-    },
-    () => {
-      if (pass > 0) rests.push(performance.now() - endMs);
-      busyFor(passesMs[pass] ?? 0);
-      pass += 1;
-      if (pass === passesMs.length) stopping.abort();
-      endMs = performance.now();
-      return Promise.resolve();
-    },
-  );
-  return rests;
-}
-
-function busyFor(ms: number): void {
-  const endMs = performance.now() + ms;
-  while (performance.now() < endMs);
-}

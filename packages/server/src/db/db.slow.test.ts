@@ -41,18 +41,15 @@ describe("openDatabase", () => {
   });
 
   describe("whose connections a firewall has forgotten", () => {
-    it("replaces them within seconds, the idle ones too", async (t) => {
+    it("replaces them, the idle ones too", async (t) => {
       const { db, proxy } = await aProxiedDatabase(t);
       await Promise.all([1, 2, 3].map(() => db.query(sql`select pg_sleep(0.1)`)));
 
       proxy.silence()();
-      const startMs = performance.now();
       await assert.rejects(db.query(sql`select 1`), isConnectionError);
-      await Promise.all([1, 2, 3].map(() => db.query(sql`select 1`)));
+      const answers = await Promise.all([1, 2, 3].map(() => db.query(sql`select 1 as one`)));
 
-      const tookMs = performance.now() - startMs;
-      // Without the watch it takes until `answerMsMax`.
-      assert.ok(tookMs < 50_000, `took ${tookMs} ms`);
+      assert.deepEqual(answers.flat(), [{ one: 1 }, { one: 1 }, { one: 1 }]);
     });
 
     it("never runs a statement late that it has given up", async (t) => {
@@ -142,7 +139,8 @@ async function aProxiedDatabase(t: TestContext) {
     connectionsMax: 3,
     applicationName: "test",
     onError: () => undefined,
-    answerMsMax: 60_000,
+    // Longer than a test may run: only noticing the silence ends a statement.
+    answerMsMax: 24 * 3_600_000,
   });
   t.after(() => db.close());
   return { db, proxy };

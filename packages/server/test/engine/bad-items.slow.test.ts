@@ -10,7 +10,7 @@ import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";
-import { soon, until } from "../until.ts";
+import { until } from "../until.ts";
 import { aTrap, type Trap } from "./a-trap.ts";
 
 const HOUR_MS = 3_600_000;
@@ -84,7 +84,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       await engine.skipTime(HOUR_MS);
 
-      await soon(are(good, "queued"));
+      await until(are(good, "queued"));
       await hasSetAside("promote_jobs", bad);
       await heals(are([bad], "queued"));
     });
@@ -99,7 +99,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       await aPlayedWorker(engine);
 
-      await soon(are(good, "running"));
+      await until(are(good, "running"));
       await hasSetAside("poll_jobs", bad);
       assert.match((await operations.jobExplain(bad)).summary, /set aside.*baton doctor/);
       await heals(are([bad], "running"));
@@ -114,7 +114,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     await engine.skipTime(HOUR_MS);
 
-    await soon(are(good, "dead"));
+    await until(are(good, "dead"));
     await hasSetAside("expire_jobs", bad);
     await heals(are([bad], "dead"));
   });
@@ -137,7 +137,7 @@ describe("one bad item", { concurrency: 3 }, () => {
         })),
       );
 
-      await soon(are(good, "succeeded"));
+      await until(are(good, "succeeded"));
       await hasSetAside("outcomes", bad);
       await heals(are([bad], "succeeded"));
       assert.deepEqual(await acknowledged, []);
@@ -188,7 +188,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     const { id } = await operations.bulkCancel({ task: "noop" }, undefined);
 
-    await soon(are(good, "cancelled"));
+    await until(are(good, "cancelled"));
     const change = await operations.bulkGet(id);
     assert.deepEqual(
       [change.state, change.changedIds?.toSorted(), change.skipped],
@@ -227,7 +227,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     await clockSkip(db, HOUR_MS);
 
-    await soon(isOpen("good"));
+    await until(isOpen("good"));
     await hasSetAside("open_keys", "spoiled");
     await heals(isOpen("spoiled"));
   });
@@ -246,7 +246,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     await engine.skipTime(HOUR_MS);
 
-    await soon(async () => (await other.holdList()).length === 0);
+    await until(async () => (await other.holdList()).length === 0);
     await hasSetAside("end_pauses", "default");
     await heals(async () => (await operations.holdList()).length === 0);
   });
@@ -262,7 +262,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     await engine.skipTime(HOUR_MS);
 
-    await soon(hasSucceeded(good));
+    await until(hasSucceeded(good));
     await hasSetAside("timers", bad);
     assert.match((await operations.runExplain(bad)).summary, /set aside/);
     await heals(hasSucceeded(bad));
@@ -281,7 +281,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     await engine.skipTime(HOUR_MS);
 
-    await soon(isDone(good));
+    await until(isDone(good));
     await hasSetAside("messages", bad);
     await heals(isDone(bad));
   });
@@ -360,7 +360,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       await engine.skipTime(HOUR_MS);
 
-      await soon(hasFired("good"));
+      await until(hasFired("good"));
       await hasSetAside("ticks", "schedule bad");
       await heals(hasFired("bad"));
     });
@@ -373,7 +373,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       await engine.skipTime(HOUR_MS);
 
-      await soon(hasFired("good"));
+      await until(hasFired("good"));
       await hasSetAside("ticks", "schedule bad", false);
       assert.deepEqual(await ledger("bad"), ["trapped"]);
     });
@@ -387,7 +387,7 @@ describe("one bad item", { concurrency: 3 }, () => {
       await operations.scheduleBackfill("bad", day);
       await operations.scheduleBackfill("good", day);
 
-      await soon(hasFired("good"));
+      await until(hasFired("good"));
       await hasSetAside("backfills", "backfill of bad");
       await heals(hasFired("bad"));
     });
@@ -403,7 +403,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       await operations.scheduleBackfill("once", day);
 
-      await soon(async () => (await ledger("once")).length === 3);
+      await until(async () => (await ledger("once")).length === 3);
       assert.deepEqual(
         (await ledger("once")).map((text) => text === "fired"),
         [true, false, false],
@@ -424,7 +424,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       for (const count of [1, 2]) {
         await engine.skipTime(HOUR_MS);
-        await soon(async () => (await ledger("once")).length === count);
+        await until(async () => (await ledger("once")).length === count);
       }
 
       assert.equal((await operations.scheduleGet("once")).pause, undefined);
@@ -465,7 +465,7 @@ describe("one bad item", { concurrency: 3 }, () => {
       await clockSkip(before, HOUR_MS);
     });
 
-    await soon(
+    await until(
       async () =>
         (await db.query(sql`select where to_regclass('baton.tick_20200101') is null`)).length === 1,
     );

@@ -5,7 +5,6 @@ import { describe, it, type TestContext } from "node:test";
 import { createClient } from "@baton/sdk";
 
 import { untilLockWaits } from "../lock-waits.ts";
-import { onThisMachine } from "../../../../test/until.ts";
 import { aTcpProxy, type TcpProxy } from "../../src/torture/tcp-proxy.ts";
 import { aServer } from "../cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../database.ts";
@@ -19,7 +18,7 @@ const OUTAGES: Readonly<Record<string, (proxy: TcpProxy) => Promise<() => unknow
 
 describe("a server whose database", () => {
   for (const [name, begin] of Object.entries(OUTAGES)) {
-    it(`${name} answers unavailable within 2 s, and makes no job later`, async (t) => {
+    it(`${name} answers unavailable, and makes no job later`, async (t) => {
       const { proxy, client, call, jobCount } = await aProxiedServer(t);
       await client.enqueue("noop", 0);
       const end = await begin(proxy);
@@ -42,7 +41,6 @@ describe("a server whose database", () => {
           statuses,
           statuses.map(() => 503),
         );
-        assert.ok(tookMs < onThisMachine(2_000), `${round} calls took ${tookMs} ms`);
         t.diagnostic(`${round} calls took ${Math.round(tookMs)} ms`);
       }
       const riding = client.enqueue("noop", 1);

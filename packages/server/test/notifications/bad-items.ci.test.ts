@@ -11,7 +11,7 @@ import { resealChannels } from "../../src/notifications/transactions/seal-channe
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";
-import { soon, until } from "../until.ts";
+import { until } from "../until.ts";
 
 const CHAT = { name: "chat", kind: "slack", url: "https://example.com/hook" };
 const RULE = { name: "good", events: ["run_failed"], channels: ["chat"], groupMs: 0 };
@@ -45,7 +45,7 @@ async function start(t: TestContext): Promise<Bench> {
       steps: { end: { end: { state: "failed", reason: "${input}" } } },
     });
     await operations.runStart({ workflow: "order", input: JSON.stringify(reason) });
-    await soon(async () => {
+    await until(async () => {
       await engine.skipTime(0);
       return sent.some(({ rule, subject }) => rule === "good" && subject === "order");
     });

@@ -7,7 +7,7 @@ import { createClient, createWorker, task, workflow, type OutboxPool } from "@ba
 import { runCli, startCli } from "../cli.ts";
 import { anEmptyDatabaseConnection, databaseUrl } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
-import { soon, until } from "../until.ts";
+import { until } from "../until.ts";
 import { anOutbox, logger, strict } from "./an-outbox.ts";
 
 const ADMIN_KEY = "a-key-of-the-administrator-that-is-long-enough";
@@ -216,7 +216,7 @@ describe("the outbox", () => {
                              from generate_series(1, 5000) as n`);
     await enqueue(`'job', 'plain', '"${mark}"'`);
 
-    await soon(async () => {
+    await until(async () => {
       await site.relayUntil(async () => (await site.inputs(mark)).length === 1);
       return true;
     });

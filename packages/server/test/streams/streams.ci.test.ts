@@ -11,7 +11,7 @@ import { spell } from "./isolated-task.ts";
 
 const retry = { baseMs: 1 };
 
-describe("streams", { timeout: 40_000 }, () => {
+describe("streams", () => {
   const baton = new TestedBaton({ BATON_SECRETS_KEY: "7".repeat(64) });
   const api = () => `http://127.0.0.1:${baton.server.httpPort}/api/v1`;
 

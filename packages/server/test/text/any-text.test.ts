@@ -1,6 +1,7 @@
-/** Each of Baton's own parsers answers any text with a value or a named error, and soon. */
+/** Each of Baton's own parsers answers any text with a value or a named error. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { createContext, runInContext } from "node:vm";
 
 import { durationHint, readDuration, readInstant } from "@baton/sdk/time";
 import fc from "fast-check";
@@ -12,8 +13,9 @@ import { describeRule } from "../../src/schedules/domain/describe-rule.ts";
 import { parseCron, splitZone } from "../../src/schedules/domain/parse-cron.ts";
 import { CRON_DIALECTS } from "../../src/schedules/domain/rule.ts";
 
-const CPU_MS_MAX = 50;
-const CHARACTERS_MAX = 20_000;
+/** So many that a parser whose work grows with their square hangs. */
+const CHARACTERS_MAX = 500_000;
+const HANG_MS = 60_000;
 
 /** Tokens of a language in any order, and long runs of them, on which regular expressions backtrack. */
 function textOf(...tokens: readonly string[]): fc.Arbitrary<string> {
@@ -31,18 +33,6 @@ function textOf(...tokens: readonly string[]): fc.Arbitrary<string> {
     .tuple(some(3), some(2), some(2))
     .map(([start, run, end]) => start + "".padEnd(CHARACTERS_MAX, run) + end);
   return fc.oneof(some(12), some(30), long);
-}
-
-/** The thread's CPU time, which other processes do not add to. The least of three leaves out compiling and garbage collection. */
-function cpuMsOf(parse: () => void): number {
-  let least = Infinity;
-  for (let round = 0; round < 3 && least > CPU_MS_MAX; round += 1) {
-    const before = process.threadCpuUsage();
-    parse();
-    // Not the system time: on a virtual machine, page faults can take longer than the parser.
-    least = Math.min(least, process.threadCpuUsage(before).user / 1_000);
-  }
-  return least;
 }
 
 const CRON = [
@@ -145,8 +135,12 @@ const PARSERS: Readonly<Record<string, readonly [fc.Arbitrary<string>, (text: st
 describe("any text", () => {
   for (const [name, [aText, parse]] of Object.entries(PARSERS)) {
     it(`gives a value or a named error in the parser of ${name}`, () => {
+      const context = createContext({ parse });
       fc.assert(
-        fc.property(aText, (text) => cpuMsOf(() => parse(text)) <= CPU_MS_MAX),
+        fc.property(aText, (text) => {
+          // The timeout of a test cannot interrupt a regular expression.
+          runInContext("parse(text)", Object.assign(context, { text }), { timeout: HANG_MS });
+        }),
         { numRuns: 400, endOnFailure: true },
       );
     });

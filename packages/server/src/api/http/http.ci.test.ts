@@ -497,13 +497,15 @@ describe("connections", () => {
     assert.equal(headers.get("keep-alive"), "timeout=72");
   });
 
-  it("do not delay a shutdown after their last answer", { timeout: 30_000 }, async (t) => {
+  it("do not delay a shutdown after their last answer", async (t) => {
     const [arrived, answer] = [Promise.withResolvers<void>(), Promise.withResolvers<boolean>()];
     const isReady = (): Promise<boolean> => {
       arrived.resolve();
       return answer.promise;
     };
-    const [app, origin] = await aListeningHttpApp(t, { isReady }, { closeMsMax: TIMEOUT_MS });
+    const [app, origin] = await aListeningHttpApp(t, { isReady }, { closeMsMax: 3_600_000 });
+    // Both outlast the test, so that neither ends the connection.
+    app.server.keepAliveTimeout = 3_600_000;
     const socket = aConnection(t, origin);
     socket.write("GET /ready HTTP/1.1\r\nhost: localhost\r\n\r\n");
     await arrived.promise;

@@ -32,15 +32,20 @@ describe("new jobs that take the place of others", () => {
     );
   });
 
-  it("are decided about in an instant, also when a bulk brings thousands for one key", () => {
+  it("are decided about without summing up anew, when a bulk brings thousands for one key", () => {
     const jobs = Array.from({ length: 10_000 }, (_, n) => ({ id: String(n), caps: [cap] }));
-    const startMs = performance.now();
+    let readCount = 0;
+    const oldest = new Proxy(member("oldest"), {
+      get: (target, field: keyof CapMember) => {
+        readCount += 1;
+        assert.ok(readCount < 100, "the oldest job is read again for each new one");
+        return target[field];
+      },
+    });
 
-    const { replaced } = decideCaps(jobs, new Map([["1:", { count: 1, members: [] }]]));
+    const { replaced } = decideCaps(jobs, new Map([["1:", { count: 1, members: [oldest] }]]));
 
-    assert.equal(replaced.size, 9_999);
+    assert.equal(replaced.size, 10_000);
     assert.equal(replaced.has("9999"), false);
-    // Took hours when each job summed up all others.
-    assert.ok(performance.now() - startMs < 5_000);
   });
 });

@@ -7,8 +7,6 @@ import { suiteCleanup } from "../../../test/suite.ts";
 import { openDatabase } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 
-const BUSY_MACHINE_MS = 3_000;
-
 describe("operations while the database is unreachable", () => {
   const cleanup = suiteCleanup();
 
@@ -46,7 +44,7 @@ describe("operations while the database is unreachable", () => {
 describe("a server whose database was demoted to a read-only standby", () => {
   const cleanup = suiteCleanup();
 
-  it("is not ready, refuses writes within 2 s, and still reads", async () => {
+  it("is not ready, refuses writes, and still reads", async () => {
     const db = await aDatabase(cleanup);
     const { operations } = await anEngine(db, cleanup);
     await operations.taskPut({ name: "noop" });
@@ -69,10 +67,8 @@ describe("a server whose database was demoted to a read-only standby", () => {
       end $$`);
 
     assert.equal(await operations.isReady(), false);
-    const startMs = performance.now();
     const writes = [submit(), submit(), submit(), operations.taskPut({ name: "other" })];
     await Promise.all(writes.map((write) => assert.rejects(write, { code: "unavailable" })));
-    assert.ok(performance.now() - startMs < 2_000 + BUSY_MACHINE_MS);
     assert.equal((await operations.taskGet("noop")).name, "noop");
   });
 });

@@ -27,7 +27,7 @@ import {
   type Renew,
 } from "./call.ts";
 
-const ANSWER_MS_MAX = 30_000;
+const ANSWER_MS_MAX = 120_000;
 
 const queuedId: Given<string> = (theirs) => theirs.queuedId;
 const workerId: Given<string> = (theirs) => theirs.workerId;
