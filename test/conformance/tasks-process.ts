@@ -20,12 +20,13 @@ export const WORKERS = [
   })),
 ];
 
-let python: string | undefined;
+// Before any test: the first installation blocks for a minute, in which the waits for other workers would time out.
+const python = lacksPython() === false ? pythonEnvironment() : "";
 
 function commandOf(style: string): readonly string[] {
   if (style === "") return [process.execPath, "--conditions=source", "tasks-program.ts"];
   if (style === RUNTIME) return runtimeCommand("tasks-program.ts");
-  return [(python ??= pythonEnvironment()), "tasks_worker.py"];
+  return [python, "tasks_worker.py"];
 }
 
 export function aDirectory(stage: Stage): string {
