@@ -14,7 +14,7 @@ import { aChat } from "../../packages/server/test/web/a-chat.ts";
 import { openPage } from "./page.ts";
 import { Provider } from "./providers.ts";
 
-describe("a conversation on a server", { timeout: 120_000 }, () => {
+describe("a conversation on a server", () => {
   const cleanup = suiteCleanup();
   let site: Awaited<ReturnType<typeof aChat>>;
   let provider: Provider;

@@ -30,7 +30,7 @@ const reader = workflow({
   },
 });
 
-describe("messages", { timeout: 120_000 }, () => {
+describe("messages", () => {
   const baton = new TestedBaton();
   before(() => baton.worker({ workflows: [publisher, reader] }));
 

@@ -83,7 +83,7 @@ const at = (key: string): KeyAddress => ({
 });
 const add = (text: string, next?: string) => ({ name: "add", payload: { text, next } });
 
-describe("messages", { timeout: 120_000 }, () => {
+describe("messages", () => {
   const baton = new TestedBaton(SETTINGS);
   let other: Client;
   before(async () => {

@@ -52,7 +52,7 @@ function aGauge() {
   return { use, peak: (key: string) => peaks.get(key) ?? 0 };
 }
 
-describe("limited steps", { timeout: 110_000 }, () => {
+describe("limited steps", () => {
   const baton = new TestedBaton();
   const start = async (name: string, input: number) =>
     (await baton.client.runs.start(name, input)).id;

@@ -58,7 +58,7 @@ function failOnce(runId: string): void {
   throw new Fatal("once");
 }
 
-describe("a message that a wait has got", { timeout: 120_000, concurrency: 2 }, () => {
+describe("a message that a wait has got", { concurrency: 2 }, () => {
   const baton = new TestedBaton();
   /** Workers of earlier releases say nothing about their waits. */
   const asOld: Middleware = {

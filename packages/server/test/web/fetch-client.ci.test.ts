@@ -9,7 +9,7 @@ import { suiteCleanup } from "../suite.ts";
 import { aChat, chat, double, GRANT } from "./a-chat.ts";
 import { anHttpProxy, FAULTS, loadWithoutNode } from "./a-web-runtime.ts";
 
-describe("the fetch client without Node", { timeout: 120_000 }, () => {
+describe("the fetch client without Node", () => {
   const cleanup = suiteCleanup();
   let sdk: typeof Fetch;
   let options: Fetch.FetchClientOptions;

@@ -8,7 +8,7 @@ import { createFetchClient } from "@baton/sdk/fetch";
 import { aServer } from "../cli.ts";
 import { suiteCleanup } from "../suite.ts";
 
-describe("a request with an id", { timeout: 60_000 }, () => {
+describe("a request with an id", () => {
   const cleanup = suiteCleanup();
   let client: Client;
   let address: string;

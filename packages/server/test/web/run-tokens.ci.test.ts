@@ -17,7 +17,7 @@ const UNAUTHENTICATED = { code: "unauthenticated" };
 const DENIED = { code: "permission_denied" };
 const say = (payload: string, id?: string) => ({ name: "say", payload, id });
 
-describe("a run token", { timeout: 120_000 }, () => {
+describe("a run token", () => {
   const cleanup = suiteCleanup();
   let site: Awaited<ReturnType<typeof aChat>>;
   let sdk: typeof Browser;

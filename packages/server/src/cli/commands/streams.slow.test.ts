@@ -14,7 +14,7 @@ const CHUNKS = [
   { rows: "\u009b" },
 ];
 
-describe("baton streams and baton runs token", { timeout: 60_000 }, () => {
+describe("baton streams and baton runs token", () => {
   const cleanup = suiteCleanup();
   const seen = Promise.withResolvers<void>();
   const flaky = task({
