@@ -13,7 +13,8 @@ import {
 } from "@baton/sdk";
 import { optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
 
-import { fetchHandler, nodeHandler } from "./embed/application/dashboard-handlers.ts";
+import { fetchHandler, nodeHandler } from "./embed/application/mount-handlers.ts";
+import { dashboardMount, publicMount } from "./embed/application/mounts.ts";
 import { holdServer, type Hold } from "./embed/application/hold-server.ts";
 import { startGeneration, type Generation } from "./embed/application/reloads.ts";
 import { upstreamOf } from "./embed/application/upstream.ts";
@@ -45,6 +46,13 @@ export interface DashboardOptions<Request> {
   readonly authorize: (request: Request) => boolean | Promise<boolean>;
 }
 
+export interface PublicRoutesOptions {
+  /** The whole path at which browsers and senders of webhooks find them, such as `/baton`. */
+  readonly path: string;
+  /** Of a mounted dashboard. Links to its pages, as in notifications, are redirected there. */
+  readonly dashboardPath?: string | undefined;
+}
+
 /** A client whose server and worker are ready. */
 export interface EmbeddedBaton extends Client, AsyncDisposable {
   /** For further clients, workers and the `baton` command. It stays the same when the server restarts. */
@@ -61,6 +69,17 @@ export interface EmbeddedBaton extends Client, AsyncDisposable {
   fetchDashboard<Given extends Request = Request>(
     options: DashboardOptions<Given>,
   ): (request: Given) => Promise<Response>;
+  /**
+   * A handler for webhooks, approval links and run tokens. It serves nothing else, and has none of the application's rights.
+   * Mount it before your login and body parsers.
+   *
+   * @throws BatonError invalid_argument
+   */
+  publicRoutes(
+    options: PublicRoutesOptions,
+  ): (request: IncomingMessage, response: ServerResponse, next?: (error?: unknown) => void) => void;
+  /** The same for frameworks on the Fetch API. It needs the methods GET, POST and OPTIONS. */
+  fetchPublicRoutes(options: PublicRoutesOptions): (request: Request) => Promise<Response>;
   /** Graceful shutdown: waits for running handlers, closes the client, and stops the server unless other processes use it. */
   stop(): Promise<void>;
   /** Calls {@link stop} without waiting for it. */
@@ -111,8 +130,10 @@ async function connect(
 ): Promise<EmbeddedBaton> {
   // The text of an application's users must not name secrets, unless it says so.
   const options = {
-    ...(!process.env["BATON_SECRETS_IN_TEXT"] && { secretsInText: false }),
     ...given,
+    ...(!process.env["BATON_SECRETS_IN_TEXT"]?.trim() && {
+      secretsInText: given.secretsInText ?? false,
+    }),
   };
   const { address, databaseUrl, tasks = [], workflows = [], logger = stderrLogger } = options;
   const stops: (() => unknown)[] = [() => hold?.release()];
@@ -138,8 +159,10 @@ async function connect(
     const added: Omit<EmbeddedBaton, Exclude<keyof Client, "close">> = {
       ...{ address, databaseUrl, worker, stop, [Symbol.asyncDispose]: stop },
       close: () => void stop(),
-      dashboard: (mount) => nodeHandler(upstream, mount, logger),
-      fetchDashboard: (mount) => fetchHandler(upstream, mount),
+      dashboard: (mount) => nodeHandler(dashboardMount(upstream, mount), logger),
+      fetchDashboard: (mount) => fetchHandler(dashboardMount(upstream, mount)),
+      publicRoutes: (mount) => nodeHandler(publicMount(upstream, mount), logger),
+      fetchPublicRoutes: (mount) => fetchHandler(publicMount(upstream, mount)),
     };
     // Logging the client must not show the password.
     return Object.defineProperty(Object.assign(client, added), "databaseUrl", {

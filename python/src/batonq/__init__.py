@@ -40,7 +40,9 @@ if TYPE_CHECKING:
     from .context import StepInfo as StepInfo
     from .context import current_job as current_job
     from .dashboard.asgi import asgi_dashboard as asgi_dashboard
+    from .dashboard.asgi import asgi_public_routes as asgi_public_routes
     from .dashboard.wsgi import wsgi_dashboard as wsgi_dashboard
+    from .dashboard.wsgi import wsgi_public_routes as wsgi_public_routes
     from .duration import Duration as Duration
     from .embed.clients import AsyncEmbeddedBaton as AsyncEmbeddedBaton
     from .embed.clients import EmbeddedBaton as EmbeddedBaton
@@ -94,8 +96,8 @@ else:
         "client.views": "Job JobFailedError Run RunFailedError StreamChunk StreamEnd StreamReset",
         "values": "AesCodec Codec",
         "context": "JobContext JobInfo StepContext StepInfo current_job",
-        "dashboard.asgi": "asgi_dashboard",
-        "dashboard.wsgi": "wsgi_dashboard",
+        "dashboard.asgi": "asgi_dashboard asgi_public_routes",
+        "dashboard.wsgi": "wsgi_dashboard wsgi_public_routes",
         "duration": "Duration",
         "embed.clients": "AsyncEmbeddedBaton EmbeddedBaton aembed_baton embed_baton",
         "errors": "BatonError Cancelled Fatal LeaseLost RateLimited RetryAfter Snooze TimedOut"

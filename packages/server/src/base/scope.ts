@@ -63,6 +63,12 @@ export interface Caller {
 /** Every caller, as long as the server asks for no identity. */
 export const LOCAL_ADMINISTRATOR: Caller = { name: "local administrator", permissions: "all" };
 
+/**
+ * The `Authorization` of a visitor whose request an application passes on. Without the header, the visitor would be identified by
+ * the application's client certificate, or as the local administrator.
+ */
+export const ANONYMOUS_AUTHORIZATION = "Baton-Anonymous";
+
 /** Exists in every database. Calls that name no namespace use it. */
 export const DEFAULT_NAMESPACE = { namespaceId: 1, namespace: "default" } as const;
 
@@ -76,4 +82,9 @@ export const DEFAULT_SCOPE: Scope = { ...DEFAULT_NAMESPACE, caller: LOCAL_ADMINI
 
 export function isPermitted({ permissions }: Caller, permission: Permission): boolean {
   return permissions === "all" || permissions.has(permission);
+}
+
+/** For what can affect any task. */
+export function isPermittedForAll(caller: Caller, permission: Permission): boolean {
+  return caller.tasks === undefined && isPermitted(caller, permission);
 }

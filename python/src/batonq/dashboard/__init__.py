@@ -1,1 +1,1 @@
-"""The dashboard below a path of the application."""
+"""The dashboard and the public routes below paths of the application."""

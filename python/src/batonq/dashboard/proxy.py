@@ -3,16 +3,19 @@
 import json
 import re
 import time
-from collections.abc import AsyncGenerator, Mapping
-from contextlib import closing
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
+from contextlib import ExitStack, closing, suppress
 from typing import NamedTuple
-from urllib.parse import quote, unquote_to_bytes
+from urllib.parse import quote
 
 from ..client import AsyncClient, Client
 from ..client.http.connection import Connection, Response
 from ..client.http.pool import Pool
+from .paths import IN_PATHS
 
-BODY_BYTES_MAX = 32 * 1024 * 1024
+_BODY_BYTES_MAX = 32 * 1024 * 1024
+# Larger bodies are streamed, so that visitors cannot fill the application's memory.
+CHUNK_BYTES = 256 * 1024
 # Above the longest poll, and the interval of an event stream's heartbeats.
 _SILENCE_SECONDS_MAX = 120
 # The application's cookies and credentials stay with it. Webhooks have headers of any name.
@@ -21,7 +24,15 @@ _WITHHELD = re.compile(
     "|x-authorization|x-forwarded-.*"
 )
 _HOP_BY_HOP = {"connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"}
-_IN_PATHS = "/:@!$&'()*+,;="
+# Not Basic, which a browser adds for the application's own login.
+_TOKEN = re.compile(r"(?:bearer +)?\S+", re.IGNORECASE)
+# Without the header, a visitor would be identified by the application's client certificate, or as
+# the local administrator.
+_ANONYMOUS = "authorization: Baton-Anonymous\r\n"
+_SERVER_PATH = "/(?:api|docs|ui)(?:[/?]|$)"
+
+Read = Callable[[], Awaitable[bytes]]
+"""Gives the next bytes of a request's body, and none from its end on."""
 
 
 class Asked(NamedTuple):
@@ -36,6 +47,21 @@ class Asked(NamedTuple):
     query: bytes
     headers: Mapping[str, str]
 
+    @property
+    def encoded_prefix(self) -> str:
+        return quote(self.prefix.rstrip(b"/"))
+
+    @property
+    def search(self) -> str:
+        return "?" + quote(self.query, f"{IN_PATHS}%?") if self.query else ""
+
+
+class Destination(NamedTuple):
+    path: str
+    """Encoded, and below the prefix."""
+    route: str | None
+    """The public route. None: the request gets the application's rights."""
+
 
 class Answer(NamedTuple):
     status: int
@@ -43,66 +69,92 @@ class Answer(NamedTuple):
     body: AsyncGenerator[bytes, None]
 
 
-def refusal(asked: Asked, verdict: object) -> Answer | None:
-    """`verdict` is what `authorize` has returned."""
-    # Exactly True: a redirect to the login page and a coroutine are truthy too.
-    if verdict is not True:
-        return _problem(403, "permission_denied", "The application does not let you use Baton.")
-    if _is_forged(asked):
-        return _problem(403, "origin_not_allowed", "Pages of other origins cannot change anything.")
-    return None
+async def forward(
+    client: Client | AsyncClient, asked: Asked, to: Destination, read: Read
+) -> Answer:
+    """Sends the request once, and streams both bodies."""
+    answer = await _send(client, asked, to, read)
+    if to.route == "live":
+        # A page of another origin must be able to read the proxy's own errors too.
+        answer.headers.setdefault("access-control-allow-origin", "*")
+    return answer
 
 
-async def forward(client: Client | AsyncClient, asked: Asked, body: bytes) -> Answer:
-    """The request is sent once, and never retried."""
-    prefix, transport = quote(asked.prefix.rstrip(b"/")), client._api.transport
-    if asked.path in (b"", b"/"):
-        return Answer(302, {"location": f"{prefix}/ui/"}, _once(b""))
-    if len(body) > BODY_BYTES_MAX:
-        return _problem(413, "payload_too_large", f"The limit is {BODY_BYTES_MAX} bytes.")
+async def _send(client: Client | AsyncClient, asked: Asked, to: Destination, read: Read) -> Answer:
+    transport = client._api.transport
     pool = transport.pool
-    head = _head_of(asked, pool, prefix) + await transport.authorization()
-    message = f"{head}content-length: {len(body)}\r\n\r\n".encode("latin-1", "replace") + body
+    head = _head_of(asked, pool, to.path)
+    head += _authorization_of(asked, to.route) if to.route else await transport.authorization()
+    start = bytearray()
+    while len(start) < CHUNK_BYTES and (chunk := await read()):
+        start += chunk
     try:
         connection = await pool.take(_deadline())
-        response = await connection.request(message, _deadline())
     except OSError as error:
         transport.note_failure(pool, error)
-        return _problem(503, "unavailable", f"Baton's server cannot be reached: {error}")
+        return _unreachable(to, error)
+    with ExitStack() as stack:
+        stack.callback(connection.close)
+        try:
+            if not await _upload(connection, head.encode("latin-1", "replace"), bytes(start), read):
+                return problem(413, "payload_too_large", f"The limit is {_BODY_BYTES_MAX} bytes.")
+        except OSError as error:  # Possibly the visitor's, so it does not count against the server.
+            return _unreachable(to, error)
+        try:
+            response = await connection.response(_deadline())
+        except OSError as error:
+            transport.note_failure(pool, error)
+            return _unreachable(to, error)
+        stack.pop_all()
     response.is_complete |= asked.method == "HEAD"
-    return Answer(response.status, _headers_of(response, prefix), _body_of(connection, response))
+    headers = _headers_of(response, asked.encoded_prefix)
+    return Answer(response.status, headers, _body_of(connection, response))
 
 
-def _is_forged(asked: Asked) -> bool:
-    """A login is usually a cookie, which browsers also send for pages of other origins."""
-    site, origin, host = map(asked.headers.get, ("sec-fetch-site", "origin", "host"))
-    if asked.method in ("GET", "HEAD", "OPTIONS"):
-        return False
-    if site is not None:
-        return site != "same-origin"
-    return origin not in (None, f"http://{host}", f"https://{host}")
+async def _upload(connection: Connection, head: bytes, chunk: bytes, read: Read) -> bool:
+    """False if the body is too large. The request then stays incomplete."""
+
+    async def send(data: bytes) -> None:
+        # The server refuses some requests unread, and its response says why.
+        with suppress(ConnectionError):
+            await connection.send(data, _deadline())
+
+    if len(chunk) < CHUNK_BYTES:
+        await send(b"%bcontent-length: %d\r\n\r\n%b" % (head, len(chunk), chunk))
+        return True
+    await send(head + b"transfer-encoding: chunked\r\n\r\n")
+    size = 0
+    while (size := size + len(chunk)) <= _BODY_BYTES_MAX:
+        await send(b"%x\r\n%b\r\n" % (len(chunk), chunk))
+        if not chunk:
+            return True
+        chunk = await read()
+    return False
 
 
-def _head_of(asked: Asked, pool: Pool, prefix: str) -> str:
+def _unreachable(to: Destination, error: OSError) -> Answer:
+    reason = "." if to.route else f": {error}"  # It can name sockets and hosts.
+    return problem(503, "unavailable", f"Baton's server cannot be reached{reason}")
+
+
+def _authorization_of(asked: Asked, route: str) -> str:
+    if route != "live":
+        return _ANONYMOUS
+    given = asked.headers.get("authorization", "")
+    return f"authorization: {given}\r\n" if _TOKEN.fullmatch(given) else ""
+
+
+def _head_of(asked: Asked, pool: Pool, path: str) -> str:
+    prefix = asked.encoded_prefix
     headers = {
         name: value
         for name, value in asked.headers.items()
         if value and name not in _HOP_BY_HOP and not _WITHHELD.fullmatch(name)
     }
     headers |= {"host": pool.server.authority, "connection": "close", "x-forwarded-prefix": prefix}
-    query = "?" + quote(asked.query, f"{_IN_PATHS}%?") if asked.query else ""
-    lines = [f"{asked.method} {pool.server.prefix}{_path_of(asked)}{query} HTTP/1.1"]
+    lines = [f"{asked.method} {pool.server.prefix}{path}{asked.search} HTTP/1.1"]
     lines += (f"{name}: {value}" for name, value in headers.items())
     return "".join(re.sub("[\r\n]", " ", line) + "\r\n" for line in lines)
-
-
-def _path_of(asked: Asked) -> str:
-    """Only the raw path tells a slash in a name from one between names."""
-    parts = asked.raw_path.partition(b"?")[0].split(b"/")
-    for skipped in (asked.prefix.rstrip(b"/").count(b"/"), 0):
-        if unquote_to_bytes(raw := b"/" + b"/".join(parts[skipped + 1 :])) == asked.path:
-            return quote(raw, f"{_IN_PATHS}%")
-    return quote(asked.path, _IN_PATHS)
 
 
 def _headers_of(response: Response, prefix: str) -> dict[str, str]:
@@ -110,9 +162,9 @@ def _headers_of(response: Response, prefix: str) -> dict[str, str]:
     for name in (*_HOP_BY_HOP, "date", "set-cookie"):
         headers.pop(name, None)
     # A server adds the prefix itself only for a trusted proxy.
-    location = headers.get("location", "")
-    if location.startswith("/") and not location.startswith(f"{prefix}/"):
-        headers["location"] = prefix + location
+    lacks_prefix = f"^<?(?={_SERVER_PATH})(?!{re.escape(prefix)}{_SERVER_PATH})"
+    for name in headers.keys() & {"location", "link"}:
+        headers[name] = re.sub(lacks_prefix, rf"\g<0>{prefix}", headers[name])
     if response.content_type == b"text/event-stream":
         # The application's compression would hold events back.
         headers |= {"cache-control": "no-store, no-transform", "content-encoding": "identity"}
@@ -129,7 +181,11 @@ async def _body_of(connection: Connection, response: Response) -> AsyncGenerator
             await connection.read_more(response, _deadline())
 
 
-def _problem(status: int, code: str, detail: str) -> Answer:
+def redirect(location: str) -> Answer:
+    return Answer(302, {"location": location}, _once(b""))
+
+
+def problem(status: int, code: str, detail: str) -> Answer:
     """In the form of the server's own errors, which the dashboard shows."""
     headers = {"content-type": "application/problem+json", "cache-control": "no-store"}
     body = json.dumps({"status": status, "code": code, "detail": detail}).encode()

@@ -1,12 +1,14 @@
-"""The dashboard as a WSGI application."""
+"""The dashboard and the public routes as WSGI applications."""
 
+import sys
 from collections.abc import Callable, Iterable
 from http.client import responses
 from typing import Any
 
 from ..client import default_client
 from ..client.http.driver import block, block_each
-from .proxy import BODY_BYTES_MAX, Asked, forward, refusal
+from .mounts import Decision, public_mount, to_dashboard
+from .proxy import CHUNK_BYTES, Answer, Asked, Read, forward
 
 
 def wsgi_dashboard(
@@ -19,13 +21,37 @@ def wsgi_dashboard(
 
     def application(environ: dict[str, Any], start_response: Any) -> Iterable[bytes]:
         asked = _asked_of(environ)
-        answer = refusal(asked, authorize(environ))
-        answer = answer or block(forward(default_client(), asked, _body_of(environ)))
-        status = f"{answer.status} {responses.get(answer.status, 'Unknown')}"
-        start_response(status, list(answer.headers.items()))
-        return block_each(answer.body)
+        return _respond(asked, to_dashboard(asked, authorize(environ)), environ, start_response)
 
     return application
+
+
+def wsgi_public_routes(
+    *, dashboard_path: str | None = None
+) -> Callable[[dict[str, Any], Any], Iterable[bytes]]:
+    """Serves webhooks, approval links and run tokens, without the rights of the default client.
+
+    Links to pages of the dashboard, as in notifications, are redirected to `dashboard_path`.
+    """
+    decide = public_mount(dashboard_path)
+
+    def application(environ: dict[str, Any], start_response: Any) -> Iterable[bytes]:
+        asked = _asked_of(environ)
+        return _respond(asked, decide(asked), environ, start_response)
+
+    return application
+
+
+def _respond(
+    asked: Asked, decision: Decision, environ: dict[str, Any], start_response: Any
+) -> Iterable[bytes]:
+    if isinstance(decision, Answer):
+        answer = decision
+    else:
+        answer = block(forward(default_client(), asked, decision, _reader(environ)))
+    status = f"{answer.status} {responses.get(answer.status, 'Unknown')}"
+    start_response(status, list(answer.headers.items()))
+    return block_each(answer.body)
 
 
 def raw_path_of(environ: dict[str, Any]) -> bytes:
@@ -43,8 +69,15 @@ def _asked_of(environ: dict[str, Any]) -> Asked:
     return Asked(environ["REQUEST_METHOD"], prefix, path, raw_path_of(environ), query, headers)
 
 
-def _body_of(environ: dict[str, Any]) -> bytes:
-    length, limit = environ.get("CONTENT_LENGTH", ""), BODY_BYTES_MAX + 1
-    unknown = limit if environ.get("wsgi.input_terminated") else 0
-    size = min(int(length), limit) if length.isdecimal() else unknown
-    return bytes(environ["wsgi.input"].read(size))
+def _reader(environ: dict[str, Any]) -> Read:
+    length = environ.get("CONTENT_LENGTH", "")
+    unknown = sys.maxsize if environ.get("wsgi.input_terminated") else 0
+    left = int(length) if length.isdecimal() else unknown
+
+    async def read() -> bytes:
+        nonlocal left
+        chunk = bytes(environ["wsgi.input"].read(min(left, CHUNK_BYTES))) if left else b""
+        left -= len(chunk)
+        return chunk
+
+    return read

@@ -2,11 +2,11 @@
 
 from typing import TYPE_CHECKING
 
-from .dashboard import dashboard_urls
+from .dashboard import dashboard_urls, public_urls
 from .outbox import DjangoOutbox
 from .periodic import periodic
 
-__all__ = ["BatonBackend", "DjangoOutbox", "dashboard_urls", "periodic"]
+__all__ = ["BatonBackend", "DjangoOutbox", "dashboard_urls", "periodic", "public_urls"]
 
 if TYPE_CHECKING:
     from .backend import BatonBackend

@@ -1,4 +1,4 @@
-"""The dashboard as a view."""
+"""The dashboard and the public routes as views."""
 
 from collections.abc import Callable
 from typing import Any
@@ -11,7 +11,8 @@ from django.views.decorators.csrf import csrf_exempt
 
 from ..client import default_async_client, default_client
 from ..client.http.driver import block, block_each
-from ..dashboard.proxy import BODY_BYTES_MAX, Asked, forward, refusal
+from ..dashboard.mounts import Decision, public_mount, to_dashboard
+from ..dashboard.proxy import CHUNK_BYTES, Answer, Asked, forward
 from ..dashboard.wsgi import raw_path_of
 
 
@@ -31,31 +32,59 @@ def dashboard_urls(
             from django.contrib.auth.views import redirect_to_login
 
             return redirect_to_login(request.get_full_path(), login_url)
-        return _respond(request, _asked_of(request, path), verdict)
+        asked = _asked_of(request, path)
+        return _respond(request, asked, to_dashboard(asked, verdict))
 
+    return _urls_of(view)
+
+
+def public_urls(*, dashboard_path: str | None = None) -> list[URLPattern]:
+    """Serves webhooks, approval links and run tokens, without the rights of the default client.
+
+    Links to pages of the dashboard, as in notifications, are redirected to `dashboard_path`.
+    """
+    decide = public_mount(dashboard_path)
+
+    @csrf_exempt  # These routes take no cookie.
+    def view(request: Any, path: str) -> HttpResponseBase:
+        asked = _asked_of(request, path)
+        return _respond(request, asked, decide(asked))
+
+    # For LoginRequiredMiddleware. Its decorator needs Django 5.1.
+    vars(view)["login_required"] = False
+    return _urls_of(view)
+
+
+def _urls_of(view: Callable[..., HttpResponseBase]) -> list[URLPattern]:
     for alias in connections:
         view = transaction.non_atomic_requests(alias)(view)
     return [re_path(r"^(?P<path>.*)$", view)]
 
 
-def _respond(request: Any, asked: Asked, verdict: object) -> HttpResponseBase:
+def _respond(request: Any, asked: Asked, decision: Decision) -> HttpResponseBase:
+    async def read() -> bytes:
+        return bytes(request.read(CHUNK_BYTES))
+
     # Django buffers a stream that is not of its web server's kind.
     is_async = hasattr(request, "scope")
-    if not (answer := refusal(asked, verdict)):
-        body = request.read(BODY_BYTES_MAX + 1)
-        if is_async:
-            answer = async_to_sync(forward)(default_async_client(), asked, body)
-        else:
-            answer = block(forward(default_client(), asked, body))
+    if isinstance(decision, Answer):
+        answer = decision
+    elif is_async:
+        answer = async_to_sync(forward)(default_async_client(), asked, decision, read)
+    else:
+        answer = block(forward(default_client(), asked, decision, read))
     chunks = answer.body if is_async else block_each(answer.body)
     return StreamingHttpResponse(chunks, status=answer.status, headers=answer.headers)
 
 
 def _asked_of(request: Any, path: str) -> Asked:
+    prefix = request.path.removesuffix(path)
+    # Included at "baton", it also gets /batonapi, which a guard of /baton/ has not checked.
+    below = f"/{path}" if prefix.endswith("/") else path
     return Asked(
         request.method,
-        request.path.removesuffix(path).encode(),
-        f"/{path}".encode(),
+        prefix.encode(),
+        below.encode(),
         getattr(request, "scope", {}).get("raw_path") or raw_path_of(request.META),
         request.META.get("QUERY_STRING", "").encode(),
         {name.lower(): value for name, value in request.headers.items()},

@@ -5,7 +5,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import type { Entrance } from "../../app/entrance.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
 import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
-import { LOCAL_ADMINISTRATOR, type Caller } from "../../base/scope.ts";
+import { ANONYMOUS_AUTHORIZATION, LOCAL_ADMINISTRATOR, type Caller } from "../../base/scope.ts";
 import type { ApprovalView } from "../../workflows/domain/run-view.ts";
 import type { HttpApp } from "./app.ts";
 import { factsOf } from "./enter.ts";
@@ -33,7 +33,10 @@ export function approvalPage(app: HttpApp, entrance: Entrance): void {
 
   app.get("/approvals/:token", options, (request, reply) =>
     sendPage(reply, async () =>
-      askPage(await (await asLink(request)).approvalGet(request.params.token)),
+      askPage(
+        await (await asLink(request)).approvalGet(request.params.token),
+        isAnonymous(request),
+      ),
     ),
   );
 
@@ -50,7 +53,7 @@ export function approvalPage(app: HttpApp, entrance: Entrance): void {
       // A link that does not work fails in the decision, where the audit log sees it.
       const asked = await anonymous.approvalGet(token).catch(() => undefined);
       const operations =
-        asked?.approvers === undefined
+        asked?.approvers === undefined || isAnonymous(request)
           ? anonymous
           : await entrance.enter({ namespace: undefined, from: factsOf(request) });
       const isApproved = decision === "approve";
@@ -63,11 +66,23 @@ export function approvalPage(app: HttpApp, entrance: Entrance): void {
 const SIGN_IN =
   '<p>Only its approvers can decide about this step. <a href="../ui/" target="_blank">Sign in</a> first, then decide on this page.</p>';
 
-function askPage({ workflow, step, title, details, approvers, isWaiting }: ApprovalView): string {
+const USE_DASHBOARD =
+  '<p>Only its approvers can decide about this step, in the <a href="../ui/">dashboard</a>.</p>';
+
+/** Such a visitor cannot sign in here. */
+function isAnonymous({ headers }: FastifyRequest): boolean {
+  return headers.authorization === ANONYMOUS_AUTHORIZATION;
+}
+
+function askPage(
+  { workflow, step, title, details, approvers, isWaiting }: ApprovalView,
+  isPublic: boolean,
+): string {
   const place = workflow === "" ? "Step" : `Workflow <b>${escapeHtml(workflow)}</b>, step`;
   const what = `<p>${place} <b>${escapeHtml(step)}</b></p>`;
   if (!isWaiting)
     return pageOf("Nothing to decide", `${what}<p>This step is not awaiting approval.</p>`);
+  if (approvers && isPublic) return pageOf("Approval needed", what + USE_DASHBOARD);
   return pageOf(
     title === undefined ? "Approve this step?" : escapeHtml(title),
     `${details === undefined ? "" : detailsHtml(details)}${what}${approvers ? SIGN_IN : ""}<form method="post"><label>Comment<textarea name="comment" maxlength="1000"></textarea></label>` +

@@ -6,7 +6,7 @@ import { urlToHttpOptions } from "node:url";
 import type { Client, ConnectionOptions } from "@baton/sdk";
 
 import { socketsIn } from "../protocol.ts";
-import type { Upstream } from "./dashboard-proxy.ts";
+import type { Upstream } from "./proxy.ts";
 
 /** @param url of a separate server. Absent: the one that a running server advertises */
 export function upstreamOf(

@@ -82,7 +82,11 @@ class Connection:
     async def request(self, message: bytes, deadline: float) -> Response:
         """Sends a request, and waits for the headers of its response."""
         self._used_at = time.monotonic()
-        await self._send(message, deadline)
+        await self.send(message, deadline)
+        return await self.response(deadline)
+
+    async def response(self, deadline: float) -> Response:
+        """Waits for the headers of the response to what was sent."""
         response = Response()
         while not response.status:
             await self.read_more(response, deadline)
@@ -117,7 +121,7 @@ class Connection:
 
     __del__ = close
 
-    async def _send(self, data: bytes, deadline: float) -> None:
+    async def send(self, data: bytes, deadline: float) -> None:
         await self._driver.send(self._socket, data, seconds_until(deadline))
 
     async def _receive(self, deadline: float) -> bytes:
@@ -136,7 +140,7 @@ class TlsConnection(Connection):
         """Verifies the server."""
         await self._pump(self._tls.do_handshake, deadline)
 
-    async def _send(self, data: bytes, deadline: float) -> None:
+    async def send(self, data: bytes, deadline: float) -> None:
         rest = memoryview(data)
         while rest:
             rest = rest[self._tls.write(rest) :]
@@ -155,7 +159,7 @@ class TlsConnection(Connection):
 
     async def _flush(self, deadline: float) -> None:
         if self._outgoing.pending:
-            await super()._send(self._outgoing.read(), deadline)
+            await super().send(self._outgoing.read(), deadline)
 
 
 def seconds_until(deadline: float) -> float:

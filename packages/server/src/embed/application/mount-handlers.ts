@@ -1,33 +1,27 @@
-/** The dashboard's proxy as a handler of `node:http`, and as one of the Fetch API. */
+/** A mount as a handler of `node:http`, and as one of the Fetch API. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline, Readable } from "node:stream";
 
 import type { WorkerLogger } from "@baton/sdk";
 
 import { reasonOf } from "../../base/error-reason.ts";
-import {
-  dashboardProxy,
-  problem,
-  type Answer,
-  type Mount,
-  type Upstream,
-} from "./dashboard-proxy.ts";
+import type { Mount } from "./mounts.ts";
+import { problem, type Answer, type Asked } from "./proxy.ts";
 
 const EMPTY_STATUSES: ReadonlySet<number> = new Set([204, 205, 304]);
 
 export function nodeHandler<Request extends IncomingMessage>(
-  upstream: Upstream,
   mount: Mount<Request>,
   logger: WorkerLogger,
 ): (request: Request, response: ServerResponse, next?: (error?: unknown) => void) => void {
-  const proxy = dashboardProxy(upstream, mount);
   const answer = async (request: Request, signal: AbortSignal): Promise<Answer | undefined> => {
-    // Express removes the path at which a handler is mounted from `url`.
-    const path = String(Reflect.get(request, "originalUrl") ?? request.url);
-    if (!path.startsWith("/")) return undefined;
-    const { method = "GET", headers } = request;
-    const url = new URL(`http://localhost${path}`);
-    return proxy(request, { method, url, headers, body: request, signal });
+    const { method = "GET", url = "", headers } = request;
+    // Express moves the path at which a handler is mounted from `url` to `baseUrl`.
+    const target = splitTarget(String(Reflect.get(request, "originalUrl") ?? url));
+    const base: unknown = Reflect.get(request, "baseUrl");
+    const isWhole = typeof base === "string";
+    const routed = { path: (isWhole ? base : "") + splitTarget(url).path, isWhole };
+    return mount(request, { method, ...target, routed, headers, body: request, signal });
   };
   return (request, response, next) => {
     const gone = new AbortController();
@@ -53,22 +47,23 @@ export function nodeHandler<Request extends IncomingMessage>(
 }
 
 export function fetchHandler<Given extends Request>(
-  upstream: Upstream,
   mount: Mount<Given>,
 ): (request: Given) => Promise<Response> {
-  const proxy = dashboardProxy(upstream, mount);
   return async (request) => {
-    const url = new URL(request.url);
-    const found = await proxy(request, {
+    const length =
+      request.body === null ? undefined : (request.headers.get("content-length") ?? undefined);
+    const found = await mount(request, {
       method: request.method,
-      url,
+      // Some adapters leave `url` as it was sent, and route by that text.
+      ...splitTarget(request.url.replace(/^\w+:\/\/[^/?#\\]*/, "")),
       // Next.js drops Content-Encoding from a response, and leaves its body compressed.
       headers: {
-        host: url.host,
+        host: new URL(request.url).host,
         ...Object.fromEntries(request.headers),
         "accept-encoding": "identity",
+        "content-length": length,
       },
-      body: Readable.from(request.body ?? [], { objectMode: false }),
+      body: Readable.from(chunksOf(request, length), { objectMode: false }),
       signal: request.signal,
     });
     const { status, headers, body } = found ?? notFound();
@@ -78,6 +73,28 @@ export function fetchHandler<Given extends Request>(
   };
 }
 
+/** A Request can differ from its Content-Length. The server would then read a body as the next request of that connection. */
+async function* chunksOf(
+  { body }: Request,
+  length: string | undefined,
+): AsyncGenerator<Uint8Array> {
+  let leftBytes = Number(length ?? Number.POSITIVE_INFINITY);
+  const chunks: AsyncIterable<Uint8Array> | null = body;
+  for await (const chunk of chunks ?? []) {
+    leftBytes -= Buffer.byteLength(chunk);
+    if (leftBytes < 0) break;
+    yield chunk;
+  }
+  if (length !== undefined && leftBytes !== 0)
+    throw new Error("the body does not match its Content-Length");
+}
+
+/** `URL` gets only the query: it would resolve dot segments and backslashes in the path. */
+function splitTarget(target: string): Pick<Asked, "path" | "search"> {
+  const [path = ""] = target.split("?", 1);
+  return { path, search: new URL(`http://localhost/${target.slice(path.length)}`).search };
+}
+
 function notFound(): Answer {
-  return problem(404, "route_not_found", "This address is not below the dashboard's path.");
+  return problem(404, "route_not_found", "This mount of Baton does not serve this path.");
 }

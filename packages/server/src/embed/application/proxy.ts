@@ -3,16 +3,17 @@ import http, { type IncomingMessage } from "node:http";
 import https, { type RequestOptions } from "node:https";
 import { Readable } from "node:stream";
 
-import { BatonError } from "@baton/sdk";
-
 import { reasonOf } from "../../base/error-reason.ts";
+import { ANONYMOUS_AUTHORIZATION } from "../../base/scope.ts";
+import type { PublicRoute } from "./mount-paths.ts";
 
-const PATH = /^(?:\/[\w.~%-]+)+\/?$/;
 /** The application's cookies and credentials stay with it. The rest passes, because webhooks have headers of any name. */
 const WITHHELD =
   /^(?::.*|authorization|cookie|expect|forwarded|host|origin|proxy-.*|x-api-key|x-authorization|x-forwarded-.*)$/;
 const HOP_BY_HOP = /^(?:connection|keep-alive|te|trailer|transfer-encoding|upgrade)$/;
-const READING_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
+/** Not Basic, which a browser adds for the application's own login. */
+const TOKEN = /^(?:bearer +)?\S+$/i;
+const SERVER_PATH = /^\/(?:api|docs|ui)(?:[/?]|$)/;
 
 /** Where the server's HTTP API is. `path` is put before the paths of requests. */
 export type Upstream = () => Promise<RequestOptions & { readonly credential: string | undefined }>;
@@ -21,7 +22,12 @@ type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 export interface Asked {
   readonly method: string;
-  readonly url: URL;
+  /** As it was sent. */
+  readonly path: string;
+  /** Empty, or with its question mark. */
+  readonly search: string;
+  /** What the application's router has made of the path. Some routers tell only its end. */
+  readonly routed?: { readonly path: string; readonly isWhole: boolean };
   readonly headers: Headers;
   readonly body: Readable;
   /** Aborted when the caller is gone. */
@@ -34,60 +40,48 @@ export interface Answer {
   readonly body: Readable;
 }
 
-export interface Mount<Request> {
+interface Destination {
+  readonly prefix: string;
+  /** Below the prefix. */
   readonly path: string;
-  readonly authorize: (request: Request) => unknown;
+  /** Absent: the request gets the application's rights. */
+  readonly route: PublicRoute | undefined;
 }
 
-/** @returns undefined for a request outside the path. @throws what `authorize` throws */
-type Proxy<Request> = (request: Request, asked: Asked) => Promise<Answer | undefined>;
-
-/** @throws BatonError invalid_argument */
-export function dashboardProxy<Request>(upstream: Upstream, mount: Mount<Request>): Proxy<Request> {
-  if (typeof mount?.authorize !== "function" || !PATH.test(mount.path)) {
-    throw new BatonError(
-      "invalid_argument",
-      'the dashboard needs a path such as "/admin/baton", and a function authorize that says who may use it',
-    );
-  }
-  const prefix = mount.path.replace(/\/$/, "");
-  return async (request, asked) => {
-    const { pathname, search } = asked.url;
-    if (!`${pathname}/`.startsWith(`${prefix}/`)) return undefined;
-    // Exactly true: a redirect to the login page is truthy too.
-    if ((await mount.authorize(request)) !== true)
-      return problem(403, "permission_denied", "The application does not let you use Baton.");
-    if (isForged(asked))
-      return problem(403, "origin_not_allowed", "Pages of other origins cannot change anything.");
-    if (asked.body.readableDidRead)
-      return problem(500, "internal", "Mount the dashboard before the application's body parser.");
-    const path = pathname.slice(prefix.length);
-    if (path === "" || path === "/")
-      return { status: 302, headers: { location: `${prefix}/ui/` }, body: Readable.from([]) };
-    return forward(upstream, asked, prefix, path + search).catch((error: unknown) =>
-      problem(503, "unavailable", `Baton's server cannot be reached: ${reasonOf(error)}`),
-    );
-  };
+/** Sends the request once, and streams both bodies. Never rejects. */
+export async function forward(upstream: Upstream, asked: Asked, to: Destination): Promise<Answer> {
+  const answer = asked.body.readableDidRead
+    ? problem(500, "internal", "Mount Baton before the application's body parser.")
+    : await send(upstream, asked, to).catch((error: unknown) => {
+        // The reason names sockets and hosts.
+        const reason = to.route === undefined ? `: ${reasonOf(error)}` : ".";
+        return problem(503, "unavailable", `Baton's server cannot be reached${reason}`);
+      });
+  if (to.route !== "live") return answer;
+  // A page of another origin must be able to read the proxy's own errors too.
+  return { ...answer, headers: { "access-control-allow-origin": "*", ...answer.headers } };
 }
 
-/** The application's login is usually a cookie, which browsers also send for pages of other origins. */
-function isForged({ method, headers }: Asked): boolean {
-  const { origin, host = headers[":authority"], "sec-fetch-site": site } = headers;
-  if (READING_METHODS.has(method)) return false;
-  if (site !== undefined) return site !== "same-origin";
-  return origin !== undefined && String(origin).replace(/^https?:\/\//, "") !== host;
+function authorizationOf(
+  route: PublicRoute | undefined,
+  { authorization }: Headers,
+  credential: string | undefined,
+): string | undefined {
+  if (route === undefined) return credential && `Bearer ${credential}`;
+  if (route !== "live") return ANONYMOUS_AUTHORIZATION;
+  return typeof authorization === "string" && TOKEN.test(authorization) ? authorization : undefined;
 }
 
-async function forward(
+async function send(
   upstream: Upstream,
-  { method, headers, body, signal }: Asked,
-  prefix: string,
-  path: string,
+  { method, search, headers, body, signal }: Asked,
+  { prefix, path, route }: Destination,
 ): Promise<Answer> {
   const { credential, ...target } = await upstream();
+  const authorization = authorizationOf(route, headers, credential);
   const request = (target.protocol === "https:" ? https : http).request({
     ...target,
-    path: (target.path ?? "").replace(/\/$/, "") + path,
+    path: (target.path ?? "").replace(/\/$/, "") + path + search,
     method,
     signal,
     headers: {
@@ -95,7 +89,7 @@ async function forward(
       // Node sends the body of a GET or DELETE without framing unless it is told to.
       ...(headers["content-length"] === undefined &&
         (await hasContent(body)) && { "transfer-encoding": "chunked" }),
-      ...(credential !== undefined && { authorization: `Bearer ${credential}` }),
+      ...(authorization !== undefined && { authorization }),
       "x-forwarded-prefix": prefix,
     },
   });
@@ -106,9 +100,9 @@ async function forward(
   const answered = without(/^set-cookie$/, response.headers);
   // A separate server adds the prefix only for proxies that it trusts.
   for (const name of ["location", "link"]) {
-    const value = answered[name];
-    if (value?.includes(`${prefix}/api/`) === false)
-      answered[name] = value.replace(/^(<?)\/api\//, `$1${prefix}/api/`);
+    const [, start, value = ""] = /^(<?)(.*)/.exec(answered[name] ?? "") ?? [];
+    const hasPrefix = value.startsWith(prefix) && SERVER_PATH.test(value.slice(prefix.length));
+    if (SERVER_PATH.test(value) && !hasPrefix) answered[name] = `${start}${prefix}${value}`;
   }
   // The application's compression would hold events back.
   if (answered["content-type"]?.startsWith("text/event-stream"))
