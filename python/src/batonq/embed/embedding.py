@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from ..client.defaults import configure, worker_options
 from ..client.settings import ClientOptions
 from ..errors import refuse
+from ..secret_text import read_secrets_in_text
 from ..worker.settings import WorkerOptions
 from ..worker.worker import Worker
 from . import process
@@ -44,6 +45,9 @@ class Embedding:
         for name in given.keys() - EmbedOptions.__annotations__.keys():
             refuse(f'embed_baton has no option "{name}"')
         given = {name: value for name, value in given.items() if value is not None}
+        # The text of an application's users must not name secrets, unless it says so.
+        chosen = read_secrets_in_text(worker_options(given).get("secrets_in_text"))
+        given = {**given, "secrets_in_text": chosen is True}
         self._working = ExitStack()
         self._stopping = threading.RLock()
         self.place = self._locate(given)

@@ -104,6 +104,10 @@ class Settings:
         self.endpoint = read_endpoint(connection)
         self.codec = read_codec(connection.get("codec"))
         read_secrets_in_text(connection.get("secrets_in_text"))
+        self._of_isolated = dict(self.connection)
+        # An isolated process may never run the `configure` or `embed_baton` that has set it.
+        if connection.get("secrets_in_text") is False:
+            self._of_isolated["secrets_in_text"] = False
         self.around = read_around(options.get("around"))
         self.around_step = read_code("around_step", options.get("around_step"))
         self.fatal = read_fatal(options.get("fatal"))
@@ -142,7 +146,7 @@ class Settings:
         self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
         if self.modules:
             self.isolation.update(
-                setup_of(self.modules.values(), self.around, self.fatal, self.connection)
+                setup_of(self.modules.values(), self.around, self.fatal, self._of_isolated)
             )
         self.schedules = wire.ApplySchedulesRequest(
             source=plain.get("source", "worker"),

@@ -38,7 +38,7 @@ export function Secrets() {
       {data.length === 0 ? (
         <Empty title="No secrets yet">
           <p>
-            A job whose input has <code>{"${secret.name}"}</code> gets the value when it starts.
+            A job whose input has <code>{'secret("name")'}</code> gets the value when it starts.
           </p>
         </Empty>
       ) : (

@@ -13,7 +13,7 @@ import { deleteCommand, tableCommand } from "../../resource-commands.ts";
 /** `baton secrets` */
 export function createCommand(): Command {
   return new Command("secrets")
-    .description("Manages secrets, which job inputs reference as ${secret.name}.")
+    .description("Manages secrets, which job inputs reference with secret(name).")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(setCommand())
     .addCommand(deleteCommand("Secret", "Deletes a secret. Jobs that reference it fail."))
@@ -54,7 +54,8 @@ function setCommand(): Command {
       if (secret.warning !== undefined) note(secret.warning);
       if (flags.json) return writeJson(secretJson(secret));
       note(
-        `Secret ${printable(name)} is set. In a job's input, write \${secret.${printable(name)}}.`,
+        `Secret ${printable(name)} is set. In a job's input, pass the SDK's secret("${printable(name)}").\n` +
+          "Set BATON_SECRETS_IN_TEXT=false in clients and workers, so that your users' text cannot name it.",
       );
     });
 }
