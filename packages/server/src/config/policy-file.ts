@@ -1,7 +1,12 @@
 /** Reads a policy file: roles that an operator keeps in a file, instead of making them by the API. */
 import { readFile } from "node:fs/promises";
 
-import { ADMINISTRATOR_ROLE, permissionsNamed, type RoleView } from "../access/domain/access.ts";
+import {
+  ADMINISTRATOR_ROLE,
+  checkRoleName,
+  permissionsNamed,
+  type RoleView,
+} from "../access/domain/access.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { ROLES_MAX } from "../base/limits.ts";
@@ -41,7 +46,7 @@ const Permission = shape.textThat(
 
 const Role = shape.fields(
   {
-    name: shape.plainName,
+    name: shape.nameBy(checkRoleName),
     description: shape.descriptionText.optional(),
     permissions: shape.list(Permission, PERMISSIONS.length),
   },

@@ -1,4 +1,5 @@
 /** Roles, and what an API key or a token may do with them. */
+import { checkName, type SpecProblem } from "../../base/names.ts";
 import type { View } from "../../base/schema.ts";
 import { PERMISSIONS, type Caller, type Permission } from "../../base/scope.ts";
 import type { Identity, Key, Role } from "./access-view.ts";
@@ -103,6 +104,20 @@ const BUILT_IN: readonly Omit<RoleView, "isBuiltIn">[] = [
     permissions: ["jobs:submit", "jobs:read", "payloads:read", "tasks:read"],
     description: "Submits jobs and waits for their results.",
   },
+  // Give further roles this suffix, which no custom role can have. A plain name would give its rights to the keys, certificates and
+  // groups of identity providers that already have that name.
+  { name: "emitter@baton", permissions: ["app_events:emit"], description: "Emits app events." },
+  {
+    name: "subscriber@baton",
+    permissions: [
+      "app_events:read",
+      "app_events:change",
+      "jobs:submit",
+      "runs:start",
+      "workflows:change",
+    ],
+    description: "Subscribes tasks and workflows to app events.",
+  },
 ];
 
 /** The roles that always exist. */
@@ -110,6 +125,11 @@ export const BUILT_IN_ROLES: readonly RoleView[] = BUILT_IN.map((role) => ({
   ...role,
   isBuiltIn: true,
 }));
+
+/** Problem with the name of a built-in or custom role, or undefined. */
+export function checkRoleName(field: string, name: string): SpecProblem | undefined {
+  return BUILT_IN.some((role) => role.name === name) ? undefined : checkName(field, name);
+}
 
 /** Names in policy files of `proto.MasterService` servers, and what they are here. */
 const OTHER_NAMES: Readonly<Record<string, readonly Permission[]>> = {

@@ -13,7 +13,13 @@ import { checkCount, refuse } from "../../base/pages.ts";
 import { PERMISSIONS, type Caller } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { Grant, IdentityView, KeyRequest, KeyView } from "../domain/access.ts";
+import {
+  checkRoleName,
+  type Grant,
+  type IdentityView,
+  type KeyRequest,
+  type KeyView,
+} from "../domain/access.ts";
 import {
   credentialGet,
   credentialRemainingMs,
@@ -182,7 +188,7 @@ function checkGrant({ roles, namespaces, tasks }: Grant): void {
       const message = `${field} must be at most ${GRANTED_NAMES_MAX} names, got ${names.length}`;
       refuse({ field, message });
     }
-    const check = field === "tasks" ? checkWorkName : checkName;
+    const check = { tasks: checkWorkName, roles: checkRoleName }[field] ?? checkName;
     for (const name of names) refuse(check(field, name));
   }
 }

@@ -2,11 +2,12 @@
 import { refuse } from "../../base/pages.ts";
 import { AppError } from "../../base/errors.ts";
 import { DESCRIPTION_CHARACTERS_MAX, ROLES_MAX } from "../../base/limits.ts";
-import { checkName, checkText } from "../../base/names.ts";
+import { checkText } from "../../base/names.ts";
 import { GLOBAL, itself, itsName, operation } from "../../base/operation.ts";
 import { PERMISSIONS, type Caller, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import {
+  checkRoleName,
   excessOf,
   permissionsNamed,
   permissionsOf,
@@ -90,7 +91,7 @@ export function refuseExcess(
 
 function checkRole(role: NewRole, known: ReadonlyMap<string, RoleView>): readonly Permission[] {
   const { name, permissions, description = "" } = role;
-  refuse(checkName("name", name));
+  refuse(checkRoleName("name", name));
   if (known.get(name)?.isBuiltIn === true) {
     throw invalidRole(`name must not be that of a built-in role, got ${JSON.stringify(name)}`);
   }

@@ -25,7 +25,13 @@ export const text = z.string(expecting("text"));
 export const flag = z.boolean(expecting("true or false"));
 export const anything = z.unknown();
 export const anyObject = record(anything);
-export const plainName = z.string(expecting("a name")).check(passing(checkName));
+export const plainName = nameBy(checkName);
+
+/** A name with rules of its own. */
+export function nameBy(check: typeof checkName): z.ZodString {
+  return z.string(expecting("a name")).check(passing(check));
+}
+
 export const duration = textThat(
   "a duration such as 15m",
   (one) => readDuration(one) !== undefined,
