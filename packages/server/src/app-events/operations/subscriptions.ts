@@ -8,7 +8,7 @@ import { checkName, checkText, problemAt, show, type SpecProblem } from "../../b
 import { DEFINES, IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { omitted } from "../../base/payloads.ts";
-import type { Permission } from "../../base/scope.ts";
+import { isPermittedForAll, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
@@ -30,6 +30,12 @@ import {
   deleteSubscription,
   SUBSCRIPTIONS_MAX,
 } from "../transactions/change-subscriptions.ts";
+
+export interface Applied {
+  /** For the worker's log. */
+  readonly warnings: readonly string[];
+  readonly hasWritten: boolean;
+}
 
 export const APP_SUBSCRIPTIONS = {
   /** By event, with the rules of each workflow's latest version. */
@@ -68,9 +74,9 @@ export const APP_SUBSCRIPTIONS = {
     },
   }),
   /**
-   * Registers what a worker declares. One that declares nothing calls it too, which finds left-over subscriptions.
+   * Registers what a worker declares. One that declares nothing calls it too, which finds left-over subscriptions. It
+   * marks them only if it could also unsubscribe: the mark outranks all lower versions.
    *
-   * @returns warnings for its log
    * @throws AppError invalid_argument with `details.index`, resource_exhausted
    */
   appSubscriptionApply: operation({
@@ -85,8 +91,8 @@ export const APP_SUBSCRIPTIONS = {
     },
     alsoNeeds: (_context, { subscriptions }) => subscriptions.flatMap(needsOf),
     object: ({ source }) => source,
-    auditedEach: ({ source, subscriptions }) =>
-      subscriptions.length === 0 ? [] : [{ object: source }],
+    auditedEach: ({ source, subscriptions }, { hasWritten }) =>
+      subscriptions.length === 0 && !hasWritten ? [] : [{ object: source }],
     payloads: "none",
     run: apply,
   }),
@@ -96,12 +102,13 @@ export const APP_SUBSCRIPTIONS = {
     permission: "app_events:change",
     object: itself,
     payloads: "none",
-    run: async ({ db, namespaceId }: EngineContext, id: string) => {
+    run: async (context: EngineContext, id: string) => {
+      const { db } = context;
       const isDeleted =
         isUuid(id) &&
         (await withRetry(
           db,
-          async (isRepeat) => (await deleteSubscription(db, namespaceId, id)) || isRepeat,
+          async (isRepeat) => (await deleteSubscription(db, context, id)) || isRepeat,
         ));
       if (!isDeleted)
         throw new AppError("subscription_not_found", `Subscription ${show(id)} not found.`);
@@ -123,7 +130,7 @@ async function problemOf(
   return checkSubscription(spec);
 }
 
-async function apply(context: EngineContext, code: Declarations): Promise<readonly string[]> {
+async function apply(context: EngineContext, code: Declarations): Promise<Applied> {
   const { db, namespaceId } = context;
   const { source, version, subscriptions } = code;
   if (subscriptions.length > 0) refuse(checkName("source", source));
@@ -145,14 +152,16 @@ async function apply(context: EngineContext, code: Declarations): Promise<readon
       throw new AppError("invalid_argument", problem.message, { field: problem.field, index });
     hashes.set(id, hashOf(spec));
   }
+  if (!isPermittedForAll(context.caller, "app_events:change"))
+    return { warnings: await leftOverWarnings(context, code), hasWritten: false };
   let renamed: readonly Subscription[] = [];
-  await withRetry(db, () =>
+  const written = await withRetry(db, () =>
     changeSubscriptions(db, namespaceId, (stored) => {
       renamed = maybeRenamed(namespaceId, stored, code);
       return applyDeclarations(namespaceId, stored, code);
     }),
   );
-  return (await listAll(context)).flatMap((one) => {
+  const warnings = (await listAll(context)).flatMap((one) => {
     if (renamed.some(({ id }) => id === one.id))
       return `${subscriptionText(one)} stays in force beside the new one of this worker. If its target was renamed, each event starts both: run \`baton app-events unsubscribe ${one.id}\`.`;
     const differs = hashes.has(one.id)
@@ -162,6 +171,28 @@ async function apply(context: EngineContext, code: Declarations): Promise<readon
       ? `${subscriptionText(one)} stays as it is, although this code declares it differently or not at all. If this code is current, run \`baton app-events unsubscribe ${one.id}\` to remove it, or see docs/app-events.md#deployments to replace it.`
       : [];
   });
+  return { warnings, hasWritten: written.length > 0 };
+}
+
+/** For a worker that may not change subscriptions. It may not read them either, so they name only its own tasks and workflows. */
+async function leftOverWarnings(
+  { db, namespaceId }: EngineContext,
+  code: Declarations,
+): Promise<readonly string[]> {
+  const stored = await withRetry(db, () => subscriptionList(db, namespaceId));
+  const rules = await withRetry(db, () => ruleList(db, namespaceId));
+  const targets = [
+    ...applyDeclarations(namespaceId, stored, code).map(
+      ({ definition }) => definition.task ?? definition.workflow ?? "",
+    ),
+    ...code.workflows.filter((name) =>
+      rules.some((one) => one.isUndeclared && one.workflow === name),
+    ),
+  ];
+  return [...new Set(targets)].map(
+    (name) =>
+      `A subscription of ${show(name)} stays as it is, although this code does not declare it. If this code is current, remove it with \`baton app-events unsubscribe\`.`,
+  );
 }
 
 async function listAll({ db, namespaceId }: EngineContext): Promise<readonly SubscriptionView[]> {

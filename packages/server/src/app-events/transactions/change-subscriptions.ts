@@ -1,5 +1,6 @@
 /** Changes of subscriptions, one at a time in a namespace. */
 import { AppError } from "../../base/errors.ts";
+import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { ruleId, rulesOf, withRules } from "../../workflows/domain/messages/event-rules.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
@@ -51,11 +52,8 @@ export function changeSubscriptions(
 }
 
 /** For a rule, saves a version of its workflow without it. @returns whether it existed @throws AppError precondition_failed */
-export async function deleteSubscription(
-  db: Database,
-  namespaceId: number,
-  id: string,
-): Promise<boolean> {
+export async function deleteSubscription(db: Database, scope: Scope, id: string): Promise<boolean> {
+  const { namespaceId } = scope;
   const rule = (await ruleList(db, namespaceId)).find((one) => one.id === id);
   const latest = rule && (await workflowFind(db, namespaceId, rule.workflow));
   if (latest === undefined)
@@ -65,6 +63,6 @@ export async function deleteSubscription(
     });
   const { name, version, definition } = latest;
   const others = rulesOf(definition).filter((one) => ruleId(namespaceId, name, one) !== id);
-  await putWorkflow(db, namespaceId, withRules(definition, others), { ifMatch: [String(version)] });
+  await putWorkflow(db, scope, withRules(definition, others), { ifMatch: [String(version)] });
   return true;
 }

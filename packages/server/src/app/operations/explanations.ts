@@ -47,7 +47,7 @@ export const EXPLANATIONS = {
         return explainSetAside("job", job.id);
       const [facts, limits, crashes, queue] = await Promise.all([
         holds.facts(namespaceId, [job]),
-        holds.limits([job]),
+        holds.limits(context, [job]),
         holds.crashes([job]),
         aheadOf(context, job),
       ]);
@@ -95,7 +95,10 @@ export const EXPLANATIONS = {
       const lanes = waiting.map(({ task, wants }) => ({ queue: name, task, wants }));
       const [facts, limits] = await Promise.all([
         holds.facts(namespaceId, lanes.slice(0, TASKS_MAX)),
-        holds.limits(limitedIds.map((id) => ({ id, state: "waiting" }))),
+        holds.limits(
+          context,
+          limitedIds.map((id) => ({ id, state: "waiting" })),
+        ),
       ]);
       return explainQueue(
         name,
@@ -133,6 +136,6 @@ async function holdsOfSteps(
   jobIds: readonly string[],
 ): Promise<ReadonlyMap<string, readonly Hold[]>> {
   const jobs = await Promise.all(jobIds.slice(0, STEPS_MAX).map((id) => requireJob(context, id)));
-  const explained = await context.holds.explain(context.namespaceId, jobs);
+  const explained = await context.holds.explain(context, jobs);
   return new Map(explained.map((job) => [job.id, job.holds ?? []]));
 }

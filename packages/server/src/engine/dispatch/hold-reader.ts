@@ -1,6 +1,13 @@
 /** Says why jobs do not run: reads the facts, a short while at most old, and lets engine/domain/holds.ts decide. */
+import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
-import { holdsOf, type Hold, type LaneFacts, type LimitFacts } from "../domain/holds.ts";
+import {
+  holdsOf,
+  limitWithin,
+  type Hold,
+  type LaneFacts,
+  type LimitFacts,
+} from "../domain/holds.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
 import { queueOf } from "../domain/new-job.ts";
 import { SUSPECT_CRASHES } from "../domain/suspects.ts";
@@ -47,12 +54,12 @@ export class HoldReader {
   }
 
   /** The jobs with every reason why they do not run. An explanation that cannot be read is left out. */
-  async explain(namespaceId: number, jobs: readonly JobView[]): Promise<readonly JobView[]> {
+  async explain(scope: Scope, jobs: readonly JobView[]): Promise<readonly JobView[]> {
     const waiting = jobs.filter(isWaiting);
     if (waiting.length === 0 || jobs.length > HOLD_LIST_MAX) return jobs;
     const [facts, limits, crashes] = await Promise.all([
-      this.#factsOf(namespaceId, waiting, FACTS_MS_MAX),
-      this.limits(waiting),
+      this.#factsOf(scope.namespaceId, waiting, FACTS_MS_MAX),
+      this.limits(scope, waiting),
       this.crashes(waiting),
     ]);
     return jobs.map((job) => {
@@ -69,8 +76,8 @@ export class HoldReader {
   }
 
   /** The same for one job. */
-  async explainOne(namespaceId: number, job: JobView): Promise<JobView> {
-    const [explained] = await this.explain(namespaceId, [job]);
+  async explainOne(scope: Scope, job: JobView): Promise<JobView> {
+    const [explained] = await this.explain(scope, [job]);
     return explained ?? job;
   }
 
@@ -139,16 +146,21 @@ export class HoldReader {
     }
   }
 
-  /** The limits that keep jobs waiting, by their ids. What cannot be read is left out. */
+  /** The limits that keep jobs waiting, by their ids, as the caller may see them. What cannot be read is left out. */
   async limits(
+    { caller: { tasks } }: Scope,
     jobs: readonly Pick<JobView, "id" | "state">[],
   ): Promise<ReadonlyMap<string, readonly LimitFacts[]>> {
     const ids = jobs.filter(isWaiting).map(({ id }) => id);
     if (ids.length === 0) return new Map();
-    return limitFacts(this.#options.db, ids).catch((error: unknown) => {
+    const found = await limitFacts(this.#options.db, ids).catch((error: unknown) => {
       this.#options.onError(error);
       return new Map<string, readonly LimitFacts[]>();
     });
+    if (tasks === undefined) return found;
+    return new Map(
+      Array.from(found, ([id, all]) => [id, all.map((one) => limitWithin(tasks, one))]),
+    );
   }
 
   /** The crashes of waiting suspects, by their ids. What cannot be read is left out. */

@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 
 import { aDatabase } from "../../../test/database.ts";
 import { limitList } from "../store/limits/job-limit.ts";
+import { DEFAULT_SCOPE } from "../../base/scope.ts";
 import { JobLimits } from "./job-limits.ts";
 
 describe("limits that definitions of tasks bring", () => {
@@ -10,10 +11,12 @@ describe("limits that definitions of tasks bring", () => {
     const db = await aDatabase(t);
     const limits = new JobLimits(db);
     const rate = { count: 5, perMs: 1_000 };
-    await limits.define(1, [{ name: "pay", limits: [{ name: "bank", rate }] }]);
+    await limits.define(DEFAULT_SCOPE, [{ name: "pay", limits: [{ name: "bank", rate }] }]);
 
     const windowed = { ...rate, isWindowed: true };
-    await limits.define(1, [{ name: "pay", limits: [{ name: "bank", rate: windowed }] }]);
+    await limits.define(DEFAULT_SCOPE, [
+      { name: "pay", limits: [{ name: "bank", rate: windowed }] },
+    ]);
 
     const [limit] = await limitList(db, 1);
     assert.deepEqual(limit?.rate, windowed);

@@ -1,6 +1,7 @@
 /** What this server knows of limits of jobs: a cache that submits read. */
 import { AppError } from "../../base/errors.ts";
 import { JOB_LIMIT_MAX, JOB_LIMITS_MAX } from "../../base/limits.ts";
+import { isPermittedForAll, type Caller, type Scope } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
 import {
   checkTaskLimits,
@@ -13,7 +14,12 @@ import {
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit } from "../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { definitionOf, limitList, taskLimitPut } from "../store/limits/job-limit.ts";
+import {
+  definitionOf,
+  limitList,
+  limitPausedList,
+  taskLimitPut,
+} from "../store/limits/job-limit.ts";
 import { hasServerWithoutOrder } from "../store/old-server.ts";
 import { incidentNote } from "../store/risk.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
@@ -72,21 +78,29 @@ export class JobLimits {
    * @returns what to announce
    * @throws AppError invalid_argument, resource_exhausted
    */
-  async define(namespaceId: number, tasks: readonly TaskDefinition[]): Promise<Effects> {
-    const declared = tasks.flatMap(limitsOfTask);
+  async define(
+    { namespaceId, caller }: Omit<Scope, "namespace">,
+    tasks: readonly TaskDefinition[],
+  ): Promise<Effects> {
+    const given = tasks.flatMap(limitsOfTask);
     const names = new Set(tasks.map(({ name }) => name));
     const known = (this.#limits.get(namespaceId) ?? []).filter(
       ({ ofTask }) => ofTask !== undefined && names.has(ofTask),
     );
-    if (signOf(known) === signOf(declared)) return NO_EFFECTS;
+    if (signOf(known) === signOf(given)) return NO_EFFECTS;
     const stored = await limitList(this.#db, namespaceId);
-    const wanted = await this.#keepingOrder(
+    const declared = given.map((limit) => besideForeign(caller, limit, stored));
+    const ordered = await this.#keepingOrder(
       namespaceId,
       declared,
       stored.filter(
         ({ name, ofTask = "" }) => names.has(ofTask) || declared.some((one) => one.name === name),
       ),
     );
+    const omitted = stored.filter(
+      ({ name, ofTask = "" }) => names.has(ofTask) && !ordered.some((one) => one.name === name),
+    );
+    const wanted = [...ordered, ...(await this.#keptForPauses(namespaceId, caller, omitted))];
     requireRoom(stored, names, wanted);
     await requireOrderKept(this.#db, wanted);
     const ids = await this.inTurn(namespaceId, () =>
@@ -95,6 +109,21 @@ export class JobLimits {
     const effects: Effects[] = [];
     for (const id of ids) effects.push(await this.changed(id, JOB_LIMIT_MAX));
     return mergeEffects(effects);
+  }
+
+  /** Deleting a limit resumes its paused keys. So an omitted one stays, unless the caller could do either directly. */
+  async #keptForPauses(
+    namespaceId: number,
+    caller: Caller,
+    omitted: readonly StoredLimit[],
+  ): Promise<readonly TaskLimit[]> {
+    const mayResume =
+      isPermittedForAll(caller, "holds:change") || isPermittedForAll(caller, "queues:change");
+    if (mayResume || omitted.length === 0) return [];
+    const paused = await limitPausedList(this.#db, namespaceId);
+    return omitted
+      .filter(({ name }) => paused.includes(name))
+      .map((limit) => ({ ...limit, task: limit.ofTask ?? "" }));
   }
 
   /** A worker with older code can connect at any time, so an order ends only where a definition says so. */
@@ -193,6 +222,22 @@ function limitsOfTask({ name: task, limits = [] }: TaskDefinition) {
     task,
     name: `${task}/${limit.name}`,
   }));
+}
+
+/**
+ * A limit of other tasks' jobs can have the name of a declared one. If the caller may not replace it, both apply: the declared
+ * one gets a name that no call can give.
+ */
+function besideForeign(
+  caller: Caller,
+  limit: TaskLimit,
+  stored: readonly StoredLimit[],
+): TaskLimit {
+  const namesake = stored.find(({ name }) => name === limit.name);
+  const isForeign = namesake !== undefined && namesake.task !== limit.task;
+  return isForeign && !isPermittedForAll(caller, "queues:change")
+    ? { ...limit, name: `${limit.name} (${limit.task})` }
+    : limit;
 }
 
 /** @param wanted replace the limits of `tasks` @throws AppError resource_exhausted */

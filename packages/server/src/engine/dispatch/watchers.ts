@@ -79,11 +79,8 @@ export class Watchers {
   }
 
   /** @see Operations.watchJob */
-  async *watchJob(
-    { namespaceId }: Scope,
-    jobId: string,
-    signal: AbortSignal,
-  ): AsyncGenerator<JobView> {
+  async *watchJob(scope: Scope, jobId: string, signal: AbortSignal): AsyncGenerator<JobView> {
+    const { namespaceId } = scope;
     const { db, holds } = this.#options;
     const { wait, end } = this.#listen(jobId);
     this.#jobWatchedAtMs = performance.now();
@@ -107,7 +104,7 @@ export class Watchers {
           waiting = isWaiting(job) ? { ...job, input: undefined } : undefined;
         } else if (waiting !== undefined && !isEarly) {
           // Nothing has happened for a while: say why, and again when the reason changes.
-          const explained = await holds.explainOne(namespaceId, waiting);
+          const explained = await holds.explainOne(scope, waiting);
           const text = holdsText(explained.holds);
           if (text !== shownHolds) {
             shownHolds = text;

@@ -105,13 +105,20 @@ export interface LimitFacts {
   /** When more jobs can start. Absent: when others end. */
   readonly opensAt: Date | null;
   /** A holder that was told to stop, and still runs. */
-  readonly overdue?: { readonly jobId: string; readonly worker: string } | null;
-  /** The first job of an ordered key. Without a state, it was dead and is deleted. */
+  readonly overdue?: {
+    readonly jobId: string;
+    readonly task: string;
+    readonly worker: string;
+  } | null;
+  /** The first job of an ordered key. Without a state and a task, it was dead and is deleted. */
   readonly blocker?: {
     readonly jobId: string;
+    readonly task: string | null;
     readonly state: JobState | null;
     readonly runId?: string | null;
   } | null;
+  /** In place of a blocker that the caller may not see. */
+  readonly hiddenTurn?: "turn_awaited" | "key_blocked";
   /** Of its key. */
   readonly pause?: Pause | undefined;
 }
@@ -159,6 +166,20 @@ function timeHold({ attempt, runAt, createdAt, error }: HeldJob): Hold {
   return { kind: "retry_delayed", message: `Attempt ${attempt + 1} starts ${at}.${why}` };
 }
 
+/** The facts without the jobs of other tasks. @param tasks of a restricted caller */
+export function limitWithin(
+  tasks: ReadonlySet<string>,
+  { blocker, overdue, ...facts }: LimitFacts,
+): LimitFacts {
+  const shown = { ...facts, overdue: overdue && tasks.has(overdue.task) ? overdue : null };
+  if (!blocker) return shown;
+  if (blocker.task !== null && tasks.has(blocker.task)) return { ...shown, blocker };
+  return {
+    ...shown,
+    hiddenTurn: (blocker.state ?? "dead") === "dead" ? "key_blocked" : "turn_awaited",
+  };
+}
+
 export function limitHold(facts: LimitFacts): Hold {
   const { limit, key, count, inUse, opensAt, pause, overdue } = facts;
   if (pause !== undefined) return pauseHold(pause);
@@ -171,7 +192,13 @@ export function limitHold(facts: LimitFacts): Hold {
     };
   }
   const ofKey = key === "" ? "" : ` for ${JSON.stringify(cutText(key, KEY_SHOWN_MAX))}`;
-  if (facts.blocker) return turnHold(`The limit "${limit}" keeps the order${ofKey}`, facts.blocker);
+  const rule = `The limit "${limit}" keeps the order${ofKey}`;
+  if (facts.blocker) return turnHold(rule, facts.blocker);
+  if (facts.hiddenTurn) {
+    const effect = facts.hiddenTurn === "key_blocked" ? "blocks it" : "comes first";
+    const message = `${rule}, and another job ${effect}. A caller with access to all tasks can see which.`;
+    return { kind: facts.hiddenTurn, message };
+  }
   if (opensAt !== null) {
     return {
       kind: "rate_limited",

@@ -68,7 +68,9 @@ export const JOB_LISTS = {
       const { filter = {}, limit = LIST_LIMIT_DEFAULT, shared } = options;
       checkLimit(limit, LIST_LIMIT_MAX);
       refuse(checkFilter(filter));
-      const effective = [context.namespaceId, withoutInstants(filter)];
+      // Holds name other jobs, so callers of different tasks must not share a page.
+      const tasks = context.caller.tasks && [...context.caller.tasks];
+      const effective = [context.namespaceId, tasks, withoutInstants(filter)];
       return context.sharedJobs.read(effective, shared, () =>
         jobPage(context, filter, limit, options),
       );
@@ -119,11 +121,12 @@ export const JOB_LISTS = {
 };
 
 async function jobPage(
-  { reads, namespaceId, holds }: EngineContext,
+  context: EngineContext,
   filter: JobFilter,
   limit: number,
   { cursor, includePayloads = false, searchMs }: JobListOptions,
 ): Promise<Page<JobView>> {
+  const { reads, namespaceId, holds } = context;
   const list = ["jobs", withoutInstants(filter)];
   const { tag } = filter;
   const isLookedUp =
@@ -161,7 +164,7 @@ async function jobPage(
           nextCursor: encodeCursor(list, stoppedAt),
           searchedBackTo: new Date(jobIdTimeMs(stoppedAt)),
         };
-  return { ...found, items: await holds.explain(namespaceId, found.items) };
+  return { ...found, items: await holds.explain(context, found.items) };
 }
 
 function countExactly(

@@ -34,8 +34,8 @@ export const JOB_READS = {
     payloads: JOB_PAYLOADS,
     withoutRuns: withoutRunPayloads,
     run: async (context: EngineContext, jobId: string): Promise<JobView> => {
-      const { db, holds, namespaceId } = context;
-      const job = await holds.explainOne(namespaceId, await requireJob(context, jobId));
+      const { db, holds } = context;
+      const job = await holds.explainOne(context, await requireJob(context, jobId));
       const { runId } = job;
       if (runId === undefined) return job;
       const step = await withRetry(db, () => jobStep(db, jobId, runId));

@@ -41,7 +41,7 @@ export const TASKS = {
     object: itsName,
     payloads: "none",
     run: async (
-      { db, lanes, namespaceId, announce }: EngineContext,
+      { db, lanes, namespaceId, caller, announce }: EngineContext,
       given: TaskDefinition,
       options?: { readonly keepsLimits?: boolean; readonly isNewOnly?: boolean },
     ): Promise<TaskDefinition> => {
@@ -54,7 +54,9 @@ export const TASKS = {
       };
       const isNewOnly = options?.isNewOnly === true;
       if (!isNewOnly)
-        announce(await withRetry(db, () => lanes.limits.define(namespaceId, [definition])));
+        announce(
+          await withRetry(db, () => lanes.limits.define({ namespaceId, caller }, [definition])),
+        );
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });

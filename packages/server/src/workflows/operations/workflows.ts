@@ -20,6 +20,7 @@ import {
   workflowVersionList,
   type WorkflowRow,
 } from "../store/workflow.ts";
+import { changeVersions } from "../transactions/change-versions.ts";
 import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../transactions/wake-for-code.ts";
 import type { WorkflowContext } from "./context.ts";
@@ -71,7 +72,7 @@ export const WORKFLOWS = {
         return { ...workflowView(stored), isNew: false };
       }
       const { workflow, isNew } = await withRetry(db, () =>
-        putWorkflow(db, namespaceId, definition, options),
+        putWorkflow(db, context, definition, options),
       );
       if (definition.function !== undefined)
         context.announce(
@@ -164,8 +165,11 @@ export const WORKFLOWS = {
     permission: "workflows:change",
     object: itself,
     payloads: "none",
-    run: async ({ db, namespaceId }: WorkflowContext, name: string, version: number) => {
-      const isGone = await withRetry(db, () => workflowDelete(db, namespaceId, name, version));
+    run: async (context: WorkflowContext, name: string, version: number) => {
+      const { db, namespaceId } = context;
+      const isGone = await withRetry(db, () =>
+        changeVersions(db, context, name, (tx) => workflowDelete(tx, namespaceId, name, version)),
+      );
       if (!isGone) refuseWorkflow(name, version);
     },
   }),

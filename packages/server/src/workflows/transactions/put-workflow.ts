@@ -1,18 +1,14 @@
 /** Saves definitions as versions of workflows. */
 import { checkWorkName } from "../../base/names.ts";
 import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
+import type { Scope } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { readDefinition } from "../domain/read-definition.ts";
 import { rulesBeyond, rulesOf, withRules } from "../domain/messages/event-rules.ts";
 import { rulePut } from "../store/run-subscription.ts";
-import {
-  workflowFind,
-  workflowHad,
-  workflowInsert,
-  workflowLock,
-  type WorkflowRow,
-} from "../store/workflow.ts";
+import { workflowFind, workflowHad, workflowInsert, type WorkflowRow } from "../store/workflow.ts";
+import { changeVersions } from "./change-versions.ts";
 import { isOutlineOf, keepNewProgram, mustWait } from "./keep-program.ts";
 
 export interface PutOptions extends Precondition {
@@ -25,17 +21,17 @@ export interface PutOptions extends Precondition {
  *
  * @param options `isNewOnly`: changes nothing either when an earlier version says the same; `version`: in place of the next one,
  *   where another definition is replaced
- * @throws AppError invalid_workflow
+ * @throws AppError invalid_workflow, permission_denied
  */
 export function putWorkflow(
   database: Database,
-  namespaceId: number,
+  scope: Scope,
   definition: WorkflowDefinition,
   { isNewOnly = false, version: given, ...precondition }: PutOptions = {},
 ): Promise<{ readonly workflow: WorkflowRow; readonly isNew: boolean }> {
   const { name } = definition;
-  return database.transaction(async (tx) => {
-    await workflowLock(tx, namespaceId, name);
+  const { namespaceId } = scope;
+  return changeVersions(database, scope, name, async (tx) => {
     const latest = await workflowFind(tx, namespaceId, name, given);
     requirePrecondition(
       precondition,

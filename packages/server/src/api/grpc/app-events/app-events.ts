@@ -41,12 +41,11 @@ export function appEventMethods(
     }),
     putSubscription: async (spec, operations) =>
       subscriptionMessage(await operations.appSubscriptionPut(specOf(spec))),
-    applySubscriptions: async (request, operations) => ({
-      warnings: await operations.appSubscriptionApply({
-        ...request,
-        subscriptions: request.subscriptions.map(specOf),
-      }),
-    }),
+    applySubscriptions: async (request, operations) => {
+      const subscriptions = request.subscriptions.map(specOf);
+      const { warnings } = await operations.appSubscriptionApply({ ...request, subscriptions });
+      return { warnings };
+    },
     deleteSubscription: ({ id }, operations) => operations.appSubscriptionDelete(id),
   });
 }

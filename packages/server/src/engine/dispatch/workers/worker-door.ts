@@ -159,7 +159,11 @@ export class WorkerDoor {
     }
     const findNamesakes = () => withRetry(db, () => namesakesOf(db, namespaceId, hello));
     const disputed = hello.isTentative === true ? await findNamesakes() : [];
-    await this.#registerTasks(namespaceId, hello, new Set(disputed.map(({ task }) => task)));
+    await this.#registerTasks(
+      { namespaceId, caller },
+      hello,
+      new Set(disputed.map(({ task }) => task)),
+    );
     const queues = hello.queues.length > 0 ? [...new Set(hello.queues)] : [DEFAULT_QUEUE];
     const tasks = [...new Set(hello.tasks.map((task) => task.name))];
     // Made now, so that the hot path finds them; lanes of many queues and tasks are made when they are first used.
@@ -403,7 +407,7 @@ export class WorkerDoor {
   }
 
   async #registerTasks(
-    namespaceId: number,
+    { namespaceId, caller }: Omit<Scope, "namespace">,
     hello: WorkerHello,
     disputed: ReadonlySet<string>,
   ): Promise<void> {
@@ -425,7 +429,9 @@ export class WorkerDoor {
     const names = hello.tasks.map((task) => task.name);
     const defined = (isKeeping ? news : hello.tasks).filter(({ name }) => !disputed.has(name));
     const byName = new Map(defined.map((task) => [task.name, task]));
-    announce(await withRetry(db, () => lanes.limits.define(namespaceId, [...byName.values()])));
+    announce(
+      await withRetry(db, () => lanes.limits.define({ namespaceId, caller }, [...byName.values()])),
+    );
     // Or it would get the backlog in any order. One that holds jobs must not wait: its lease runs.
     if (hello.held.length === 0 && defined.some(({ limits }) => limits?.some((one) => one.ordered)))
       await withRetry(db, () => applyLimitsOf(namespaceId, db, lanes, announce, true));

@@ -55,6 +55,15 @@ function resumeKeys(namespaceId: number): Statement {
          and split_part(name, '=', 1) in (select name from gone)`;
 }
 
+/** The names of the limits that have a paused key. */
+export async function limitPausedList(db: Db, namespaceId: number): Promise<readonly string[]> {
+  const rows = await db.query<{ readonly name: string }>(sql`
+    select distinct split_part(name, '=', 1) as name
+      from baton.pause
+     where namespace_id = ${namespaceId} and kind = 'key'`);
+  return rows.map(({ name }) => name);
+}
+
 /** By name. @param namespaceId gives those that its users defined; absent: those of all namespaces, and their quotas */
 export async function limitList(db: Db, namespaceId?: number): Promise<readonly StoredLimit[]> {
   const rows = await db.query<LimitRow>(sql`

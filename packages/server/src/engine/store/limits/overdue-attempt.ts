@@ -20,7 +20,8 @@ export async function overdueAttemptPut(db: Db, { jobId, attempt }: AttemptRef):
 /** An expression for one such holder of a key, as JSON. */
 export function overdueHolderOf(key: Statement): Statement {
   return sql`(
-    select json_build_object('jobId', holder.id, 'worker', worker.name)
+    select json_build_object('jobId', holder.id, 'worker', worker.name,
+                             'task', (select task from baton.lane where id = holder.lane_id))
       from baton.overdue_attempt
       join baton.job as holder on ${stillRuns}
       join baton.worker on worker.id = holder.worker_id

@@ -235,6 +235,9 @@ export function blockerOf(key: Statement): Statement {
     select json_build_object('jobId', first.id, 'state', coalesce(
              (select state from baton.job as live where live.id = first.id),
              (select state from baton.job_dead as dead where dead.id = first.id)),
+             'task', (select task from baton.lane where id = coalesce(
+               (select lane_id from baton.job as live where live.id = first.id),
+               (select lane_id from baton.job_dead as dead where dead.id = first.id))),
              'runId', (select run_id from baton.job_dead as dead where dead.id = first.id))
       from (select ${firstOf(key)} as id) as first
      where first.id <> job.id and ${whenDeadOf(key)} is not null)`;
