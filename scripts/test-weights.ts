@@ -65,6 +65,8 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "packages/server/src/cli/commands/server.slow.test.ts": 55,
   "test/containers/podman.slow.test.ts": 55,
   "packages/server/src/cli/input/files.slow.test.ts": 55,
+  "test/upgrade/behaviour/python-5405dd86.ci.test.ts": 60,
+  "test/conformance/markers.ci.test.ts": 60,
   "test/python/package.slow.test.ts": 50,
   "test/torture/database-faults.slow.test.ts": 50,
   "test/torture/schedules.slow.test.ts": 50,

@@ -201,7 +201,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "upgrades of Python and agents",
-    tests: ["test/upgrade/programs-0139/*.slow.test.ts"],
+    tests: ["test/upgrade/{programs-0139/*,behaviour/python-*}.slow.test.ts"],
     inputs: [
       "python/src/**",
       `${SDK}/{ai,functions}/**`,

@@ -4,6 +4,7 @@ import json
 from typing import Any
 
 from .errors import BatonError
+from .marks import write_marked
 from .secret_text import with_references
 
 _MASK = "**********"
@@ -20,15 +21,19 @@ def to_json(name: str, value: object) -> bytes:
 def tagged_json(name: str, value: object) -> bytes:
     """The same for an input, in which each `secret(name)` keeps its tag until its job is sent."""
     try:
-        try:
-            text = _encode(value)
-        except TypeError:
-            # `default` is not asked about keys.
-            text = _encode(_convert(value))
+        text = write_marked(value, _written)
     except (TypeError, ValueError, RecursionError) as error:
         raise not_json(name, error) from None
     # The escape of a lone surrogate is the same in Python and in JSON.
     return text.encode(errors="backslashreplace")
+
+
+def _written(value: object) -> str:
+    try:
+        return _encode(value)
+    except TypeError:
+        # `default` is not asked about keys.
+        return _encode(_convert(value))
 
 
 def not_json(name: str, reason: object) -> BatonError:

@@ -18,8 +18,10 @@ from typing_extensions import NotRequired, TypedDict
 
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
+from .marks import MARK, NAME, read_marked
+from .typed.earlier import with_earlier
 from .typed.marking import Level
-from .typed.records import MARK
+from .typed.records import without_iterators
 from .typed.shape import CONFIG, Shape, shape_of
 
 
@@ -33,7 +35,12 @@ class Signature:
         self._name = getattr(function, "__name__", "the function")
 
     def input_of(
-        self, args: Sequence[Any], kwargs: Mapping[str, Any], level: Level = "omit none"
+        self,
+        args: Sequence[Any],
+        kwargs: Mapping[str, Any],
+        level: Level = "omit none",
+        *,
+        is_keyed: bool = False,
     ) -> Any:
         """The JSON value of a call, checked as its worker will check it."""
         given = self._bind(args, kwargs)
@@ -47,12 +54,23 @@ class Signature:
             return None
         rest = given.pop(self._rest.name, None) if self._rest else None
         sent = given[self._whole.name] if self._whole else given
-        value = json.loads(self._input.encode("input", sent, level))
+        if not is_keyed:
+            return self._encoded(sent, rest, level)
+        sent, rest = without_iterators([sent, rest])
+        return with_earlier(self._encoded(sent, rest, level), lambda: self._plain(sent, rest))
+
+    def _plain(self, sent: object, rest: object) -> Any:
+        """As 0.2 wrote it."""
+        value = json.loads(self._input.dump("input", sent))
+        return {**value, **json.loads(self._rest_shape.dump("input", rest))} if rest else value
+
+    def _encoded(self, sent: object, rest: dict[str, Any] | None, level: Level) -> Any:
+        value = read_marked(self._input.encode("input", sent, level))
         if not rest:
             return value
         if taken := rest.keys() & self._named:
             refuse(f"{self._name}(): the keyword {min(taken)} is also the name of a parameter")
-        more = json.loads(self._rest_shape.encode("input", rest))
+        more = read_marked(self._rest_shape.encode("input", rest))
         types = [*value.get(MARK, {}).get("types", ()), *more.get(MARK, {}).get("types", ())]
         return {**value, **more, **({MARK: {"types": types}} if types else {})}
 
@@ -63,7 +81,7 @@ class Signature:
         try:
             json.dumps(input)
         except (TypeError, ValueError, RecursionError):
-            return json.loads(self._input.encode("input", input))
+            return read_marked(self._input.encode("input", input))
         return input
 
     def _bind(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
@@ -88,7 +106,7 @@ class Signature:
             return self._input.load("input", text or b"null")
         if is_absent or not self._rest:
             return self._input.load("input", b"{}" if is_absent else text)
-        given = json.loads(text)
+        given = read_marked(text)
         if not isinstance(given, dict):
             return self._input.load("input", text)
         named, rest = (_part(given, self._named, is_in=is_in) for is_in in (True, False))
@@ -96,7 +114,7 @@ class Signature:
 
     def unvalidated(self, text: bytes) -> Any:
         """Like `value_of`, as plain JSON."""
-        value = json.loads(text or b"null")
+        value = read_marked(text or b"null")
         return {} if value is None and self._whole is None else value
 
     def with_defaults(self, value: Any) -> Any:
@@ -151,7 +169,7 @@ class Signature:
         """JSON Schema of the input. A server leaves an input with marks to its worker."""
         schema = self._plain_schema()
         is_composed = self._input.is_composed or (self._rest and self._rest_shape.is_composed)
-        return {**schema, "x-workerChecks": MARK} if schema and is_composed else schema
+        return {**schema, "x-workerChecks": NAME} if schema and is_composed else schema
 
     def _plain_schema(self) -> dict[str, Any] | None:
         schema = self._input.schema()

@@ -156,7 +156,9 @@ class Task(Generic[P, R, Direct]):
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
         # Defaults are sent: a limit, also one on the server, may take its key from one.
         level: Level = "mark" if is_strict() else "omit none"
-        return self.signature.input_of(args, kwargs, level)
+        return self.signature.input_of(
+            args, kwargs, level, is_keyed="idempotency_key" in self.options
+        )
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[JobOptions]

@@ -29,6 +29,8 @@ from typing_extensions import TypedDict
 
 from batonq import BatonError, durable, secret, task, workflow
 from batonq.functions.results import result_type
+from batonq.json_text import to_json
+from batonq.marks import MARK, read_marked
 from batonq.signature import Signature
 from batonq.testing import MemoryRun
 from batonq.typed.messages import with_classes
@@ -163,10 +165,11 @@ def sent(annotation, value, level="omit"):
 
 
 def read(annotation, input):
-    return Signature(echo_of(annotation)).arguments_of(json.dumps(input).encode())[0][0]
+    return Signature(echo_of(annotation)).arguments_of(to_json("input", input))[0][0]
 
 
-def test_a_server_accepts_what_pydantic_accepts_and_values_arrive_as_sent(baton):
+def test_a_server_accepts_what_pydantic_accepts_and_values_arrive_as_sent(baton, monkeypatch):
+    monkeypatch.setenv("BATON_PYTHON_RESULTS", "0.3")  # A subclass comes back too.
     cases = [
         (Approved | Declined, Declined("stolen card")),
         (Patch, Patch(name="x")),
@@ -342,9 +345,9 @@ def test_a_worker_that_knows_no_marks_reads_a_model_with_unset_fields(annotation
 
 
 def test_a_message_that_forbids_marks_gets_one_only_beside_a_twin():
-    assert with_classes(Shut()) == {"kind": "shut"}
+    assert with_classes(Shut(kind="shut")) == {"kind": "shut"}
     assert with_classes(Draft(title="a")) == {"title": "a"}
-    assert "$batonq" in with_classes(Post(id=1, title="a"))
+    assert MARK in with_classes(Post(id=1, title="a"))
 
 
 def test_a_secret_keeps_its_reference(monkeypatch):
@@ -380,9 +383,9 @@ def test_a_subclass_that_the_reader_lacks_arrives_as_its_declared_base(caplog):
     class Fraud(Declined):
         score: int
 
-    text = json.dumps(sent(Approved | Declined, Fraud("no", 9))).replace("Fraud", "Absent")
+    text = to_json("input", sent(Approved | Declined, Fraud("no", 9))).replace(b"Fraud", b"Absent")
 
-    assert read(Approved | Declined, json.loads(text)) == Declined("no")
+    assert read(Approved | Declined, read_marked(text)) == Declined("no")
     assert "Absent is unknown here" in caplog.text
 
 

@@ -26,6 +26,8 @@ _numbers = itertools.count()
 def strict(monkeypatch):
     """Otherwise a change that a release has accepted is named in a warning."""
     monkeypatch.setenv("BATON_STRICT", "true")
+    # Its results have subclasses. test_results.py checks that they are narrowed without this.
+    monkeypatch.setenv("BATON_PYTHON_RESULTS", "0.3")
 
 
 def examples(count):
@@ -80,7 +82,7 @@ def is_refused(kind, named, value):
     try:
         named.prepare("", value)
     except BatonError as refusal:
-        assert kind.may_be_refused or "$batonq" in ascii(value), refusal
+        assert kind.may_be_refused, refusal
         assert "input.value" in refusal.message
         return True
     return False

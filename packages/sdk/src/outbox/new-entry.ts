@@ -10,16 +10,17 @@ import type {
 import { isJson } from "../jobs/from-wire.ts";
 import { optionsOfSpec } from "../middleware/client-middleware.ts";
 import { EVENT_ENTRY, type NewEntry } from "./transaction.ts";
+import { respellNames } from "../values/type-notes.ts";
 
 export function entryOfJob(spec: JobSpec, namespace: string): NewEntry {
   const input = isJson(spec.inputContentType || undefined)
-    ? spec.input.toString()
+    ? respellNames(spec.input.toString())
     : `"${spec.input.toString("base64")}"`;
   const options = { ...optionsOfSpec(spec), traceParent: spec.traceParent || undefined };
   return { namespace, kind: "job", name: spec.task, input, options };
 }
 
-/** @throws BatonError invalid_argument: a run of a definition */
+/** @throws BatonError invalid_argument: a run of a definition, or with the name of events */
 export function entryOfRun(request: StartRunRequest, namespace: string): NewEntry {
   const { workflow: name, definition, input, ...given } = request;
   if (definition !== "") {
@@ -27,8 +28,13 @@ export function entryOfRun(request: StartRunRequest, namespace: string): NewEntr
       "option tx needs a workflow or its name, got a definition; put the workflow first";
     throw new BatonError("invalid_argument", message, { option: "tx" });
   }
+  // A name from a user would otherwise emit any event.
+  if (name === EVENT_ENTRY)
+    throw new BatonError("invalid_argument", `"${name}" is not the name of a workflow; use emit`, {
+      field: "workflow",
+    });
   const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ""));
-  return { namespace, kind: "run", name, input, options };
+  return { namespace, kind: "run", name, input: respellNames(input), options };
 }
 
 export function entryOfSignal(
@@ -36,7 +42,7 @@ export function entryOfSignal(
   namespace: string,
 ): NewEntry {
   const options = { name, id: signalId || undefined };
-  return { namespace, kind: "signal", name: runId, input: payload, options };
+  return { namespace, kind: "signal", name: runId, input: respellNames(payload), options };
 }
 
 /** A signal with the option `to`, so that the table needs no change. Entries with one name are relayed in order. */
@@ -57,7 +63,7 @@ export function entryOfMessage(
     namespace,
     kind: "signal",
     name: runId || `${workflow} ${key}`,
-    input: payload.toString(),
+    input: respellNames(payload.toString()),
     options,
   };
 }
@@ -76,5 +82,11 @@ export function entryOfEvent(
     debounce: { key: "order", delayMs: 1 },
     traceParent: traceParent || undefined,
   };
-  return { namespace, kind: "run", name: EVENT_ENTRY, input: payload.toString(), options };
+  return {
+    namespace,
+    kind: "run",
+    name: EVENT_ENTRY,
+    input: respellNames(payload.toString()),
+    options,
+  };
 }

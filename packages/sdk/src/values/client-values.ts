@@ -20,6 +20,7 @@ import { hasOpaqueForm, opaqueValuesIn } from "./opaque.ts";
 import { openerFor, storedBytesOf, type Opening } from "./open.ts";
 import { needsUpgrade, placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
 import type { PartStore } from "./stored-parts.ts";
+import { mayHaveName } from "./type-notes.ts";
 
 export interface PartOptions {
   readonly signal?: AbortSignal | undefined;
@@ -53,7 +54,7 @@ const CONCURRENT_BYTES_MAX = 8 * 1024 * 1024;
 
 export class ClientValues {
   readonly calls: ValueCalls;
-  /** For the relay of an outbox, whose writers have encoded their entries. */
+  /** For the relay of an outbox, whose writers have encoded their entries, and respelled their data. */
   keepsEncoded = false;
   readonly #codec: Codec | undefined;
   #payloadBytesMax = RESULT_BYTES_MAX_DEFAULT;
@@ -78,6 +79,10 @@ export class ClientValues {
     signal?: AbortSignal,
   ): Promise<Response> {
     const assumed = this.#payloadBytesMax;
+    const fits = (content: string | Buffer, bytesMax: number): boolean =>
+      Buffer.byteLength(content) <= bytesMax &&
+      !hasMarker(content) &&
+      !(this.keepsEncoded && mayHaveName(content));
     const areSmall = items.every((item) =>
       "to" in item
         ? payloadFields(item).every(({ content }) => fits(content, assumed))
@@ -147,7 +152,12 @@ export class ClientValues {
     const limits = await this.limits();
     const store = this.calls.store({ signal });
     for (const [index, item] of items.entries()) {
-      const sealing = limits && { ...limits, store, codec: this.#codec };
+      const sealing = limits && {
+        ...limits,
+        store,
+        codec: this.#codec,
+        keepsNotes: this.keepsEncoded,
+      };
       await this.#seal(item, sealing).catch((error: unknown) => {
         throw items.length > 1 ? asItemError(error, index) : error;
       });
@@ -199,10 +209,6 @@ async function sealField(field: PayloadField, sealing: Sealing): Promise<void> {
     field,
     await seal(name, json, { isCompared, namesSecrets: "task" in holder, ...sealing }),
   );
-}
-
-function fits(content: string | Buffer, bytesMax: number): boolean {
-  return Buffer.byteLength(content) <= bytesMax && !hasMarker(content);
 }
 
 function isTooLarge(error: unknown): boolean {

@@ -1,5 +1,6 @@
 /** Finds the payloads in gRPC messages, by the names of their fields. */
-import { escapeOpaque, hasOpaque, hasOpaqueForm, OPAQUE_MARKER, unescapeOpaque } from "./opaque.ts";
+import { escapeOpaque, hasOpaque, hasOpaqueForm, unescapeOpaque } from "./opaque.ts";
+import { mayHaveName } from "./type-notes.ts";
 
 export interface PayloadField {
   readonly holder: object;
@@ -14,13 +15,13 @@ const NAMES: ReadonlySet<string> = new Set(
     " ",
   ),
 );
-const MARKER_BYTES = Buffer.from(OPAQUE_MARKER);
+/** One search finds opaque values and the name of type notes. */
+const MARKER = "$baton";
+const MARKER_BYTES = Buffer.from(MARKER);
 
 export function hasMarker(content: string | Buffer | undefined): boolean {
-  if (content === undefined || content.length < '{"$baton":"encoded:k::"}'.length) return false;
-  return typeof content === "string"
-    ? content.includes(OPAQUE_MARKER)
-    : content.includes(MARKER_BYTES);
+  if (content === undefined || content.length < '{"$batonq":0}'.length) return false;
+  return typeof content === "string" ? content.includes(MARKER) : content.includes(MARKER_BYTES);
 }
 
 const marked = new WeakSet<object>();
@@ -53,9 +54,11 @@ export function payloadFields(
 
 /** Those with opaque values or their escapes. */
 export function markedFields(message: unknown): readonly PayloadField[] {
-  return payloadFields(message).filter(
-    ({ content, isBytes }) => hasMarker(content) && (!isBytes || hasOpaqueForm(String(content))),
-  );
+  return payloadFields(message).filter(isMarkedField);
+}
+
+function isMarkedField({ content, isBytes }: PayloadField): boolean {
+  return hasMarker(content) && (!isBytes || hasOpaqueForm(String(content)));
 }
 
 export function setField({ holder, name, content }: PayloadField, text: string): void {
@@ -64,11 +67,20 @@ export function setField({ holder, name, content }: PayloadField, text: string):
 
 /** Changes a message whose payloads are only users' data. */
 export function escapeFields(message: unknown): void {
-  for (const field of markedFields(message)) setField(field, escapeOpaque(String(field.content)));
+  for (const field of payloadFields(message)) {
+    if (!isMarkedField(field) && (field.isBytes || !mayHaveName(field.content))) continue;
+    const text = String(field.content);
+    const escaped = escapeOpaque(text);
+    // Otherwise bytes that are not UTF-8 would be repaired, where they must be refused.
+    if (escaped !== text) setField(field, escaped);
+  }
 }
 
-export function unescapeFields(message: unknown): void {
-  for (const field of markedFields(message)) setField(field, unescapeOpaque(String(field.content)));
+export function unescapeFields(
+  message: unknown,
+  unescape: (payload: string) => string = unescapeOpaque,
+): void {
+  for (const field of markedFields(message)) setField(field, unescape(String(field.content)));
 }
 
 /** Gives fields their users' data. */

@@ -2,6 +2,7 @@
  * An opaque value is stored by reference, encoded, or both. It stands in a payload's JSON as `{"$baton":"…"}`. User data of exactly
  * that form is escaped with a tilde on its way in, and unescaped on its way out. docs/protocol.md has the format.
  */
+import { escapeNames, unescapeNames } from "./type-notes.ts";
 
 /** Only a text with this can have an opaque value. */
 export const OPAQUE_MARKER = '$baton"';
@@ -40,14 +41,19 @@ export function opaqueText({
   return `{"$baton":"${kind}:${keyId}:${fingerprint}:${base64}"}`;
 }
 
-/** User data as part of a payload. */
-export function escapeOpaque(json: string): string {
+/** User data as part of a payload: nothing in it is an opaque value or a type note. @param keepsNotes as for {@link escapeNames} */
+export function escapeOpaque(json: string, keepsNotes: boolean = false): string {
+  return escapeOpaqueForms(escapeNames(json, keepsNotes));
+}
+
+export function escapeOpaqueForms(json: string): string {
   if (!json.includes(OPAQUE_MARKER)) return json;
   return json.replace(OPAQUE, (whole, start: string) => `${start}~${whole.slice(start.length)}`);
 }
 
 /** A payload as its opaque values and the unescaped text between them. */
-export function piecesOf(payload: string): readonly (string | OpaqueValue)[] {
+export function piecesOf(given: string): readonly (string | OpaqueValue)[] {
+  const payload = unescapeNames(given);
   if (!payload.includes(OPAQUE_MARKER)) return [payload];
   const pieces: (string | OpaqueValue)[] = [];
   let done = 0;

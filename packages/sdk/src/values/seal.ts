@@ -6,6 +6,7 @@ import type { Codec } from "./codec.ts";
 import { membersOf, replaceMembers, type Member } from "./json-scanner.ts";
 import { escapeOpaque, opaqueText } from "./opaque.ts";
 import { upload, type PartStore } from "./stored-parts.ts";
+import { NOTE_NAME, respellNames } from "./type-notes.ts";
 
 export interface ValueLimits {
   readonly payloadBytesMax: number;
@@ -19,6 +20,8 @@ export interface Sealing extends ValueLimits {
   readonly isCompared?: boolean | undefined;
   /** The server would fill secrets into it. */
   readonly namesSecrets?: boolean | undefined;
+  /** Its writer has respelled data that has the name of type notes, so the rest are notes. */
+  readonly keepsNotes?: boolean | undefined;
   /** Gets the JSON of each opaque value that is made, by its text. */
   readonly known?: Map<string, Uint8Array> | undefined;
 }
@@ -41,7 +44,8 @@ export async function seal(name: string, json: Uint8Array, sealing: Sealing): Pr
   const bytesMax = Math.max(payloadBytesMax, valueBytesMax);
   if (json.length > bytesMax) throw tooLarge(name, json.length, bytesMax);
   if (codec?.keyId !== undefined) return opaqueOf(json, sealing);
-  if (json.length <= payloadBytesMax) return escapeOpaque(textOf(json));
+  const escape = (text: string): string => escapeOpaque(text, sealing.keepsNotes);
+  if (json.length <= payloadBytesMax) return escape(textOf(json));
   // A string has no members.
   const members = json[0] === 0x22 ? [] : await membersOf(json, json.length / 1_000);
   const largest: Member[] = [];
@@ -50,7 +54,7 @@ export async function seal(name: string, json: Uint8Array, sealing: Sealing): Pr
     if (largest.push(member) > MEMBERS_STORED_MAX) break;
     left -= member.end - member.start - REFERENCE_BYTES_MAX;
     if (left <= payloadBytesMax / 2)
-      return replaceMembers(json, largest, (one) => opaqueOf(one, sealing), escapeOpaque);
+      return replaceMembers(json, largest, (one) => opaqueOf(one, sealing), escape);
   }
   return opaqueOf(json, sealing);
 }
@@ -92,7 +96,9 @@ export async function placeEncoded(
 
 async function opaqueOf(given: Uint8Array, sealing: Sealing): Promise<string> {
   const { codec, store, known, isCompared = false, namesSecrets = false } = sealing;
-  const json = namesSecrets && mayNameSecrets(given) ? withoutSecretEscapes(given) : given;
+  const isRespelled = sealing.keepsNotes !== true && includes(given, NOTE_NAME);
+  const data = isRespelled ? bytesOf(respellNames(textOf(given))) : given;
+  const json = namesSecrets && includes(data, SECRET_BEGIN) ? withoutSecretEscapes(data) : data;
   const keyId = codec?.keyId;
   let text: string;
   if (codec === undefined || keyId === undefined) {
@@ -110,8 +116,9 @@ async function opaqueOf(given: Uint8Array, sealing: Sealing): Promise<string> {
   return text;
 }
 
-function mayNameSecrets(json: Uint8Array): boolean {
-  const begin = bytesOf(SECRET_BEGIN);
+/** @param text begins with a dollar sign */
+function includes(json: Uint8Array, text: string): boolean {
+  const begin = bytesOf(text);
   for (let at = json.indexOf(0x24); at >= 0; at = json.indexOf(0x24, at + 1))
     if (begin.every((byte, index) => json[at + index] === byte)) return true;
   return false;

@@ -414,7 +414,7 @@ export function nearestText(name: string, known: readonly string[]): string {
 
 /** Variables that begin like settings and are not for the server: of clients, of built-in tasks, of tests. */
 const OTHERS =
-  /^BATON_(ADDRESS$|URL$|NAMESPACE$|API_KEY$|CODE_VERSION$|CODEC_KEYS$|SECRETS_IN_TEXT$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
+  /^BATON_(ADDRESS$|URL$|NAMESPACE$|API_KEY$|CODE_VERSION$|CODEC_KEYS$|SECRETS_IN_TEXT$|PYTHON_RESULTS$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
 
 function isUnknown(name: string): boolean {
   return name.startsWith("BATON_") && !(name in Settings.shape) && !OTHERS.test(name);

@@ -122,6 +122,20 @@ describe("concurrent starts of runs", () => {
     assert.equal(new Set((await stored(mark)).map(({ transaction }) => transaction)).size, 1);
   });
 
+  it("find their run after a deployment, unless they ask for another version", async () => {
+    const [name, idempotencyKey] = [randomUUID(), randomUUID()];
+    const deploy = (sleep: string) => on(0).workflowPut({ name, steps: { only: { sleep } } });
+    const call = { workflow: name, input: "1", idempotencyKey };
+    await deploy("1h");
+    const { runId } = await on(0).runStart(call);
+
+    await deploy("2h");
+
+    assert.deepEqual(await on(1).runStart(call), { runId, isDuplicate: true });
+    for (const other of [{ version: 2 }, { input: "2" }])
+      await assert.rejects(on(1).runStart({ ...call, ...other }), { code: "idempotency_conflict" });
+  });
+
   it("use the version that another server has just stored, with its schema", async () => {
     const name = randomUUID();
     const versions: unknown[] = [];

@@ -9,8 +9,8 @@ from typing_extensions import Required, TypedDict
 from ..discovery import source_of
 from ..errors import BatonError, refuse, shown
 from ..json_text import to_json
+from ..marks import MARK
 from ..options import read_options
-from ..typed.records import MARK
 
 
 class On(TypedDict, total=False):

@@ -11,6 +11,7 @@ from urllib.parse import quote
 from ..duration import Duration
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..json_text import to_json
+from ..marks import read_marked
 from ..values import (
     PAYLOAD_BYTES_MAX_DEFAULT,
     Sealer,
@@ -38,6 +39,8 @@ class Payload(NamedTuple):
     json: bytes
     is_compared: bool = False
     names_secrets: bool = False
+    earlier: Callable[[], Sequence[bytes]] = list
+    """What earlier releases wrote for the same value. See `send_sealed`."""
 
 
 class Api:
@@ -94,7 +97,7 @@ class Api:
     async def parse(self, text: bytes) -> Any:
         opened = await self.open(text)
         try:
-            return json.loads(opened)
+            return read_marked(opened)
         except ValueError as error:
             raise BatonError("malformed_json", f"cannot read the response: {error}") from None
 
@@ -122,7 +125,7 @@ class Api:
         store, limits, codec = self._store, self._store.limits(), self.settings.codec
         return [
             Sealer(store, limits, codec, is_compared, names_secrets).seal(text, field)
-            for field, text, is_compared, names_secrets in payloads
+            for field, text, is_compared, names_secrets, _ in payloads
         ]
 
 

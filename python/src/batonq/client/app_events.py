@@ -21,15 +21,13 @@ from .http.driver import BlockingDriver
 from .http.transport import Request
 from .outbox_entry import entry_of
 from .remote import OUTBOX_PREFIX
-from .submissions import Submission, take_detour, workflow_name
+from .submissions import ENTRY_NAME, Submission, take_detour, workflow_name
 from .transaction import Transaction
 from .views import view_of
 
 if TYPE_CHECKING:
     from .. import Workflow
 
-ENTRY_NAME = "*app event"
-"""In the outbox, an event is a run of this name, which no workflow can have."""
 
 Action = Literal["start", "cancel", "signal"]
 Selection = Literal["untaken", "pending", "quarantined"]

@@ -16,7 +16,8 @@ from .api import Api, body_of, defining, new_id, segment, wait_of
 from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
-from .submissions import job_of, job_of_call, take_detour
+from .repeats import send_sealed
+from .submissions import Submission, job_of, job_of_call, take_detour
 from .transaction import submit_in
 from .views import Job, JobFailedError, view_of
 
@@ -80,7 +81,10 @@ async def enqueue(
     if ids := take_detour(api.settings, "job", [job]):
         return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
     _note_submitted([task])
-    [sealed] = await api.seal(job.input)
+    return await send_sealed(api, [job.input], lambda sealed: _post(api, task, job, *sealed))
+
+
+async def _post(api: Api, task: Task[..., Any] | str, job: Submission, sealed: bytes) -> RemoteJob:
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
     # A token function may answer each caller differently, and a request has one trace.
     is_personal = callable(api.settings.credential) or trace_parent() or SUBSTITUTES
@@ -110,9 +114,16 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> l
         stored = ({"id": id, "isDuplicate": False} for id in ids)
         return [_accepted(api, *pair) for pair in zip(tasks, stored, strict=True)]
     _note_submitted(tasks)
+    inputs = [job.input for job in jobs]
+    return await send_sealed(api, inputs, lambda sealed: _post_bulk(api, tasks, jobs, sealed))
+
+
+async def _post_bulk(
+    api: Api, tasks: Sequence[Task[..., Any]], jobs: Sequence[Submission], inputs: Sequence[bytes]
+) -> list[RemoteJob]:
     items = b",".join(
         body_of({"task": job.name, **job.options}, input=sealed)
-        for job, sealed in zip(jobs, await api.seal(*(job.input for job in jobs)), strict=True)
+        for job, sealed in zip(jobs, inputs, strict=True)
     )
     body = body_of({"requestId": new_id()}, jobs=b"[%b]" % items)
     if len(body) > _BULK_BYTES_MAX:

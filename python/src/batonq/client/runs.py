@@ -17,6 +17,7 @@ from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
 from .remote import Remote, located
+from .repeats import send_sealed
 from .submissions import Key, run_of, start_of, take_detour, workflow_name
 from .transaction import submit_in
 from .views import Run, RunFailedError, SentMessage, view_of
@@ -32,7 +33,13 @@ class Message(NamedTuple):
 
     def encoded(self) -> Payload:
         text = to_json("payload", with_classes(self.payload))
-        return Payload("payload", text, self.id is not None)
+        return Payload("payload", text, self.id is not None, earlier=self._earlier)
+
+    def _earlier(self) -> list[bytes]:
+        """Of 0.3, and of 0.2."""
+        return [
+            to_json("payload", one) for one in (with_classes(self.payload, "omit"), self.payload)
+        ]
 
 
 class RemoteRun(Remote):
@@ -94,22 +101,41 @@ async def start(
     signature = None if isinstance(workflow, str) else workflow.signature
     if ids := take_detour(api.settings, "run", [run]):
         return RemoteRun(api, ids[0], signature)
-    [sealed] = await api.seal(run.input)
-    body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
-    request = Request("POST", "/runs", body)
-    started = await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
+
+    async def post(sealed: list[bytes]) -> Any:
+        body = body_of(
+            {"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed[0]
+        )
+        request = Request("POST", "/runs", body)
+        return await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
+
+    started = await send_sealed(api, [run.input], post)
     return RemoteRun(api, started["runId"], signature, started["isDuplicate"])
 
 
 async def send(api: Api, to: Key | str, message: Message) -> SentMessage:
-    fields, texts = await _addressed(api, to, message)
+    return await send_sealed(
+        api, [message.encoded()], lambda sealed: _send(api, to, message, *sealed)
+    )
+
+
+async def _send(api: Api, to: Key | str, message: Message, payload: bytes) -> SentMessage:
+    fields, texts = await _addressed(api, to, message, payload)
     request = Request("POST", "/messages", body_of(fields, **texts))
     sent = await defining(lambda: api.call(request), lambda: _define_started(api, to))
     return view_of(SentMessage, sent)
 
 
 async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | None) -> Any:
-    fields, texts = await _addressed(api, to, message)
+    return await send_sealed(
+        api, [message.encoded()], lambda sealed: _ask(api, to, message, timeout, *sealed)
+    )
+
+
+async def _ask(
+    api: Api, to: Key | str, message: Message, timeout: Duration | None, payload: bytes
+) -> Any:
+    fields, texts = await _addressed(api, to, message, payload)
     missing = f'the run has not replied to "{message.name}" with the id {fields["id"]}'
     wait = wait_of(timeout, missing, {"messageId": fields["id"]})
 
@@ -162,11 +188,10 @@ async def _define_started(api: Api, to: Key | str) -> bool:
 
 
 async def _addressed(
-    api: Api, to: Key | str, message: Message
+    api: Api, to: Key | str, message: Message, payload: bytes
 ) -> tuple[dict[str, Any], dict[str, bytes]]:
     """The members of a message's body: its values, and its JSON texts."""
     fields = {"name": message.name, "id": new_id() if message.id is None else message.id}
-    [payload] = await api.seal(message.encoded())
     if isinstance(to, str):
         return {**fields, "to": await located(api, "runs", to)}, {"payload": payload}
     key, run = key_fields(to), start_of(api.settings, to)

@@ -1,11 +1,11 @@
 """The operations on schedules that a program makes while it runs."""
 
-import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..errors import BatonError
 from ..json_text import tagged_json, to_json
+from ..marks import read_marked
 from ..schedule import read_schedule
 from ..secret_text import with_references
 from ..tasks import Task
@@ -28,7 +28,7 @@ async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -
         task = target.name if isinstance(target, Task) else f"workflow:{workflow_name(target)}"
         schedule = read_schedule(task, {**target.options, **options})
     text = tagged_json("input", schedule["job"]["input"])
-    schedule["job"]["input"] = json.loads(with_references(text, api.settings.secrets_in_text))
+    schedule["job"]["input"] = read_marked(with_references(text, api.settings.secrets_in_text))
     request = Request("PUT", _path(name), escape(to_json("input", schedule)))
     return view_of(Schedule, await api.call(request))
 

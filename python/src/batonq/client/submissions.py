@@ -11,6 +11,7 @@ from ..middleware import PendingJob
 from ..options import read_options
 from ..secret_text import with_references
 from ..tasks import DEFINED, Call, Task
+from ..typed.earlier import earlier_of
 from ..typed.shape import EXACT_TAG
 from ..untidy import warn_once
 from .api import Payload
@@ -19,6 +20,8 @@ from .settings import Settings
 if TYPE_CHECKING:
     from .. import Workflow
 
+ENTRY_NAME = "*app event"
+"""In the outbox, an event is a run of this name, which no workflow can have."""
 _TAGS_MAX = 16
 
 
@@ -53,9 +56,10 @@ def take_detour(
     return next(filter(None, (detour(settings, kind, submissions) for detour in DETOURS)), None)
 
 
-def ask_for_exact_result(options: dict[str, Any]) -> None:
-    if len(tags := options.get("tags", ())) < _TAGS_MAX and EXACT_TAG not in tags:
-        options["tags"] = [*tags, EXACT_TAG]
+def ask_for_exact_result(options: dict[str, Any], *more_tags: str) -> None:
+    for tag in (EXACT_TAG, *more_tags):
+        if len(tags := options.get("tags", ())) < _TAGS_MAX and tag not in tags:
+            options["tags"] = [*tags, tag]
 
 
 def job_of(
@@ -87,6 +91,12 @@ def job_of(
             task.signature.arguments_of(with_references(text, secrets_in_text=True))
         text = with_references(text, secrets_in_text)
     payload = Payload("input", text, "idempotencyKey" in options, names_secrets=True)
+    if payload.is_compared and isinstance(task, Task) and not isinstance(input, bytes):
+        payload = payload._replace(
+            earlier=lambda: [
+                with_references(tagged_json("input", earlier_of(input)), secrets_in_text)
+            ]
+        )
     return Submission(name, payload, options)
 
 
@@ -101,6 +111,9 @@ def run_of(
 ) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
     name = workflow_name(workflow)
+    # In an outbox, a name from a user would otherwise emit any event.
+    if name == ENTRY_NAME:
+        refuse(f'"{name}" is not the name of a workflow; use emit')
     if isinstance(workflow, str):
         text = to_json("input", input)
     else:
@@ -108,7 +121,10 @@ def run_of(
         workflow.signature.arguments_of(text)
         given = {**workflow.options, **given}
     options = read_options(RunOptions, _through_middleware(settings, "run", name, input, given))
-    return Submission(name, Payload("input", text, "idempotencyKey" in options), options)
+    payload = Payload("input", text, "idempotencyKey" in options)
+    if payload.is_compared and not isinstance(workflow, str):
+        payload = payload._replace(earlier=lambda: [to_json("input", earlier_of(input))])
+    return Submission(name, payload, options)
 
 
 def start_of(settings: Settings, to: Key) -> Submission | None:

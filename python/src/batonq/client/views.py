@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origi
 
 from ..errors import BatonError
 from ..typed.restoring import without_marks
-from ..typed.shape import EXACT_TAG
+from ..typed.shape import OWN_TAGS
 
 View = TypeVar("View")
 
@@ -230,7 +230,7 @@ def _reader(kind: Any) -> Callable[[Any], Any]:
         return lambda json: None if json is None else present(json)
     if get_origin(kind) is list:
         item = _reader(get_args(kind)[0])
-        return lambda json: [item(one) for one in json or () if one != EXACT_TAG]
+        return lambda json: [item(one) for one in json or () if one not in OWN_TAGS]
     if kind is datetime:
         return lambda json: datetime.fromisoformat(json.replace("Z", "+00:00"))
     if kind is Any:

@@ -143,7 +143,7 @@ class WorkflowContext:
         """
         options = {} if self._steps.has_made_up_results else options
         work = specs.code_of(code, args, options)
-        result = result_type_of(code) if returns is None else result_type(returns)
+        result = self._result_type(code, returns)
         undo = None if compensate is None else specs.undo_of(compensate, work)
         return self._act(name, Spec("step", work, result, undo), options.get("idempotent"))
 
@@ -166,7 +166,7 @@ class WorkflowContext:
 
         if not all(map(callable, (begin, code, compensate or code))):
             refuse(f"transaction {name} needs functions, such as engine.begin and its code")
-        result = result_type_of(code) if returns is None else result_type(returns)
+        result = self._result_type(code, returns)
         database = Database(begin, result, is_async=iscoroutinefunction(code))
         work = specs.code_of(database.as_code(database.run, code), args, options)
         # Its table tells whether it has committed, so it needs no declaration to run again.
@@ -198,7 +198,9 @@ class WorkflowContext:
                 refuse(f"the prepared call {name} has its input, got {shown(input)} too")
             target, input = target.task if isinstance(target, Call) else target.workflow, target
         text = self._encode(lambda: specs.input_of(target, input))
-        spec = specs.call_of(target, text, options, fills_secrets=fill_secrets)
+        spec = specs.call_of(
+            target, text, options, fills_secrets=fill_secrets, is_durable=self._steps.is_durable
+        )
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
         spec.undo = None if compensate is None else specs.undo_of(compensate)
         return self._act(name, spec, idempotent)
@@ -399,6 +401,11 @@ class WorkflowContext:
         spec.target, spec.wrap, spec.for_ms = signal, wrap, limit.get("forMs", math.inf)
         spec.fallback = () if on_timeout is _FAIL else (on_timeout,)
         return self._steps.start_step(f"signal:{signal}", spec)
+
+    def _result_type(self, code: Callable[..., Any], returns: Any) -> ResultType:
+        result = result_type_of(code) if returns is None else result_type(returns)
+        is_narrowed = not self._steps.is_durable and result.shape.is_composed
+        return result._replace(keeps_subclasses=False) if is_narrowed else result
 
     def _payload_type(self, name: str, returns: Any) -> ResultType:
         result = result_type(nested(returns) if is_typeddict(returns) else returns)

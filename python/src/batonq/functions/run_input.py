@@ -19,8 +19,8 @@ from zoneinfo import ZoneInfo
 from ..errors import BatonError
 from ..job_error import job_error
 from ..json_text import to_json
+from ..marks import NAME
 from ..signature import Signature
-from ..typed.records import MARK
 from ..typed.restoring import allowed_classes
 from ..typed.shape import shape_of
 from ..worker.outcome import failed
@@ -86,7 +86,7 @@ def freeze(signature: Signature, value: object) -> bytes:
             return one
         if kind is list:
             return [frozen(item, f"{path}[{at}]") for at, item in enumerate(one)]
-        if kind is dict and all(type(key) is str and key not in (_TAG, MARK) for key in one):
+        if kind is dict and all(type(key) is str and key not in (_TAG, NAME) for key in one):
             return {key: frozen(item, f"{path}.{key}") for key, item in one.items()}
         made = {_TAG: _path_of(kind)}
         try:

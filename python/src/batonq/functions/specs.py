@@ -18,6 +18,8 @@ from ..options import read_options
 from ..secret_text import with_references
 from ..signature import signature_of
 from ..tasks import Call, Rate, Task
+from ..typed.declared import results_like
+from ..typed.shape import DECLARED_TAG
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow
@@ -189,7 +191,12 @@ def input_of(target: object, value: object) -> bytes:
 
 
 def call_of(
-    target: object, text: bytes, options: Mapping[str, Any], *, fills_secrets: bool = False
+    target: object,
+    text: bytes,
+    options: Mapping[str, Any],
+    *,
+    fills_secrets: bool = False,
+    is_durable: bool = False,
 ) -> Spec:
     """The call of a task or workflow with this input."""
     if isinstance(target, Task | Workflow):
@@ -197,9 +204,9 @@ def call_of(
     if isinstance(target, Task | str):
         kind, name = "task", target if isinstance(target, str) else target.name
         request = read_options(CallOptions, options)
-        if isinstance(target, Task) and (
-            target.signature.result.is_composed or _is_untyped(target)
-        ):
+        if isinstance(target, Task) and target.signature.result.is_composed:
+            ask_for_exact_result(request, *() if is_durable else (DECLARED_TAG,))
+        elif isinstance(target, Task) and _keeps_untyped(target):
             ask_for_exact_result(request)
     elif isinstance(target, Workflow | WorkflowName):
         kind, name = "workflow", target.name
@@ -220,9 +227,9 @@ def call_of(
     return Spec(kind, work, target=name)
 
 
-def _is_untyped(task: Task[..., Any]) -> bool:
-    """The function would compute with the text of a Decimal."""
-    return not task.signature.result.nodes()
+def _keeps_untyped(task: Task[..., Any]) -> bool:
+    """Otherwise the function would compute with the text of a Decimal."""
+    return not task.signature.result.nodes() and results_like() != "0.2"
 
 
 def result_of_target(target: object) -> ResultType:

@@ -135,7 +135,9 @@ class Workflow(Generic[P, R]):
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
         # Every worker of `@durable` reads marks.
         level: Level = "mark" if self._rules == "durable" else "omit none"
-        return self.signature.input_of(args, kwargs, level)
+        return self.signature.input_of(
+            args, kwargs, level, is_keyed="idempotency_key" in self.options
+        )
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[RunOptions]

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from typing_extensions import Self, Unpack
 
-from ..client.app_events import ENTRY_NAME
+from ..client.submissions import ENTRY_NAME
 from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse
 from ..values import Codec, read_codec

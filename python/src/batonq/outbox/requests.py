@@ -13,7 +13,7 @@ from google.protobuf.json_format import ParseDict, ParseError
 from google.protobuf.message import Message
 
 from ..client.api import Payload
-from ..client.app_events import ENTRY_NAME
+from ..client.submissions import ENTRY_NAME
 from ..errors import milliseconds, refuse, shown
 from ..gen import wire
 from ..options import with_wants

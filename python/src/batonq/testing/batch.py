@@ -1,7 +1,6 @@
 """Tests of batch handlers."""
 
 import inspect
-import json
 from collections.abc import Iterable
 from contextvars import copy_context
 from typing import Any, TypeVar
@@ -9,6 +8,7 @@ from typing import Any, TypeVar
 from ..batch import BatchItem, call_handler
 from ..context import CURRENT_JOB
 from ..errors import refuse
+from ..marks import read_marked
 from ..tasks import Task
 from ..worker.held_batch import item_of
 from .eager import _leased, _wait_for
@@ -39,7 +39,7 @@ def run_batch(task: Task[[In], Out], inputs: Iterable[In]) -> list[Out | Excepti
     def outcome_of(item: BatchItem) -> Any:
         try:
             text = item._result(raised)
-            return text and task.signature.result_of(json.loads(text))
+            return text and task.signature.result_of(read_marked(text))
         except Exception as error:
             return error
 

@@ -3,7 +3,6 @@
 import asyncio
 import base64
 import inspect
-import json
 import re
 import sys
 from collections.abc import Callable
@@ -22,6 +21,7 @@ from ..context import CURRENT_JOB
 from ..errors import BatonError, refuse
 from ..gen import wire
 from ..json_text import to_json
+from ..marks import read_marked
 from ..secret_text import replace_references
 from ..tasks import DEFINED, Task
 from ..values import escape, open_payload
@@ -82,7 +82,7 @@ class _EagerServer:
         route = f"{request.method} {request.path.partition('?')[0]}"
         if route in ("POST /jobs", "POST /jobs/bulk"):
             store: Any = None
-            body = json.loads(open_payload(request.body, store, transport.settings.codec))
+            body = read_marked(open_payload(request.body, store, transport.settings.codec))
             stored = [await self._submit(transport, one) for one in body.get("jobs", [body])]
             return {"jobs": stored} if "jobs" in body else stored[0]
         if found := re.fullmatch(r"GET /jobs/([\da-f-]{36})(?:/result)?", route):
@@ -139,7 +139,7 @@ class _EagerServer:
             "finishedAt": datetime.now(timezone.utc),
             "state": _STATES.get(outcome.kind, "dead"),
             "failureCount": job.failure_count,
-            "result": json.loads(outcome.result or b"null"),
+            "result": read_marked(outcome.result or b"null"),
             "progress": context.last_progress,
             "error": error,
         }

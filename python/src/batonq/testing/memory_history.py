@@ -10,6 +10,7 @@ from ..functions.core.history import SECOND_STOP, STOP, History, Recorded
 from ..functions.core.step import OUTGOING
 from ..gen import wire
 from ..job_error import job_error
+from ..marks import read_marked
 
 #: Runs a task or workflow, or stands for another run. Returns fields of the final record.
 Callee = Callable[[wire.StepRecord, Any], Awaitable[dict[str, Any]]]
@@ -136,7 +137,7 @@ class MemoryHistory:
         elif not new.request:
             self.append(record)
         else:
-            request = json.loads(new.request)
+            request = read_marked(new.request)
             self.append(record, due_ms=record.due_ms or self._deadline_of(record, request))
             if record.kind in ("task", "workflow", *OUTGOING):
                 given = request.get("input", request.get("payload"))

@@ -25,8 +25,11 @@ from ..functions.workflow import RunCall, Workflow
 from ..gen import wire
 from ..job_error import error_of, job_error
 from ..json_text import to_json
+from ..marks import read_marked
 from ..tasks import Task
+from ..typed.declared import results_like
 from ..typed.messages import with_classes
+from ..typed.restoring import without_marks
 from ..worker.activation import Activation
 from ..worker.outcome import Ended, outcome_of_error
 from .memory_history import MemoryHistory
@@ -143,7 +146,7 @@ class MemoryRun(Generic[R]):
         )
         if arrival not in self._server.replies:
             raise BatonError("no_reply", f"The function has not replied to {name}.")
-        return json.loads(self._server.replies[arrival])
+        return without_marks(read_marked(self._server.replies[arrival]))
 
     def approve(self, step: str, comment: str = "") -> None:
         """As the approver `test`."""
@@ -316,7 +319,12 @@ class MemoryRun(Generic[R]):
             if result is None:
                 output = None
             elif isinstance(target, Task | Workflow):
-                output = target.signature.result.encode_result(result, is_exact=True)
+                shape = target.signature.result
+                output = shape.encode_result(
+                    result,
+                    is_exact=bool(shape.nodes()) or results_like() != "0.2",
+                    keeps_subclasses=self._workflow._rules == "durable",
+                )
             else:
                 output = to_json("result", with_classes(result))
             return {"state": "succeeded", "output": output}

@@ -6,10 +6,12 @@ from itertools import product
 from typing import Any, NamedTuple, Protocol
 
 from ..json_text import tagged_json, to_json
+from ..marks import MARK
 from ..untidy import tolerate, warn_once
+from .declared import results_like
 from .difference import Leeway, difference
 from .marking import Layout, Level, Marking
-from .records import MARK, without_iterators
+from .records import without_iterators
 
 
 class Codec(Layout, Protocol):
@@ -69,7 +71,9 @@ def _drafts(
     # Anyone can read the result of a job, and `exclude` is meant to hide a field from them.
     keeps_excluded = name != "result" or is_omitting
     levels: list[Level] = [first, "set", "types"] if is_omitting else [first, "types"]
-    for source, wanted in _sources(codec, value):
+    for source, wanted in _sources(
+        codec, value, is_as_given=name == "result" and results_like() == "0.2"
+    ):
         for level in levels if codec.nodes() else levels[:1]:
             try:
                 marking = Marking(layout_of, level, is_public=is_public)
@@ -84,7 +88,7 @@ def _drafts(
             yield _Draft(name, text, marking, leeway, wanted, read)
 
 
-def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
+def _sources(codec: Codec, value: object, *, is_as_given: bool) -> Iterator[tuple[object, object]]:
     """What to write, and what must arrive. They differ where a validator must run only once."""
     try:
         wanted, again = (without_iterators(codec.convert(value)) for _ in range(2))
@@ -93,6 +97,8 @@ def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
     # A default factory that draws an id would make each repeat of a call another input.
     if difference(wanted, again, ""):
         yield value, value
+    if is_as_given:
+        yield value, wanted
     yield wanted, wanted
     if difference(value, wanted, ""):
         yield value, wanted

@@ -4,16 +4,19 @@ from base64 import urlsafe_b64encode
 from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from inspect import isabstract
 from typing import Any, Literal, Protocol, get_origin
 
+from ..marks import MARK
 from .difference import Leeway
-from .records import MARK, fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
+from .records import fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
 from .restoring import SCALAR_NAMES
 
 Node = Mapping[str, Any]
 Path = tuple[str | int, ...]
-Level = Literal["public", "omit", "omit none", "set", "mark", "types"]
+Level = Literal["public", "omit", "omit none", "set", "message", "mark", "types"]
 """How much JSON says. `public` nothing of unset fields, `mark` all, and `types` also the classes.
+`message` is `mark` in a form that a server removes for workers that would refuse it.
 
 The others put no mark into a model in which an older worker would see it: they omit its unset
 fields, only those that are None, or none of them.
@@ -39,6 +42,8 @@ class Marking:
         """What loses its type because none is declared, by `id`."""
         self.now_set: list[str] = []
         """The unset fields that arrive as set."""
+        self._wider: dict[int, tuple[type, type]] = {}
+        self._whole: set[int] = set()
         self._all_set: set[int] = set()
         self._ambiguous: set[int] = set()
         self._layout_of = layout_of
@@ -49,6 +54,10 @@ class Marking:
     @property
     def leeway(self) -> Leeway:
         return Leeway(self.untyped, self._ambiguous, self._all_set, [])
+
+    def wider_records(self) -> dict[int, tuple[type, type]]:
+        """By `id`, the class and declared base of each record whose mark would add fields."""
+        return {at: kinds for at, kinds in self._wider.items() if at not in self._whole}
 
     def mark(self, name: str, value: object, plain: Any, layout: Layout) -> Any:
         """It changes `plain`. Without an annotation, the level `types` keeps dates and the like."""
@@ -129,9 +138,13 @@ class Marking:
         is_named = self._level == "types" and (len(options) > 1 or not same or bool(unset))
         base = [one for one in kind.__mro__[1:] if one in declared and not same][:1]
         names = [name_of(one) for one in (kind, *base)]
+        if same:
+            self._whole.add(id(value))
         if is_named:
-            layout = self._layout_of(kind)
+            layout, shown = self._layout_of(kind), plain
             plain, same = layout.plain(value), self._root(layout)
+            if base and _adds_fields(base[0], shown, plain):
+                self._wider[id(value)] = kind, base[0]
         elif not same:
             return plain
         fields, own = self._fields(same[0]), list[Any]()
@@ -145,12 +158,17 @@ class Marking:
                     plain[key] = self._visit(one, plain[key], inner, own, (key,), where)
             for key, one in (getattr(value, "__pydantic_extra__", None) or {}).items():
                 self._visit(one, plain.get(key), [_ANY], own, (key,), f"{place}.{key}")
-            if self._level not in ("mark", "types") and reads_unknown_members(value):
+            if self._level not in ("message", "mark", "types") and reads_unknown_members(value):
                 self._omit(value, plain, unset)
                 unset = []
             own += [[(), *names]] * is_named
             unset = [name for name in unset if key_of(value, name) in plain]
-            mark = {**({"unset": unset} if unset else {}), **({"types": own} if own else {})}
+            mark: dict[str, Any] = {
+                **({"unset": unset} if unset else {}),
+                **({"types": own} if own else {}),
+            }
+            if mark and self._level == "message" and reads_unknown_members(value):
+                mark["like"] = ""
             return {**plain, MARK: mark} if mark else plain
         types += [[path, *names]] * is_named
         return plain
@@ -223,6 +241,13 @@ def is_binary(value: object) -> bool:
         except UnicodeError:
             return True
     return False
+
+
+def _adds_fields(base: type, shown: object, own: object) -> bool:
+    """An abstract or empty class can only stand for its subclasses, so it hides nothing."""
+    if isabstract(base) or not (shown and isinstance(shown, dict) and isinstance(own, dict)):
+        return False
+    return not own.keys() <= shown.keys()
 
 
 def _item(node: Node, at: int) -> Node | None:

@@ -1,6 +1,5 @@
 """Payloads of signals, messages and replies. Their sender does not know the reader's annotation."""
 
-import json
 import sys
 from functools import lru_cache
 from typing import Any, Literal, get_args, get_origin
@@ -8,9 +7,10 @@ from typing import Any, Literal, get_args, get_origin
 from typing_extensions import TypeAliasType
 
 from ..errors import BatonError, refuse
+from ..marks import MARK, read_marked
 from ..untidy import tolerate
 from .marking import Level, choices
-from .records import MARK, is_record, key_of, name_of, reads_unknown_members
+from .records import is_record, key_of, name_of, reads_unknown_members
 from .shape import Shape, shape_of
 
 _MAPPINGS = {"dict", "typed-dict"}
@@ -19,11 +19,11 @@ _RECORDS = {"model", "dataclass"}
 _TEXT = {"type": "str"}
 
 
-def with_classes(payload: Any, level: Level = "omit") -> Any:
+def with_classes(payload: Any, level: Level = "message") -> Any:
     """Each model and dataclass in it as JSON that names its class."""
     if is_record(payload):
         try:
-            marked = json.loads(shape_of(type(payload)).encode("payload", payload, level))
+            marked = read_marked(shape_of(type(payload)).encode("payload", payload, level))
         except BatonError as error:
             tolerate(error.message)
             return payload

@@ -1,12 +1,8 @@
-"""Pydantic models and dataclasses, and the member in which JSON says more about them."""
+"""Pydantic models and dataclasses."""
 
 import copy
 from collections.abc import Callable, Iterator
 from typing import Any
-
-MARK = "$batonq"
-"""Its members: `unset` fields, `types` as lists of a path, a class and its declared base, the class
-that a message is `like`, why a result is `lost`, and the `value` if that is no object."""
 
 
 def is_model(value: object) -> bool:

@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Protocol
 
 from ..json_text import to_json
+from ..marks import MARK
 from ..untidy import tolerate
-from .records import MARK, fields_of, is_model, is_record, key_of, name_of
+from .records import fields_of, is_model, is_record, key_of, name_of
 
 SCALAR_NAMES = {
     *("bool", "int", "float", "str", "bytes", "complex", "tuple", "set", "frozenset", "dict"),

@@ -1,17 +1,22 @@
 """Converts between JSON and the values of one annotation. Pydantic is imported on first use."""
 
 import json
-from functools import cached_property, lru_cache
+from contextlib import suppress
+from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any
 
 from ..errors import BatonError
 from ..json_text import check_unmasked, not_json, tagged_json, to_json
+from ..marks import DATA_START, MARK, MARK_START, read_marked
 from ..secret_text import with_references
-from ..untidy import tolerate
+from ..untidy import is_strict, tolerate, warn_once
+from .declared import as_declared, results_like
 from .difference import difference
 from .drafts import best_draft, write_json
+from .forwarded import load_forwarded
 from .marking import Level, Marking, is_binary, wrap
-from .records import MARK, replaced, without_iterators
+from .private_attributes import warn_of_private_attributes
+from .records import replaced, without_iterators
 from .restoring import Restoring, unset_fields, without_marks
 
 if TYPE_CHECKING:
@@ -24,8 +29,10 @@ CONFIG: "ConfigDict" = {
 }
 EXACT_TAG = "batonq:exact"
 """Of a job whose result Python reads by its annotation. Other readers may not expect marks."""
+DECLARED_TAG = "batonq:declared"
+"""Of a job that a `@workflow` calls. Unlike `@durable`, it gets only the annotated fields."""
+OWN_TAGS = (EXACT_TAG, DECLARED_TAG)
 _ISSUES_SHOWN_MAX = 5
-_MARK_BYTES = f'"{MARK}"'.encode()
 _SCALARS = (type(None), bool, int, float, str)
 _COMPOSED = ("model", "dataclass", "union", "tagged-union")
 
@@ -52,7 +59,9 @@ class Shape:
                 # Models have a configuration of their own.
                 self._adapter = pydantic.TypeAdapter(annotation)
 
-    def encode(self, name: str, value: object, level: Level = "omit none") -> bytes:
+    def encode(
+        self, name: str, value: object, level: Level = "omit none", *, keeps_subclasses: bool = True
+    ) -> bytes:
         """JSON from which `load` gives the value as Pydantic would give it to a function.
 
         Raises `Changed`, and the errors of `dump` and `load`.
@@ -62,26 +71,61 @@ class Shape:
             if value is None:
                 self.load(name, text)
             return text
-        value, refusal = without_iterators(value), None
+        value = without_iterators(value)
+        text = self._encode(name, value, level, keeps_subclasses=keeps_subclasses)
+        if self.is_composed:
+            warn_of_private_attributes(value, lambda: self.read_back(name, text))
+        return text
+
+    def _encode(self, name: str, value: object, level: Level, *, keeps_subclasses: bool) -> bytes:
+        refusal = None
         try:
             text = self.dump(name, value)
             if not difference(value, self.read_back(name, text), name):
                 return text
         except Exception as error:  # Validators can raise anything.
             refusal = error
+        if name == "result" and level != "public" and self.is_composed and results_like() != "0.3":
+            value = self._declared(value, keeps_subclasses=keeps_subclasses)
         marked, change = best_draft(shape_of, self, name, value, level)
         if marked is not None:
             return marked
         raise refusal if refusal and not change else Changed(name, change or "it would change")
 
-    def encode_result(self, value: object, *, is_exact: bool) -> bytes:
+    def _declared(self, value: object, *, keeps_subclasses: bool) -> object:
+        """The result to store, if a subclass in it may have fields that its annotation lacks."""
+        marking = Marking(shape_of, "types")
+        # `best_draft` names what cannot be written.
+        with suppress(TypeError, ValueError):
+            marking.mark("result", value, self.plain(value), self)
+        wider = marking.wider_records()
+        for kind, base in set(wider.values()):
+            own, declared = kind.__name__, base.__name__
+            fact = f"{own} has fields that the annotation {declared} lacks"
+            if keeps_subclasses:
+                warn_once(f"{fact}, and a result stores them; to hide them, return a {declared}")
+            elif is_strict():
+                raise Changed("result", f"{fact}; annotate it, or return a {declared}")
+            else:
+                warn_once(f"{fact}, so a result arrives as {declared}; annotate {own} to keep it")
+        if keeps_subclasses or not wider:
+            return value
+        narrower = as_declared(value, {at: base for at, (_, base) in wider.items()})
+        # The base class may declare a field with a narrower type than its subclass does.
+        return self._declared(narrower, keeps_subclasses=False)
+
+    def encode_result(
+        self, value: object, *, is_exact: bool, keeps_subclasses: bool = True
+    ) -> bytes:
         """The work is done, so a value that would change fails its reader, and not its job."""
         value = without_iterators(value)
         try:
             if is_exact and self._adapter is None:
                 marking = Marking(shape_of, "types")
                 return to_json("result", marking.mark("result", value, self.plain(value), self))
-            return self.encode("result", value, "mark" if is_exact else "public")
+            return self.encode(
+                "result", value, "mark" if is_exact else "public", keeps_subclasses=keeps_subclasses
+            )
         except Changed as change:
             text = self.dump("result", value)
             if is_exact:
@@ -130,13 +174,19 @@ class Shape:
 
     def load(self, name: str, text: bytes) -> Any:
         """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""
-        value = self._restore(name, text) if _MARK_BYTES in text else self._validate(name, text)
+        if self._adapter is not None and DATA_START in text and MARK_START not in text:
+            load = partial(self._load, name)
+            return load_forwarded(name, text, load, is_composed=self.is_composed)
+        return self._load(name, text)
+
+    def _load(self, name: str, text: bytes) -> Any:
+        value = self._restore(name, text) if MARK_START in text else self._validate(name, text)
         if name == "result" and self._has_aliases:
             _check_aliases(value)
         return value
 
     def _restore(self, name: str, text: bytes, *, hints: bool = True) -> Any:
-        marked = json.loads(text)
+        marked = read_marked(text)
         if self._adapter is None and "lost" in _top_mark(marked):
             return without_marks(marked)
         restoring = Restoring(shape_of, self, hints=hints)

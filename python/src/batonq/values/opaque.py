@@ -4,6 +4,8 @@ import re
 from collections.abc import Callable
 from typing import NamedTuple
 
+from ..marks import escape_names, has_data_name, unescape_names
+
 VALUES_HEADER = ("baton-values", "references")
 """Sent by peers that understand opaque values."""
 
@@ -40,7 +42,7 @@ class Opaque(NamedTuple):
 
 def has_marker(payload: bytes) -> bool:
     """A cheap test: without the marker, there is nothing to open, escape or unescape."""
-    return b'$baton"' in payload
+    return b'$baton"' in payload or has_data_name(payload)
 
 
 def has_opaque(payload: bytes) -> bool:
@@ -60,9 +62,10 @@ def as_opaque(payload: bytes) -> Opaque | None:
 
 
 def escape(json: bytes) -> bytes:
-    """Marks user data that looks like an opaque value."""
+    """Marks user data that looks like an opaque value or a mark."""
     if not has_marker(json):
         return json
+    json = escape_names(json)
     return _OPAQUE.sub(lambda match: match["start"] + b"~" + match[0][len(match["start"]) :], json)
 
 
@@ -74,7 +77,7 @@ def unescape(payload: bytes, content_of: Callable[[Opaque], bytes] = Opaque.text
             return match[0].replace(b"~", b"", 1)
         return content_of(_value_of(match))
 
-    return _OPAQUE.sub(replace, payload) if has_marker(payload) else payload
+    return _OPAQUE.sub(replace, unescape_names(payload)) if has_marker(payload) else payload
 
 
 def _values_in(payload: bytes) -> list[Opaque]:

@@ -17,7 +17,7 @@ from ..errors import BatonError, Cancelled, LeaseLost, TimedOut, WorkerStopped, 
 from ..gen import wire
 from ..job_error import error_of
 from ..pipe import now
-from ..typed.shape import EXACT_TAG
+from ..typed.shape import OWN_TAGS
 from .chunks import PROGRESS_INTERVAL_S, Chunks, StreamWriter, progress_json
 from .host import Host
 from .job_log import JobLogger
@@ -220,7 +220,7 @@ def info_of(job: wire.LeasedJob, namespace: str) -> JobInfo:
         task=job.task,
         queue=job.queue,
         namespace=namespace,
-        tags=tuple(tag for tag in job.tags if tag != EXACT_TAG),
+        tags=tuple(tag for tag in job.tags if tag not in OWN_TAGS),
         priority=job.priority,
         created_at=datetime.fromtimestamp(created_s, timezone.utc),
         max_attempts=job.max_attempts,

@@ -1,7 +1,6 @@
 """The job of a durable function: its `Activation`."""
 
 import inspect
-import json
 import logging
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -13,6 +12,7 @@ from ..functions.workflow import Workflow
 from ..gen import wire
 from ..job_error import job_error
 from ..json_text import to_json
+from ..marks import read_marked
 from ..values import has_marker
 from .activation import Function
 from .attempt import Attempt
@@ -31,7 +31,7 @@ async def run_function(
 
     assert isinstance(function, Workflow)
     job = attempt.job
-    given = json.loads(job.input) if job.run_id and job.input else None
+    given = read_marked(job.input) if job.run_id and job.input else None
     if not isinstance(given, dict) or "epoch" not in given:
         message = f"Only runs of the workflow {function.name} start jobs of this task."
         raise failed(job_error("invalid_input", message))

@@ -10,7 +10,7 @@ from ..errors import BatonError
 from ..gen.wire import LeasedJob
 from ..job_error import job_error
 from ..tasks import Task
-from ..typed.shape import EXACT_TAG
+from ..typed.shape import DECLARED_TAG, EXACT_TAG
 from .attempt import Attempt
 from .executor import outlast_threads
 from .outcome import failed
@@ -85,7 +85,11 @@ def result_json(task: Task[..., Any], job: LeasedJob, value: object) -> bytes | 
     if value is None:
         return None
     try:
-        return task.signature.result.encode_result(value, is_exact=EXACT_TAG in job.tags)
+        return task.signature.result.encode_result(
+            value,
+            is_exact=EXACT_TAG in job.tags,
+            keeps_subclasses=bool(job.run_id) and DECLARED_TAG not in job.tags,
+        )
     except BatonError as error:
         # The next attempt would repeat the work, and return the same.
         raise failed(job_error("invalid_result", error.message)) from None

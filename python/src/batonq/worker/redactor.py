@@ -36,7 +36,13 @@ class Redactor:
 
     def json(self, payload: bytes) -> bytes:
         """Redacts strings and keys. Numbers keep their digits."""
-        return _STRING.sub(lambda match: to_json("text", self.text(json.loads(match[0]))), payload)
+
+        def redacted(match: re.Match[bytes]) -> bytes:
+            safe = self.text(text := json.loads(match[0]))
+            # Only its spelling tells data from a mark.
+            return match[0] if safe == text else to_json("text", safe)
+
+        return _STRING.sub(redacted, payload)
 
     def start_length(self, text: str) -> int:
         """How many characters at the end of a text are the start of a secret."""

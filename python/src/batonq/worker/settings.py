@@ -24,6 +24,7 @@ from ..network import USER_AGENT
 from ..options import read_options
 from ..secret_text import read_secrets_in_text
 from ..tasks import Task
+from ..typed.declared import results_like
 from ..values import Codec, read_codec
 from .activation import FUNCTION_PREFIX, Function
 from .code_version import code_version
@@ -108,6 +109,7 @@ class Settings:
         # An isolated process may never run the `configure` or `embed_baton` that has set it.
         if connection.get("secrets_in_text") is False:
             self._of_isolated["secrets_in_text"] = False
+        results_like()  # A wrong value must stop the worker, not fail jobs after their work.
         self.around = read_around(options.get("around"))
         self.around_step = read_code("around_step", options.get("around_step"))
         self.fatal = read_fatal(options.get("fatal"))

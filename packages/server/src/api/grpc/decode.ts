@@ -3,7 +3,7 @@
  * becomes INTERNAL inside grpc-js; here wrong bytes become a value that the method answers as `invalid_argument`.
  */
 import { TextDecoder } from "node:util";
-import { hasMarker } from "@baton/sdk/internal";
+import { hasMarker, mayHaveName } from "@baton/sdk/internal";
 import { TextReader } from "@baton/sdk/contract";
 import { reasonOf } from "../../base/error-reason.ts";
 
@@ -12,7 +12,7 @@ export type Decoded<Message> =
   | {
       readonly kind: "ok";
       readonly message: Message;
-      /** It may have opaque values, or data of their form. */
+      /** It may have opaque values or type notes, or data of their form. */
       readonly isMarked?: true;
     }
   | { readonly kind: "malformed"; readonly reason: string };
@@ -47,7 +47,7 @@ export function strictDecoder<Reader extends Place>(
       const message = codec.decode(reader);
       // Codecs take a zero byte or the end of a group for the end of the message and leave the rest.
       if (reader.pos === reader.len)
-        return Buffer.isBuffer(bytes) && hasMarker(bytes)
+        return Buffer.isBuffer(bytes) && (hasMarker(bytes) || mayHaveName(bytes))
           ? { kind: "ok", message, isMarked: true }
           : { kind: "ok", message };
       return {

@@ -5,7 +5,7 @@
  */
 import { addAbortListener, once } from "node:events";
 import type { Writable } from "node:stream";
-import { hasMarker } from "@baton/sdk/internal";
+import { hasEscapedName, hasMarker } from "@baton/sdk/internal";
 import type {
   Server,
   ServerReadableStream,
@@ -22,7 +22,7 @@ import { PROCESS_BUDGET, TEXT_FACTOR, UNCOUNTED_BYTES, type Claim } from "../mem
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";
-import { fromPeer, isPlainPeer, withValues } from "../values/plain-peer.ts";
+import { fromPeer, isPlainPeer, withNames, withValues } from "../values/plain-peer.ts";
 
 /** Adds one method to a server. */
 export type Method = (server: Server) => void;
@@ -285,7 +285,12 @@ function encodeFor<Response>(
   response: Response,
 ): Buffer | Promise<Buffer> {
   const bytes = encode(definition, response);
-  if (!hasMarker(bytes) || !isPlainPeer(call)) return bytes;
+  if (!hasMarker(bytes)) return bytes;
+  if (!isPlainPeer(call)) {
+    // A worker sends a child's input back as it is, and without its tilde that data would become a type note.
+    const isShown = hasEscapedName(bytes) && !definition.path.endsWith("/GetChildInput");
+    return isShown ? encode(definition, withNames(response)) : bytes;
+  }
   return withValues(response, operations).then((plain) => encode(definition, plain));
 }
 

@@ -8,11 +8,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import {
   escapeOpaque,
-  hasMarker,
+  escapeOpaqueForms,
+  hasEscapedName,
   JsonScanner,
+  OPAQUE,
+  OPAQUE_MARKER,
   opaqueValuesIn,
   seal,
-  unescapeOpaque,
+  unescapeNames,
   type ValueLimits,
 } from "@baton/sdk/internal";
 import type { FastifyRequest } from "fastify";
@@ -114,7 +117,11 @@ export async function setPayloadsAside(
     const json = body.subarray(start, end);
     // A reference inside a stored value would become data.
     const isLarge = mayStore && json.length > limits.payloadBytesMax;
-    return { name, json, isStored: isLarge && !(wantsReferences(request) && hasMarker(json)) };
+    return {
+      name,
+      json,
+      isStored: isLarge && !(wantsReferences(request) && json.includes(OPAQUE_MARKER)),
+    };
   });
   const keptBytes = pieces.reduce(
     (bytes, { json, isStored }) => bytes - (isStored ? json.length : 0),
@@ -174,7 +181,10 @@ async function stored(
     scanner.end();
   }
   const namesSecrets = request.routeOptions.url?.includes("/jobs");
-  const sealed = await seal(name, json, {
+  const keepsNotes = wantsReferences(request);
+  const data = keepsNotes && hasEscapedName(json) ? Buffer.from(unescapeNames(String(json))) : json;
+  const sealed = await seal(name, data, {
+    keepsNotes,
     ...limits,
     valueBytesMax: storableBytes(request, limits),
     store: partsOf(request.operations),
@@ -182,7 +192,8 @@ async function stored(
   });
   // Escapes and repeated names can hide the form of a reference until the text is compact. Only those just made are references.
   const made = new Set(opaqueValuesIn(sealed).map(({ text }) => text));
-  return escapeOpaque(JSON.stringify(readJson(unescapeOpaque(sealed)))).replace(
+  const unescaped = sealed.replace(OPAQUE, (form) => form.replace("~", ""));
+  return escapeOpaqueForms(JSON.stringify(readJson(unescaped))).replace(
     /\{"\$baton":"~(stored:[^"]+"\})/g,
     (escaped, end: string) => (made.has(`{"$baton":"${end}`) ? `{"$baton":"${end}` : escaped),
   );

@@ -4,6 +4,7 @@ import { finished } from "node:stream/promises";
 
 import {
   download,
+  hasEscapedName,
   isOfStoredValue,
   JsonScanner,
   OPAQUE_MARKER,
@@ -23,7 +24,7 @@ export function wantsReferences({ headers }: Pick<FastifyRequest, "headers">): b
 }
 
 export function needsInlining(request: FastifyRequest, text: string): boolean {
-  return text.includes(OPAQUE_MARKER) && !wantsReferences(request);
+  return (text.includes(OPAQUE_MARKER) || hasEscapedName(text)) && !wantsReferences(request);
 }
 
 /** For all routes of `app`. */

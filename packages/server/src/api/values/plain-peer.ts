@@ -7,6 +7,8 @@ import {
   openerFor,
   openFields,
   storedBytesOf,
+  unescapeFields,
+  unescapeNames,
   VALUES_HEADER,
 } from "@baton/sdk/internal";
 
@@ -32,6 +34,13 @@ export function fromPeer<Request>(
 ): Decoded<Request> {
   if (request.kind === "ok" && request.isMarked && isPlainPeer(call)) escapeFields(request.message);
   return request;
+}
+
+/** SDKs before 0.4 know opaque values, but would show the tilde of data that has the name of type notes. */
+export function withNames<Response>(response: Response): Response {
+  const copy = copyOf({ response });
+  unescapeFields(copy, unescapeNames);
+  return copy.response;
 }
 
 /** A copy of a response, whose views other callers may share. @throws AppError opaque_value, and those of reading values */

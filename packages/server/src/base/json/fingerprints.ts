@@ -1,5 +1,5 @@
 /** Hashes that tell whether two requests with one idempotency key are the same. */
-import { hasOpaque, unescapeOpaque } from "@baton/sdk/internal";
+import { hasOpaque, NOTE_NAME, unescapeOpaque } from "@baton/sdk/internal";
 
 import { hashText } from "../hash-text.ts";
 import {
@@ -9,6 +9,7 @@ import {
   readJson,
   withCanonicalNumbers,
 } from "./exact-json.ts";
+import { withoutHints } from "./type-notes.ts";
 
 export interface Fingerprints {
   /** With members in the order in which they were sent. Earlier releases stored only this one. */
@@ -20,23 +21,23 @@ export interface Fingerprints {
 export function fingerprintsOf(
   around: (input: string | undefined) => unknown,
   given: string | undefined,
+  aroundUnordered: typeof around = around,
 ): Fingerprints {
   const input = given && comparable(given);
   const ordered = around(input && withCanonicalNumbers(input));
-  const unordered = around(input && sortedJson(readJson(input)));
+  const unordered = aroundUnordered(input && sortedJson(readJson(input)));
   return {
     fingerprint: hashText(JSON.stringify(ordered)),
     unordered: hashText(sortedJson(unordered)),
   };
 }
 
-/** What the Python SDK adds to an object, unless that changes its meaning. Its earlier release sent the same call without it. */
-const PYTHON_NOTE =
-  /(?:,|(?<=\{))"\$batonq":\{(?:"unset":\[[\w",]*\])?,?(?:"like":"[\w.:<>]*")?\}/g;
-
 /** Each upload or encryption of one value gives another text, but the same fingerprint. */
 export function comparable(given: string): string {
-  const payload = given.includes('"$batonq"') ? withoutNotes(given) : given;
+  // Releases before 0.4 sent data of that name without its tilde.
+  const payload = given.includes(NOTE_NAME)
+    ? withoutHints(given.replaceAll(/(?<=[{,]"\$batonq)~(?=~*":)/g, ""))
+    : given;
   if (!hasOpaque(payload)) return payload;
   return unescapeOpaque(payload, ({ text, fingerprint }) =>
     fingerprint === "" ? text : `{"$baton":"${fingerprint}"}`,
@@ -46,13 +47,6 @@ export function comparable(given: string): string {
 /** The same for payloads that differ only in their notation, the order of their members, or their upload. */
 export function contentOf(payload: string): string {
   return sortedJson(readJson(comparable(payload)));
-}
-
-function withoutNotes(payload: string): string {
-  // A first member leaves its comma behind, so it stays.
-  return payload.replaceAll(PYTHON_NOTE, (note, at: number) =>
-    note.startsWith(",") || payload[at + note.length] === "}" ? "" : note,
-  );
 }
 
 function sortedJson(value: unknown): string {

@@ -1,5 +1,5 @@
 /** Opaque values in parsed JSON: the server can pass them on, but not look into them. */
-import { escapeOpaque, hasOpaque, hasOpaqueForm, OPAQUE_MARKER } from "@baton/sdk/internal";
+import { escapeOpaque, hasMarker, hasOpaque, hasOpaqueForm } from "@baton/sdk/internal";
 
 import { readJson } from "./exact-json.ts";
 
@@ -31,7 +31,7 @@ export function filledAsData(template: object, filled: Readonly<Record<string, u
 /** JSON from a sender that knows no opaque values, as a payload. */
 export function asData(text: string): string {
   // An escape can hide a letter.
-  if (!text.includes(OPAQUE_MARKER) && !/\\u00[2-7]/.test(text)) return text;
+  if (!hasMarker(text) && !/\\u00[2-7]/.test(text)) return text;
   const plain = JSON.stringify(readJson(text));
   const escaped = escapeOpaque(plain);
   return escaped === plain ? text : escaped;

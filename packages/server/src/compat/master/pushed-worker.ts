@@ -3,6 +3,7 @@
  * say what it runs, so each connection is a new worker. Jobs of an earlier one can be reported until its lease ends.
  */
 import { randomUUID } from "node:crypto";
+import { unescapeFields } from "@baton/sdk/internal";
 import { Client, connectivityState, credentials, Metadata } from "@grpc/grpc-js";
 import { z } from "zod";
 
@@ -174,6 +175,7 @@ export class PushedWorker {
     if (!this.runs(ref)) return;
     if (stored === undefined) return this.#giveBack(ref);
     const job = { ...masterJobMessage(stored), id: this.#idOf(ref), status: "assigned" };
+    if (stored.inputContentType === undefined) unescapeFields(job);
     const answer = await this.#call(
       WorkerServiceService.assignJob,
       { workerId, job },

@@ -4,6 +4,7 @@
  */
 import { status as Rpc, type ServerDuplexStream } from "@grpc/grpc-js";
 
+import { unescapeOpaque } from "@baton/sdk/internal";
 import type { Decoded } from "../../api/grpc/decode.ts";
 import { requestOf, traceParentOf, type IncomingCall } from "../../api/grpc/entrance-request.ts";
 import { errorStatus } from "../../api/grpc/error-status.ts";
@@ -203,7 +204,8 @@ function textOf(json: string | undefined): string {
   return typeof value === "string" ? value : json;
 }
 
-function argsOf(input: string): string[] {
+function argsOf(payload: string): string[] {
+  const input = unescapeOpaque(payload);
   const value: unknown = readJson(input);
   if (!Array.isArray(value)) return [input];
   return value.map((arg: unknown) => (typeof arg === "string" ? arg : JSON.stringify(arg)));

@@ -111,7 +111,7 @@ async function hasReceipt(db: Database, namespaceId: number, given: RequestId): 
   if (typeof given === "string" || found.fingerprint === given.fingerprint) return true;
   throw new AppError(
     "idempotency_conflict",
-    "The requestId was used for a different request, so this one has had no effect. Send it with a new UUID.",
+    "The requestId was used for a different request, so this one has had no effect. That request was carried out: check whether it already does this work.",
     { field: "requestId" },
   );
 }

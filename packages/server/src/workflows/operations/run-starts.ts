@@ -3,7 +3,6 @@ import { setImmediate } from "node:timers/promises";
 
 import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../base/errors.ts";
 import { newJobId, uuidOf, type RequestId } from "../../base/job-id.ts";
-import { fingerprintsOf } from "../../base/json/fingerprints.ts";
 import { BULK_RUNS_MAX, RUN_DEPTH_MAX } from "../../base/limits.ts";
 import { checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { DEFINES, itsName, namesText, operation } from "../../base/operation.ts";
@@ -19,6 +18,7 @@ import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
 import { RULES_OF_0075, type Program } from "../domain/program.ts";
+import { runFingerprints } from "../domain/run-fingerprints.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
 import type { RunRequest } from "../domain/run-request.ts";
 import type { StartedRun } from "../domain/run-view.ts";
@@ -248,28 +248,12 @@ function keyedRun(
     ...(delay && { delay: delayLeft(delay, request) }),
   };
   const start = { id, namespaceId, ...program, ...given, ...inherited };
-  const fingerprintsWith = (programId: number) =>
-    fingerprintsOf(
-      (text) => [
-        { ...program, programId },
-        text,
-        correlationId,
-        tags,
-        request.limit,
-        // Stored fingerprints of runs without a delay stay valid.
-        ...(delay === undefined ? [] : [delay]),
-        ...(debounce === undefined ? [] : [debounce.key, debounce.maxDelayMs]),
-        ...(uniqueKey === undefined ? [] : [{ uniqueKey }]),
-      ],
-      request.input,
-    );
   const idempotency =
     idempotencyKey === undefined
       ? undefined
       : {
           key: idempotencyKey,
-          ...fingerprintsWith(program.programId),
-          fingerprintsWith,
+          ...runFingerprints(request, program, delay),
           keepMs: context.idempotencyMs,
           isFreedAtEnd: request.isKeyFreedAtEnd === true,
         };

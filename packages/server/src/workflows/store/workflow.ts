@@ -14,6 +14,10 @@ export interface ProgramRow {
   readonly program: Program;
 }
 
+export interface UsedProgram extends ProgramRow {
+  readonly workflow_version: number | null;
+}
+
 /** Inserts programs that are new. @returns the ids of all of them by hash */
 export async function programInsert(
   db: Db,
@@ -36,13 +40,13 @@ export function programRead(db: Db, ids: readonly number[]): Promise<readonly Pr
 }
 
 /** The program of a live or finished run. */
-export async function programOfRun(db: Db, runId: string): Promise<ProgramRow | undefined> {
-  const [row] = await db.query<ProgramRow>(sql`
-    select id, hash, program
-      from baton.program
-     where id in (select program_id from baton.run where id = ${runId}
-                  union all
-                  select program_id from baton.run_finished where id = ${runId})`);
+export async function programOfRun(db: Db, runId: string): Promise<UsedProgram | undefined> {
+  const [row] = await db.query<UsedProgram>(sql`
+    select id, hash, program, workflow_version
+      from (select program_id, workflow_version from baton.run where id = ${runId}
+            union all
+            select program_id, workflow_version from baton.run_finished where id = ${runId}) as run
+      join baton.program on id = program_id`);
   return row;
 }
 

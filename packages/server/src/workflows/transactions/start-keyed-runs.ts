@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
 import type { RequestId } from "../../base/job-id.ts";
-import type { Fingerprints } from "../../base/json/fingerprints.ts";
 import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
@@ -19,7 +18,7 @@ import {
 } from "../../engine/store/jobs/job-enqueue.ts";
 import { receiptInsert, type ReceiptItem } from "../../engine/store/jobs/receipt.ts";
 import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
-import { RULES } from "../domain/program.ts";
+import type { RunFingerprints } from "../domain/run-fingerprints.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { runOutcome, runsPresent, runStartFacts } from "../store/run.ts";
 import { programOfRun } from "../store/workflow.ts";
@@ -32,12 +31,11 @@ import { subscribeRuns } from "./messages/subscribe-runs.ts";
 
 export interface RunKeys {
   readonly idempotency:
-    | (Omit<IdempotencyClaim, "jobId"> & {
-        readonly keepMs: number;
-        readonly isFreedAtEnd: boolean;
-        /** Those of the same request with another program. */
-        readonly fingerprintsWith: (programId: number) => Fingerprints;
-      })
+    | (Omit<IdempotencyClaim, "jobId"> &
+        RunFingerprints & {
+          readonly keepMs: number;
+          readonly isFreedAtEnd: boolean;
+        })
     | undefined;
   /** What happens when as many runs as allowed have the limit key. `replace` cancels them. */
   readonly whenFull: WhenFull;
@@ -265,15 +263,15 @@ async function claimKeys(
   return runs.map(({ start: { id } }) => taken.get(id) ?? { runId: id, isDuplicate: false });
 }
 
-/** An earlier release compiled the same definition to another program, so the rest of the request must tell. */
+/** Earlier releases have the run's program in both fingerprints, so the rest of the request must tell. */
 async function isHeldByEarlierRelease(
   tx: Transaction,
   holder: HeldKey,
-  { fingerprintsWith }: NonNullable<RunKeys["idempotency"]>,
+  { earlierFingerprints }: NonNullable<RunKeys["idempotency"]>,
 ): Promise<boolean> {
   const used = await programOfRun(tx, holder.job_id);
-  if (used === undefined || used.program.rules === RULES) return false;
-  return isHeldFor(holder, fingerprintsWith(used.id));
+  const earlier = used && earlierFingerprints(used);
+  return earlier !== undefined && isHeldFor(holder, earlier);
 }
 
 /** Who has each key after its first claim. A claim that loses locks the key's row too, which serializes concurrent callers. */
@@ -294,7 +292,7 @@ function conflictOf(key: string, runId: string): AppError {
   return new AppError(
     "idempotency_conflict",
     `The idempotency key ${JSON.stringify(key)} belongs to run ${runId}, which was started with another ` +
-      "workflow, input or options. Use another key, or repeat exactly the same call.",
+      "workflow, input or options. This call has had no effect. Check whether that run already does this work.",
     { runId },
   );
 }

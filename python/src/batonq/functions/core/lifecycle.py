@@ -3,12 +3,12 @@
 It never runs that code. The cases of test/conformance/core-cases.yaml specify it.
 """
 
-import json
 from collections.abc import Iterable, Sequence
 from typing import Generic, Literal, NamedTuple
 
 from ...gen.wire import PlannedUndo, PlanRequest
 from ...json_text import to_json
+from ...marks import read_marked
 from .closed_past import ClosedPast
 from .failure import LEFTOVER_CODES, Failure, failure_of_step, misuse
 from .history import FAILURE, STOP, UNWIND, IsCodeChanged, Recorded
@@ -327,7 +327,7 @@ class Lifecycle(Generic[Own]):
         return None
 
     def _succeed(self, ending: Ending) -> Command | None:
-        value = json.loads(ending.json or "null")
+        value = read_marked(ending.json or "null")
         end = {"kind": ending.kind, "value": value, "unread": list(self._signals.unread)}
         # A deployment may have removed a wait.
         if self._signals.doubt() or any(s.kind == "signal" for s in self.replay.cursor.unused()):

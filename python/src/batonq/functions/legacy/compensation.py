@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ...errors import Fatal
 from ...json_text import to_json
+from ...marks import read_marked
 from ..attempt import current_attempt
 from ..compensation import compensation_of
 from ..core.step import Code, Spec, UndoCall, UndoCode
@@ -107,7 +107,7 @@ async def _recover(undoing: Undoing, step: LegacyStep, undo: UndoCode | UndoCall
 
     async def use_result() -> Any:
         if isinstance(undo, UndoCall):
-            return json.loads(undo.input(await get_result()))
+            return read_marked(undo.input(await get_result()))
         return await current_attempt.get().invoke(undo.code.run, await get_result())
 
     spec = Spec(step.spec.kind, work, target=step.spec.target)

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import math
 from contextlib import suppress
 from typing import Any
 
 from ...job_error import job_error
 from ...json_text import to_json
+from ...marks import read_marked
 from ..core.history import FAILURE, HALT, STOP, is_marker
 from ..core.step import Spec, Value
 from ..core.undoing import End
@@ -41,7 +41,7 @@ async def succeed(undoing: Undoing, ending: Ending) -> End:
             f"asyncio.wait has left {kept.name} behind, and its effect stays. "
             "Cancel it, or use ctx.race, which undoes its losers."
         )
-    return {"kind": ending.kind, **end, "value": json.loads(ending.json or "null")}
+    return {"kind": ending.kind, **end, "value": read_marked(ending.json or "null")}
 
 
 async def fail(undoing: Undoing, ending: Ending, raised: BaseException | None) -> End:

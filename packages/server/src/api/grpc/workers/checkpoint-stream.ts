@@ -1,5 +1,5 @@
 /** The checkpoints of one worker's stream, and their acknowledgements. */
-import { hasOpaque, unescapeOpaque } from "@baton/sdk/internal";
+import { hasOpaque, NOTE_NAME, unescapeOpaque } from "@baton/sdk/internal";
 import type * as wire from "@baton/sdk/contract";
 
 import type { Operations } from "../../../app/operations.ts";
@@ -103,10 +103,17 @@ export class CheckpointStream {
     this.#answer({ ...ack, records });
   }
 
+  #readable(record: StepRecord): StepRecord {
+    const { output } = record;
+    if (output === undefined || !output.includes(NOTE_NAME)) return record;
+    return { ...record, output: this.#parts.sink.readable(output) };
+  }
+
   /** Those of one batch share a message. */
   #answer(ack: CheckpointAck): void {
     const known = this.#parts.sink.knowsRules ? ack.records : ack.records.flatMap(withBarrier);
-    const message = { ...ack, records: known.map(recordMessage), plan: [...(ack.plan ?? [])] };
+    const readable = known.map((record) => recordMessage(this.#readable(record)));
+    const message = { ...ack, records: readable, plan: [...(ack.plan ?? [])] };
     if (this.#acks.push(message) > 1) return;
     queueMicrotask(() => {
       const ackBytes = ({ records }: wire.CheckpointAck): number =>

@@ -1,5 +1,5 @@
 /** What goes down a worker's stream, and how much of it waits there for a worker that does not read. */
-import { hasMarker, unescapeFields } from "@baton/sdk/internal";
+import { hasMarker, NOTE_NAME, unescapeFields, unescapeNames } from "@baton/sdk/internal";
 import type {
   LeasedJob as LeasedJobMessage,
   Hello,
@@ -8,6 +8,7 @@ import type {
 } from "@baton/sdk/contract";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 
+import { withNotesFor } from "../../../base/json/type-notes.ts";
 import { JOBS_PER_MESSAGE_MAX, WORKER_UNSENT_BYTES_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type {
@@ -34,6 +35,7 @@ export class WorkerStreamSink implements WorkerSink {
   readonly isPlain: boolean;
   /** See `Hello`. */
   readonly knowsRules: boolean;
+  readonly #sdk: string;
   readonly #call: Down;
   readonly #onRelief: () => void;
   readonly #mergesAcks: boolean;
@@ -47,6 +49,7 @@ export class WorkerStreamSink implements WorkerSink {
   constructor(call: Down, onRelief: () => void, hello: Hello, isPlain: boolean = false) {
     this.isPlain = isPlain;
     this.knowsRules = hello.knowsRules === true;
+    this.#sdk = hello.sdk;
     this.#mergesAcks = hello.automaticPrefetch !== undefined;
     this.#graceMsMax = hello.sdk === "baton-sdk-js/0.1.0" ? 2 ** 31 - 1 : Infinity;
     this.#call = call;
@@ -103,9 +106,16 @@ export class WorkerStreamSink implements WorkerSink {
     if (value !== undefined) this.send({ $case: "outcomesAck", value }, value.stale.length);
   }
 
+  /** A payload with the name of type notes, as a worker of any release and language can read it. */
+  readable(payload: string): string {
+    return unescapeNames(withNotesFor(this.#sdk, payload));
+  }
+
   jobs(jobs: readonly JobDelivery[]): void {
     const messages = jobs.map(leasedJobMessage);
     if (this.isPlain) unescapeFields(messages.filter(({ input }) => hasMarker(input)));
+    if (jobs.some(({ input }) => input.includes(NOTE_NAME)))
+      unescapeFields(messages, (input) => this.readable(input));
     for (const part of partsOf(messages, JOBS_PER_MESSAGE_MAX, ({ input }) => input.length)) {
       const bytes = part.reduce((sum, { input }) => sum + input.length, 0);
       this.send({ $case: "jobs", value: { jobs: part } }, part.length, bytes);

@@ -4,6 +4,7 @@ import { isUtf8 } from "node:buffer";
 import type { Entrance } from "../../../app/entrance.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { asData } from "../../../base/json/opaque-json.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
@@ -65,7 +66,7 @@ function payloadOf(bytes: Buffer | undefined): object {
   if (!isUtf8(bytes)) throw new AppError("malformed_json", "The message is not valid UTF-8.");
   const text = bytes.toString();
   try {
-    const value: unknown = readJson(text);
+    const value: unknown = readJson(asData(text));
     return isJsonObject(value) ? value : { payload: value };
   } catch {
     return { payload: text };

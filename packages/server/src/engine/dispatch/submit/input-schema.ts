@@ -93,9 +93,13 @@ function compile(text: string): InputSchema {
   };
   // The Python SDK marks values that only its worker can check, such as those of subclasses.
   const marker = "x-workerChecks" in schema ? schema["x-workerChecks"] : undefined;
-  const exemption = typeof marker === "string" ? `${JSON.stringify(marker)}:` : undefined;
+  // Code in another language that passes on such a value escapes its marker.
+  const exemptions =
+    typeof marker === "string"
+      ? [marker, `${marker}~`].map((name) => `${JSON.stringify(name)}:`)
+      : [];
   const judge = (input: string, isJob = false): Verdict => {
-    if (exemption !== undefined && input.includes(exemption)) return FITS;
+    if (exemptions.some((exemption) => input.includes(exemption))) return FITS;
     const fault = mainFault(faultsOf(JSON.parse(input), isJob));
     if (fault === undefined) return FITS;
     const field = faultPath(fault, "input");

@@ -194,7 +194,7 @@ function refusal(job: CheckedJob, result: EnqueueResult): AppError {
     ? new AppError(
         "idempotency_conflict",
         `The idempotency key ${JSON.stringify(job.keyed?.idempotencyKey)} belongs to ${holder}, which was submitted with ` +
-          "another task, input or options. Use another key, or repeat exactly the same job.",
+          "another task, input or options. This call has had no effect. Check whether that job already does this work.",
         details,
       )
     : new AppError(

@@ -1,0 +1,37 @@
+/** What the server does with the type notes of Python's SDK. The SDK's type-notes.ts keeps users' data from having their name. */
+import { NOTE_NAME } from "@baton/sdk/internal";
+
+import { isJsonObject, readJson } from "./exact-json.ts";
+
+/** A note that does not change the meaning of its object. The SDK of 0.2 sent the same call without it. */
+const HINT = /(?:,|(?<=\{))"\$batonq":\{(?:"unset":\[[\w",]*\])?,?(?:"like":"[\w.:<>]*")?\}/g;
+/** The note of a model in a message. Its `like` is empty if the model forbids unknown members. */
+const OF_MESSAGE = /,"\$batonq":\{(?:"unset":\[[\p{ID_Continue}",]*\],)?"like":"([\w.:<>]*)"\}/gu;
+
+export function withoutHints(payload: string): string {
+  // A first member leaves its comma behind, so it stays.
+  return payload.replaceAll(HINT, (note, at: number) =>
+    note.startsWith(",") || payload[at + note.length] === "}" ? "" : note,
+  );
+}
+
+/** Without the notes of messages that a worker would refuse, or hand to its code as data. @param sdk as in its `Hello` */
+export function withNotesFor(sdk: string, payload: string): string {
+  const isEarlyPython = sdk.startsWith("batonq/0.2.");
+  if (sdk.startsWith("batonq/") && !isEarlyPython) return payload;
+  // Other languages keep the name of a class. If they pass the value on, Python can then refuse to guess it.
+  return payload.replaceAll(OF_MESSAGE, (note, like: string) =>
+    isEarlyPython || like === "" ? "" : note,
+  );
+}
+
+/** A message as the SDK of 0.3 could send it: without the fields that its sender has not set. */
+export function withoutUnsetFields(payload: string): string {
+  if (!payload.includes(NOTE_NAME)) return payload;
+  return JSON.stringify(readJson(payload), (_name, value: unknown) => {
+    if (!isJsonObject(value) || !isJsonObject(value[NOTE_NAME])) return value;
+    const { unset } = value[NOTE_NAME];
+    const names = new Set<unknown>(Array.isArray(unset) ? unset : []);
+    return Object.fromEntries(Object.entries(value).filter(([name]) => !names.has(name)));
+  });
+}

@@ -1,0 +1,94 @@
+"""Only the SDK writes marks. test/conformance/markers.ci.test.ts tries every route."""
+
+import copy
+import json
+import pickle
+from decimal import Decimal
+
+import pytest
+from pydantic import BaseModel
+
+from batonq import BatonError, Client, task
+from batonq.json_text import to_json
+from batonq.marks import DATA_START
+from batonq.typed.shape import shape_of
+
+
+class Approved(BaseModel):
+    note: str = ""
+
+
+class Declined(BaseModel):
+    note: str = ""
+
+
+class Closed(BaseModel, extra="forbid"):
+    note: str
+
+
+@task
+def decide(decision: Approved | Declined) -> str:
+    return type(decision).__name__
+
+
+def test_data_cannot_choose_a_class():
+    forwarded = json.loads(json.dumps(decide.prepare(Declined(note="no")).input))
+
+    with pytest.raises(BatonError, match=r"\$batonq .* Declined would arrive as Approved"):
+        decide.signature.arguments_of(to_json("input", forwarded))
+
+
+def test_data_cannot_unset_a_field():
+    text = to_json("input", {"note": "a", "$batonq": {"unset": ["note"]}})
+
+    assert shape_of(Approved).load("input", text).model_fields_set == {"note"}
+
+
+def test_a_closed_model_takes_a_forwarded_mark_that_changes_nothing():
+    text = to_json("input", {"note": "a", "$batonq": {"like": "shop:Closed"}})
+
+    assert shape_of(Closed).load("input", text) == Closed(note="a")
+
+
+@pytest.mark.parametrize(
+    "mark", [{"value": {"cents": 9}}, {"value": 9, "types": []}, {"value": 9, "lost": ""}, {"a": 1}]
+)
+def test_data_from_an_earlier_sdk_replaces_no_member(mark):
+    form = {"cents": 5, "$batonq": mark}
+
+    assert shape_of(dict).load("input", json.dumps(form, separators=(",", ":")).encode()) == form
+
+
+def test_an_object_can_have_a_mark_and_data_of_its_name():
+    shape, value = shape_of(dict[str, str | Decimal]), {"$batonq": "a", "price": Decimal(1)}
+
+    text = shape.encode("input", value)
+
+    assert shape.load("input", text) == value
+    assert json.loads(text) == {"$batonq": "a", "price": "1"}
+
+
+def test_a_prepared_input_keeps_its_marks_in_a_copy():
+    given = decide.using(idempotency_key="a").prepare(Declined()).input
+
+    for other in (copy.deepcopy(given), pickle.loads(pickle.dumps(given))):
+        assert decide.signature.arguments_of(to_json("input", other))[0] == [Declined()]
+
+
+def test_an_iterator_beside_such_data_keeps_its_items():
+    assert to_json("a", {"$batonq": {"b": (n for n in (1, 2))}}) == b'{%b"b":[1,2]}}' % DATA_START
+
+
+def test_a_run_cannot_have_the_name_of_events():
+    with pytest.raises(BatonError, match="use emit"):
+        Client().runs.start("*app event", {}, correlation_id="order.paid", tx=object())
+
+
+def test_another_class_with_the_same_json_is_another_call(baton):
+    keyed = decide.using(idempotency_key="decision")
+    keyed.enqueue(Approved(note="a"))
+
+    with pytest.raises(BatonError) as refusal:
+        keyed.enqueue(Declined(note="a"))
+
+    assert refusal.value.code == "idempotency_conflict"

@@ -1,0 +1,148 @@
+"""A result has only the fields of its annotation, and a sender learns what is not sent."""
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass
+
+import pytest
+from pydantic import BaseModel, SerializeAsAny
+
+from batonq import BatonError, durable, task, workflow
+from batonq.testing import MemoryRun
+from batonq.typed.shape import shape_of
+from batonq.untidy import warn_once
+
+
+class Card(BaseModel):
+    holder: str
+    brand: str = "visa"
+
+
+class FullCard(Card):
+    number: str
+
+
+class BlockedCard(Card):
+    pass
+
+
+class Wallet(BaseModel):
+    cards: dict[str, list[Card]]
+
+
+@dataclass
+class Yes:
+    note: str
+
+
+@dataclass
+class No:
+    note: str
+
+
+@dataclass
+class Fraud(No):
+    number: str
+
+
+class Method(BaseModel, ABC):
+    holder: str
+
+    @abstractmethod
+    def pay(self): ...
+
+
+class Debit(Method):
+    number: str
+
+    def pay(self): ...
+
+
+class Scoped(BaseModel):
+    id: int
+    _tenant: str = "public"
+    _label: str = ""
+
+    def model_post_init(self, _):
+        self._label = f"#{self.id}"
+
+
+FULL, CARD = FullCard(holder="a", number="4242"), Card(holder="a")
+
+
+@pytest.fixture(autouse=True)
+def warnings():
+    warn_once.cache_clear()
+
+
+def stored_and_read(annotation, value):
+    text = shape_of(annotation).encode_result(value, is_exact=True, keeps_subclasses=False)
+    return text, shape_of(annotation).load("result", text)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "expected"),
+    [
+        (Card, FULL, CARD),
+        (Card | None, FULL, CARD),
+        (tuple[Card, int], (FULL, 1), (CARD, 1)),
+        (Wallet, Wallet(cards={"a": [FULL]}), Wallet(cards={"a": [CARD]})),
+        (Yes | No, Fraud("a", "4242"), No("a")),
+    ],
+)
+def test_a_result_stores_no_field_of_a_subclass(annotation, value, expected, caplog):
+    text, read = stored_and_read(annotation, value)
+
+    assert (b"4242" in text, read) == (False, expected)
+    assert "4242" in repr(value)
+    assert "so a result arrives as" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (Card, BlockedCard(holder="a")),
+        (Card | FullCard, FULL),
+        (SerializeAsAny[Card], FULL),
+        (Method, Debit(holder="a", number="1")),
+    ],
+)
+def test_a_subclass_stays_if_its_annotation_hides_nothing(annotation, value):
+    assert stored_and_read(annotation, value)[1] == value
+
+
+def test_a_strict_worker_fails_the_reader_of_a_subclass(monkeypatch):
+    monkeypatch.setenv("BATON_STRICT", "true")
+
+    with pytest.raises(BatonError, match="FullCard has fields"):
+        stored_and_read(Card, FULL)
+
+
+@pytest.mark.parametrize(("form", "expected"), [(workflow, "Card"), (durable, "FullCard")])
+def test_only_a_durable_function_computes_with_subclasses(form, expected, baton):
+    @task(name=f"find-{expected}")
+    def find() -> Card:
+        return FULL
+
+    @form(name=f"pay-{expected}")
+    async def pay(ctx):
+        cards = [await ctx.step("step", find.function), await ctx.call("call", find.prepare())]
+        return [type(card).__name__ for card in cards]
+
+    baton.worker([find, pay])
+
+    assert pay.start().result(120) == [expected] * 2
+    assert MemoryRun(pay.prepare(), calls={find: find.function}).result() == [expected] * 2
+
+
+def test_a_sender_is_told_of_a_private_attribute_that_it_has_set(caplog):
+    @task
+    def export(scopes: list[Scoped]): ...
+
+    export.prepare([scope := Scoped(id=1)])
+    assert caplog.text == ""
+
+    scope._tenant = "acme"
+    export.prepare([scope])
+
+    assert [one.message.split()[0] for one in caplog.records] == ["Scoped._tenant"]
+    assert "acme" not in caplog.text
