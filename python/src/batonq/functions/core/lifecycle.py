@@ -327,7 +327,7 @@ class Lifecycle(Generic[Own]):
         return None
 
     def _succeed(self, ending: Ending) -> Command | None:
-        value = read_marked(ending.json or "null")
+        value = read_marked(ending.json or b"null")
         end = {"kind": ending.kind, "value": value, "unread": list(self._signals.unread)}
         # A deployment may have removed a wait.
         if self._signals.doubt() or any(s.kind == "signal" for s in self.replay.cursor.unused()):

@@ -41,7 +41,7 @@ async def succeed(undoing: Undoing, ending: Ending) -> End:
             f"asyncio.wait has left {kept.name} behind, and its effect stays. "
             "Cancel it, or use ctx.race, which undoes its losers."
         )
-    return {"kind": ending.kind, **end, "value": read_marked(ending.json or "null")}
+    return {"kind": ending.kind, **end, "value": read_marked(ending.json or b"null")}
 
 
 async def fail(undoing: Undoing, ending: Ending, raised: BaseException | None) -> End:
