@@ -153,7 +153,8 @@ async function twoServers(stage: Stage, settings = {}): Promise<TwoServers> {
   const second = await aServer(stage, site.url, { name: "second" });
   const atSecond = aClient(stage, second.address);
   await until("both servers to know of each other", 120_000, async () => {
-    const servers = await atSecond.servers();
+    // On a busy machine a server can lose its lease, and is then listed twice.
+    const servers = (await atSecond.servers()).filter(({ isAlive }) => isAlive);
     const lastStartMs = Math.max(...servers.map((server) => server.startedAt?.getTime() ?? 0));
     const isKnown = servers.every((server) => (server.renewedAt?.getTime() ?? 0) > lastStartMs);
     return servers.length === 2 && isKnown ? true : undefined;

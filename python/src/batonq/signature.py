@@ -9,6 +9,7 @@ import json
 import sys
 from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
+from copy import copy
 from functools import cached_property
 from inspect import Parameter
 from types import GenericAlias, SimpleNamespace
@@ -19,7 +20,7 @@ from typing_extensions import NotRequired, TypedDict
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
 from .marks import MARK, NAME, read_marked
-from .typed.earlier import with_earlier
+from .typed.earlier import names_types, with_earlier
 from .typed.marking import Level
 from .typed.records import without_iterators
 from .typed.shape import CONFIG, Shape, shape_of
@@ -83,6 +84,15 @@ class Signature:
         except (TypeError, ValueError, RecursionError):
             return read_marked(self._input.encode("input", input))
         return input
+
+    def with_marked_input(self, schedule: Mapping[str, Any]) -> Mapping[str, Any]:
+        """The options of a schedule, whose input keeps its classes."""
+        # A copy: an annotation that names a later class would be cached as unreadable.
+        # A template such as `${tick.nominalTime}` need not fit its annotation.
+        with suppress(BatonError, NameError, TypeError):
+            if names_types(marked := copy(self).json_of(schedule.get("input"))):
+                return {**schedule, "input": marked}
+        return schedule
 
     def _bind(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         """A decorator may supply the parameters whose types have no JSON form, or are unknown."""

@@ -172,7 +172,12 @@ class Task(Generic[P, R, Direct]):
 
     def schedule(self, *, name: str | None = None, **options: Unpack[ScheduleOptions]) -> Self:
         """Adds a schedule, which workers of this task register. Its default name is the task's."""
-        add_schedule(self.schedules, name or self.name, self.name, {**self.options, **options})
+        add_schedule(
+            self.schedules,
+            name or self.name,
+            self.name,
+            self.signature.with_marked_input({**self.options, **options}),
+        )
         return self
 
     def definition(self) -> dict[str, Any]:

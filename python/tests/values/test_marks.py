@@ -4,14 +4,15 @@ import copy
 import json
 import pickle
 from decimal import Decimal
+from queue import SimpleQueue
 
 import pytest
 from pydantic import BaseModel
 
-from batonq import BatonError, Client, task
+from batonq import BatonError, Client, current_job, durable, task
 from batonq.json_text import to_json
 from batonq.marks import DATA_START
-from batonq.typed.shape import shape_of
+from batonq.typed.shape import Shape, shape_of
 
 
 class Approved(BaseModel):
@@ -92,3 +93,47 @@ def test_another_class_with_the_same_json_is_another_call(baton):
         keyed.enqueue(Declined(note="a"))
 
     assert refusal.value.code == "idempotency_conflict"
+
+
+def test_a_message_of_another_class_is_no_repeat(baton):
+    @durable
+    async def review(ctx): ...
+
+    run = review.start()
+    run.send("decision", Approved(note="a"), id="1")
+
+    with pytest.raises(BatonError, match="another name or payload"):
+        run.send("decision", Declined(note="a"), id="1")
+
+
+def test_progress_and_logs_keep_data_with_markers(baton):
+    data = {"a": {"$baton": "encoded:k::"}, "$batonq~": 1}
+
+    @task
+    def report():
+        current_job().progress(data)
+        current_job().log.warning("seen", extra={"data": data})
+
+    baton.worker([report])
+    (job := report.enqueue()).result(120)
+
+    assert job.get().progress == data
+    assert [line.fields for line in job.logs()] == [{"data": data}]
+
+
+def test_a_schedule_keeps_the_class_of_its_input(baton):
+    seen = SimpleQueue()
+
+    @task
+    def remind(decision: Approved | Declined):
+        seen.put(decision)
+
+    baton.worker([remind.schedule(every="1s", input={"decision": Declined(note="no")})])
+
+    assert seen.get(timeout=120) == Declined(note="no")
+
+
+def test_a_reader_without_an_annotation_gets_a_union_as_json():
+    text = shape_of(Approved | Declined).encode_result(Declined(note="no"), is_exact=False)
+
+    assert Shape().load("result", text) == {"note": "no"}

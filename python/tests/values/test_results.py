@@ -4,7 +4,7 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass
 
 import pytest
-from pydantic import BaseModel, SerializeAsAny
+from pydantic import BaseModel, SecretStr, SerializeAsAny
 
 from batonq import BatonError, durable, task, workflow
 from batonq.testing import MemoryRun
@@ -27,6 +27,14 @@ class BlockedCard(Card):
 
 class Wallet(BaseModel):
     cards: dict[str, list[Card]]
+
+
+class FullWallet(Wallet):
+    cards: dict[str, list[FullCard]]
+
+
+class PinCard(FullCard):
+    pin: SecretStr
 
 
 @dataclass
@@ -86,6 +94,10 @@ def stored_and_read(annotation, value):
         (Card | None, FULL, CARD),
         (tuple[Card, int], (FULL, 1), (CARD, 1)),
         (Wallet, Wallet(cards={"a": [FULL]}), Wallet(cards={"a": [CARD]})),
+        (Wallet, {"cards": {"a": [FULL]}}, Wallet(cards={"a": [CARD]})),
+        (Wallet, FullWallet(cards={"a": [FULL]}), Wallet(cards={"a": [CARD]})),
+        (list[Card], (FULL,), [CARD]),
+        (list[Card], [PinCard(holder="a", number="4242", pin="1") for _ in range(20)], [CARD] * 20),
         (Yes | No, Fraud("a", "4242"), No("a")),
     ],
 )

@@ -33,7 +33,8 @@ async def send_sealed(
             codes = {item["code"] for item in items}
             if conflict and "invalid_input" in codes:
                 raise conflict from None
-            if codes != {_CONFLICT}:
+            # An earlier form names no class, so a decline would pass for a repeat of an approval.
+            if codes != {_CONFLICT} or error.details.get("isOtherClass"):
                 raise
             conflict = error
         for at in (item["index"] for item in items):

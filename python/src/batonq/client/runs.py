@@ -37,9 +37,8 @@ class Message(NamedTuple):
 
     def _earlier(self) -> list[bytes]:
         """Of 0.3, and of 0.2."""
-        return [
-            to_json("payload", one) for one in (with_classes(self.payload, "omit"), self.payload)
-        ]
+        forms = [with_classes(self.payload, "omit"), self.payload]
+        return [to_json("payload", one) for one in forms]
 
 
 class RemoteRun(Remote):

@@ -26,7 +26,9 @@ async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -
         schedule = read_schedule(target, options)
     else:
         task = target.name if isinstance(target, Task) else f"workflow:{workflow_name(target)}"
-        schedule = read_schedule(task, {**target.options, **options})
+        schedule = read_schedule(
+            task, target.signature.with_marked_input({**target.options, **options})
+        )
     text = tagged_json("input", schedule["job"]["input"])
     schedule["job"]["input"] = read_marked(with_references(text, api.settings.secrets_in_text))
     request = Request("PUT", _path(name), escape(to_json("input", schedule)))

@@ -57,9 +57,11 @@ def take_detour(
 
 
 def ask_for_exact_result(options: dict[str, Any], *more_tags: str) -> None:
-    for tag in (EXACT_TAG, *more_tags):
-        if len(tags := options.get("tags", ())) < _TAGS_MAX and tag not in tags:
-            options["tags"] = [*tags, tag]
+    """All of the tags or none: the first alone would ask for more than the others allow."""
+    given = options.get("tags", ())
+    tags = [*given, *(tag for tag in (EXACT_TAG, *more_tags) if tag not in given)]
+    if len(tags) <= _TAGS_MAX:
+        options["tags"] = tags
 
 
 def job_of(

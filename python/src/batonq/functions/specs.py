@@ -18,7 +18,7 @@ from ..options import read_options
 from ..secret_text import with_references
 from ..signature import signature_of
 from ..tasks import Call, Rate, Task
-from ..typed.declared import results_like
+from ..typed.earlier import results_like
 from ..typed.shape import DECLARED_TAG
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType

@@ -152,7 +152,12 @@ class Workflow(Generic[P, R]):
     def schedule(self, *, name: str | None = None, **options: Unpack[ScheduleOptions]) -> Self:
         """Adds a schedule, which its workers register. Its default name is the workflow's."""
         given = {**self.options, **options}
-        add_schedule(self.schedules, name or self.name, f"workflow:{self.name}", given)
+        add_schedule(
+            self.schedules,
+            name or self.name,
+            f"workflow:{self.name}",
+            self.signature.with_marked_input(given),
+        )
         return self
 
     def definition(self) -> dict[str, Any]:

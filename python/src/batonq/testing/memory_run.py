@@ -27,7 +27,7 @@ from ..job_error import error_of, job_error
 from ..json_text import to_json
 from ..marks import read_marked
 from ..tasks import Task
-from ..typed.declared import results_like
+from ..typed.earlier import results_like
 from ..typed.messages import with_classes
 from ..typed.restoring import without_marks
 from ..worker.activation import Activation

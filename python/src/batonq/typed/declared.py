@@ -1,40 +1,75 @@
 """A result with only the fields of its annotation. A subclass may hold a password's hash."""
 
 import copy
-import os
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any
 
-from ..errors import refuse, shown
-from .records import fields_of, is_model, is_record
+from ..untidy import is_strict, warn_once
+from .difference import Changed
+from .drafts import Codec
+from .marking import Layout, Marking
+from .records import fields_of, is_model, is_record, without_iterators
 
-_VARIABLE = "BATON_PYTHON_RESULTS"
-
-
-def results_like() -> str:
-    """The release whose results a program needs, where the releases disagree. Usually empty."""
-    release = os.environ.get(_VARIABLE, "").strip()
-    if release not in ("", "0.2", "0.3"):
-        refuse(f"{_VARIABLE} must be 0.2 or 0.3, got {shown(release)}")
-    return release
+# A validator can make the subclass again each time, and has then asked for it.
+_DEPTH_MAX = 8
 
 
-def as_declared(value: Any, bases: Mapping[int, type]) -> Any:
+def declared_result(
+    layout_of: Callable[[type], Layout], codec: Codec, value: object, *, keeps_subclasses: bool
+) -> object:
+    """The result to store. Under `BATON_STRICT`, raises `Changed` in place of narrowing it."""
+    source, wider = _wider_records(layout_of, codec, value)
+    for own, base in {(kind.__name__, base.__name__) for kind, base in wider.values()}:
+        fact = f"{own} has fields that the annotation {base} lacks"
+        if keeps_subclasses:
+            warn_once(f"{fact}, and a result stores them; to hide them, return a {base}")
+        elif is_strict():
+            raise Changed("result", f"{fact}; annotate it, or return a {base}")
+        else:
+            warn_once(f"{fact}, so a result arrives as {base}; annotate {own} to keep it")
+    if keeps_subclasses:
+        return value
+    # A base class may declare a field with a narrower type than its subclass does.
+    for _ in range(_DEPTH_MAX):
+        if not wider:
+            return value
+        value = _narrowed(source, {at: base for at, (_, base) in wider.items()})
+        source, wider = _wider_records(layout_of, codec, value)
+    return value
+
+
+def _wider_records(
+    layout_of: Callable[[type], Layout], codec: Codec, value: object
+) -> tuple[object, dict[int, tuple[type, type]]]:
+    """Also looks at what Pydantic makes of it, such as a model of a dictionary: that is sent."""
+    for is_converted in (False, True):
+        marking = Marking(layout_of, "types", finds_wider=True)
+        # Validators can raise anything, and `best_draft` names what cannot be written.
+        with suppress(Exception):
+            value = without_iterators(codec.convert(value)) if is_converted else value
+            marking.mark("result", value, codec.plain(value), codec)
+        if wider := marking.wider_records():
+            break
+    return value, wider
+
+
+def _narrowed(value: Any, bases: Mapping[int, type]) -> Any:
     """A copy in which each record whose `id` is in `bases` is an instance of that class."""
     if is_record(value):
         other = _as_base(value, bases[id(value)]) if id(value) in bases else copy.copy(value)
         for name in fields_of(other):
-            object.__setattr__(other, name, as_declared(getattr(value, name, None), bases))
+            object.__setattr__(other, name, _narrowed(getattr(value, name, None), bases))
         return other
     if isinstance(value, Mapping):
         other = copy.copy(value) if isinstance(value, dict) else {}
         for key, one in value.items():
-            other[key] = as_declared(one, bases)
+            other[key] = _narrowed(one, bases)
         return other
     if isinstance(value, list | tuple | set | frozenset | deque):
         make = getattr(value, "_make", type(value))
-        return make([as_declared(one, bases) for one in value])
+        return make([_narrowed(one, bases) for one in value])
     return value
 
 

@@ -6,11 +6,19 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Any, NamedTuple
 
+from ..errors import BatonError
 from ..secret_text import without_tags
 from .records import fields_of, is_model, is_record
 
 _SCALARS = (str, int, float, bool, type(None))
 _SEQUENCES = (list, tuple, deque)
+
+
+class Changed(BatonError):
+    """A value fits its annotation, but would not arrive as it is."""
+
+    def __init__(self, name: str, change: str) -> None:
+        super().__init__("invalid_argument", f"{name} cannot be sent: {change}", {"field": name})
 
 
 class Leeway(NamedTuple):

@@ -8,8 +8,8 @@ from typing import Any, NamedTuple, Protocol
 from ..json_text import tagged_json, to_json
 from ..marks import MARK
 from ..untidy import tolerate, warn_once
-from .declared import results_like
 from .difference import Leeway, difference
+from .earlier import results_like
 from .marking import Layout, Level, Marking
 from .records import without_iterators
 

@@ -1,11 +1,22 @@
 """The JSON that earlier releases wrote for the same call, such as `null` for an unset field."""
 
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from ..errors import BatonError
+from ..errors import BatonError, refuse, shown
 from ..marks import MARK
+
+_VARIABLE = "BATON_PYTHON_RESULTS"
+
+
+def results_like() -> str:
+    """The release whose results a program needs, where the releases disagree. Usually empty."""
+    release = os.environ.get(_VARIABLE, "").strip()
+    if release not in ("", "0.2", "0.3"):
+        refuse(f"{_VARIABLE} must be 0.2 or 0.3, got {shown(release)}")
+    return release
 
 
 class _Object(dict[str, Any]):

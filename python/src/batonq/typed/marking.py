@@ -36,7 +36,12 @@ class Marking:
     """One walk over a value, its JSON and Pydantic's schema."""
 
     def __init__(
-        self, layout_of: Callable[[type], Layout], level: Level, *, is_public: bool = False
+        self,
+        layout_of: Callable[[type], Layout],
+        level: Level,
+        *,
+        is_public: bool = False,
+        finds_wider: bool = False,
     ) -> None:
         self.untyped: dict[int, str] = {}
         """What loses its type because none is declared, by `id`."""
@@ -49,6 +54,7 @@ class Marking:
         self._layout_of = layout_of
         self._level = level
         self._is_public = is_public
+        self._finds_wider = finds_wider
         self._named: dict[str, Node] = {}
 
     @property
@@ -141,10 +147,15 @@ class Marking:
         if same:
             self._whole.add(id(value))
         if is_named:
-            layout, shown = self._layout_of(kind), plain
-            plain, same = layout.plain(value), self._root(layout)
-            if base and _adds_fields(base[0], shown, plain):
+            layout = self._layout_of(kind)
+            if (
+                self._finds_wider
+                and base
+                and _hides_fields(base[0], plain, lambda: layout.plain(value))
+            ):
                 self._wider[id(value)] = kind, base[0]
+                return plain
+            plain, same = layout.plain(value), self._root(layout)
         elif not same:
             return plain
         fields, own = self._fields(same[0]), list[Any]()
@@ -243,11 +254,18 @@ def is_binary(value: object) -> bool:
     return False
 
 
-def _adds_fields(base: type, shown: object, own: object) -> bool:
+def _hides_fields(base: type, shown: object, own: Callable[[], object]) -> bool:
     """An abstract or empty class can only stand for its subclasses, so it hides nothing."""
-    if isabstract(base) or not (shown and isinstance(shown, dict) and isinstance(own, dict)):
-        return False
-    return not own.keys() <= shown.keys()
+    try:
+        return bool(shown) and not isabstract(base) and _adds_members(shown, own())
+    except (TypeError, ValueError):  # It adds a field without JSON, such as a `SecretStr`.
+        return True
+
+
+def _adds_members(shown: object, own: object) -> bool:
+    if isinstance(shown, dict) and isinstance(own, dict):
+        return any(key not in shown or _adds_members(shown[key], own[key]) for key in own)
+    return isinstance(shown, list) and isinstance(own, list) and any(map(_adds_members, shown, own))
 
 
 def _item(node: Node, at: int) -> Node | None:

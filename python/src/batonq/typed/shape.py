@@ -1,7 +1,6 @@
 """Converts between JSON and the values of one annotation. Pydantic is imported on first use."""
 
 import json
-from contextlib import suppress
 from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any
 
@@ -9,15 +8,16 @@ from ..errors import BatonError
 from ..json_text import check_unmasked, not_json, tagged_json, to_json
 from ..marks import DATA_START, MARK, MARK_START, read_marked
 from ..secret_text import with_references
-from ..untidy import is_strict, tolerate, warn_once
-from .declared import as_declared, results_like
-from .difference import difference
+from ..untidy import tolerate
+from .declared import declared_result
+from .difference import Changed, difference
 from .drafts import best_draft, write_json
+from .earlier import results_like
 from .forwarded import load_forwarded
 from .marking import Level, Marking, is_binary, wrap
 from .private_attributes import warn_of_private_attributes
 from .records import replaced, without_iterators
-from .restoring import Restoring, unset_fields, without_marks
+from .restoring import SCALAR_NAMES, Restoring, unset_fields, without_marks
 
 if TYPE_CHECKING:
     from pydantic import ConfigDict, TypeAdapter
@@ -35,13 +35,6 @@ OWN_TAGS = (EXACT_TAG, DECLARED_TAG)
 _ISSUES_SHOWN_MAX = 5
 _SCALARS = (type(None), bool, int, float, str)
 _COMPOSED = ("model", "dataclass", "union", "tagged-union")
-
-
-class Changed(BatonError):
-    """A value fits its annotation, but would not arrive as it is."""
-
-    def __init__(self, name: str, change: str) -> None:
-        super().__init__("invalid_argument", f"{name} cannot be sent: {change}", {"field": name})
 
 
 class Shape:
@@ -86,33 +79,11 @@ class Shape:
         except Exception as error:  # Validators can raise anything.
             refusal = error
         if name == "result" and level != "public" and self.is_composed and results_like() != "0.3":
-            value = self._declared(value, keeps_subclasses=keeps_subclasses)
+            value = declared_result(shape_of, self, value, keeps_subclasses=keeps_subclasses)
         marked, change = best_draft(shape_of, self, name, value, level)
         if marked is not None:
             return marked
         raise refusal if refusal and not change else Changed(name, change or "it would change")
-
-    def _declared(self, value: object, *, keeps_subclasses: bool) -> object:
-        """The result to store, if a subclass in it may have fields that its annotation lacks."""
-        marking = Marking(shape_of, "types")
-        # `best_draft` names what cannot be written.
-        with suppress(TypeError, ValueError):
-            marking.mark("result", value, self.plain(value), self)
-        wider = marking.wider_records()
-        for kind, base in set(wider.values()):
-            own, declared = kind.__name__, base.__name__
-            fact = f"{own} has fields that the annotation {declared} lacks"
-            if keeps_subclasses:
-                warn_once(f"{fact}, and a result stores them; to hide them, return a {declared}")
-            elif is_strict():
-                raise Changed("result", f"{fact}; annotate it, or return a {declared}")
-            else:
-                warn_once(f"{fact}, so a result arrives as {declared}; annotate {own} to keep it")
-        if keeps_subclasses or not wider:
-            return value
-        narrower = as_declared(value, {at: base for at, (_, base) in wider.items()})
-        # The base class may declare a field with a narrower type than its subclass does.
-        return self._declared(narrower, keeps_subclasses=False)
 
     def encode_result(
         self, value: object, *, is_exact: bool, keeps_subclasses: bool = True
@@ -191,7 +162,7 @@ class Shape:
             return without_marks(marked)
         restoring = Restoring(shape_of, self, hints=hints)
         try:
-            if self._adapter is None and "types" not in _top_mark(marked):
+            if self._adapter is None and not _names_only_scalars(_top_mark(marked)):
                 return without_marks(marked)
             value = restoring.restore(marked)
             if restoring.has_types:
@@ -289,6 +260,11 @@ def _shape_of(annotation: Any) -> Shape:
 def _top_mark(marked: Any) -> Any:
     mark = marked.get(MARK) if isinstance(marked, dict) else None
     return mark if isinstance(mark, dict) else {}
+
+
+def _names_only_scalars(mark: Any) -> bool:
+    """A reader without an annotation knows no other class, and gets plain JSON."""
+    return "types" in mark and all(one[1] in SCALAR_NAMES for one in mark["types"])
 
 
 def _check_aliases(read: Any) -> None:

@@ -18,6 +18,7 @@ from ..gen import wire
 from ..job_error import error_of
 from ..pipe import now
 from ..typed.shape import OWN_TAGS
+from ..values import escape
 from .chunks import PROGRESS_INTERVAL_S, Chunks, StreamWriter, progress_json
 from .host import Host
 from .job_log import JobLogger
@@ -101,7 +102,7 @@ class Attempt:
         self.raise_if_stopped()
 
     def progress(self, value: object) -> None:
-        self._progress = progress_json(value)
+        self._progress = escape(progress_json(value))
         self.heartbeat()
 
     def heartbeat(self) -> None:

@@ -8,6 +8,7 @@ from ..errors import BatonError, shown
 from ..gen.wire import LogEntry, Timestamp
 from ..job_error import shortened
 from ..json_text import to_json
+from ..values import escape
 
 _TEXT_MAX = 16 * 1024
 _LINES_MAX = 10_001
@@ -89,6 +90,7 @@ def _entry_of(record: logging.LogRecord) -> LogEntry:
         fields = to_json("fields", extra) if extra else b""
     except BatonError:
         fields = to_json("fields", {str(name): shown(value) for name, value in extra.items()})
+    fields = escape(fields)
     return LogEntry(
         at=Timestamp(seconds=int(record.created), nanos=int(record.created % 1 * 1e9)),
         level=next((name for level, name in _LEVELS if record.levelno >= level), "debug"),

@@ -24,7 +24,7 @@ from ..network import USER_AGENT
 from ..options import read_options
 from ..secret_text import read_secrets_in_text
 from ..tasks import Task
-from ..typed.declared import results_like
+from ..typed.earlier import results_like
 from ..values import Codec, read_codec
 from .activation import FUNCTION_PREFIX, Function
 from .code_version import code_version

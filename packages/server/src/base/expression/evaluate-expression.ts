@@ -6,6 +6,7 @@ import {
   isSameJson,
 } from "../json/exact-json.ts";
 import { containsOpaque, isOpaque, OPAQUE_WORDS } from "../json/opaque-json.ts";
+import { storedName } from "../json/type-notes.ts";
 import { ExpressionError, type Comparison, type Expression } from "./parse-expression.ts";
 
 /** An expression needs the content of an opaque value. */
@@ -96,7 +97,8 @@ export function resolveReference(
     );
   }
   let value: unknown = context[name] ?? null;
-  for (const key of path) {
+  for (const step of path) {
+    const key = storedName(step);
     if (STRICT in context && !(isNested(value) && (Object.hasOwn(value, key) || isOpaque(value))))
       throw new ExpressionError(position, `${[name, ...path].join(".")} is missing`);
     if (!isNested(value)) return null;

@@ -4,7 +4,7 @@
  * and so do references to secrets, which are filled in when a worker gets the job.
  */
 import { isNested } from "../json/exact-json.ts";
-import { filledAsData } from "../json/opaque-json.ts";
+import { asSent, filledAsData } from "../json/opaque-json.ts";
 import { JSON_DEPTH_MAX, PAYLOAD_BYTES_MAX_DEFAULT } from "../limits.ts";
 import type { SpecProblem } from "../names.ts";
 import {
@@ -63,7 +63,7 @@ export function templateInput(
     );
   };
   const inText = (expression: Expression): unknown =>
-    insertOf(readableValue(expression, context)).value;
+    asSent(insertOf(readableValue(expression, context)).value);
   const fill = (text: string, _field: string, depth: number): unknown => {
     const only = onlyExpression(text);
     if (only === undefined) return fillText(text, inText, isPlainData);

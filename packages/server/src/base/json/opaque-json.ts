@@ -1,5 +1,11 @@
 /** Opaque values in parsed JSON: the server can pass them on, but not look into them. */
-import { escapeOpaque, hasMarker, hasOpaque, hasOpaqueForm } from "@baton/sdk/internal";
+import {
+  escapeOpaque,
+  hasMarker,
+  hasOpaque,
+  hasOpaqueForm,
+  unescapeOpaque,
+} from "@baton/sdk/internal";
 
 import { readJson } from "./exact-json.ts";
 
@@ -35,4 +41,10 @@ export function asData(text: string): string {
   const plain = JSON.stringify(readJson(text));
   const escaped = escapeOpaque(plain);
   return escaped === plain ? text : escaped;
+}
+
+/** A part of a payload without its escapes, for use in a text. No receiver would remove them there. */
+export function asSent(value: unknown): unknown {
+  const text = typeof value === "object" ? JSON.stringify(value) : "";
+  return hasMarker(text) ? readJson(unescapeOpaque(text)) : value;
 }

@@ -1,5 +1,5 @@
 /** What the server does with the type notes of Python's SDK. The SDK's type-notes.ts keeps users' data from having their name. */
-import { NOTE_NAME } from "@baton/sdk/internal";
+import { NOTE_NAME, unescapeNames } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "./exact-json.ts";
 
@@ -8,6 +8,11 @@ const HINT = /(?:,|(?<=\{))"\$batonq":\{(?:"unset":\[[\w",]*\])?,?(?:"like":"[\w
 /** The note of a model in a message. Its `like` is empty if the model forbids unknown members. */
 const OF_MESSAGE = /,"\$batonq":\{(?:"unset":\[[\p{ID_Continue}",]*\],)?"like":"([\w.:<>]*)"\}/gu;
 
+/** The name under which a payload has a member of users' data. */
+export function storedName<Name>(name: Name): Name | string {
+  return typeof name === "string" && /^\$batonq~*$/.test(name) ? `${name}~` : name;
+}
+
 export function withoutHints(payload: string): string {
   // A first member leaves its comma behind, so it stays.
   return payload.replaceAll(HINT, (note, at: number) =>
@@ -15,14 +20,27 @@ export function withoutHints(payload: string): string {
   );
 }
 
-/** Without the notes of messages that a worker would refuse, or hand to its code as data. @param sdk as in its `Hello` */
-export function withNotesFor(sdk: string, payload: string): string {
+/** A payload with the name of notes, as a worker can read it. @param sdk as in its `Hello` */
+export function readableBy(sdk: string, payload: string): string {
+  // This release obeys any object of that name, however it is spelled. With its tilde, that stays data.
+  if (sdk.startsWith("batonq/0.3."))
+    return payload.replaceAll(/[{,]"\$batonq~":(?!\s*\{)/g, (name) => unescapeNames(name));
   const isEarlyPython = sdk.startsWith("batonq/0.2.");
   if (sdk.startsWith("batonq/") && !isEarlyPython) return payload;
   // Other languages keep the name of a class. If they pass the value on, Python can then refuse to guess it.
-  return payload.replaceAll(OF_MESSAGE, (note, like: string) =>
-    isEarlyPython || like === "" ? "" : note,
+  return unescapeNames(
+    payload.replaceAll(OF_MESSAGE, (note, like: string) =>
+      isEarlyPython || like === "" ? "" : note,
+    ),
   );
+}
+
+/** Whether two messages with the same fields name different classes, such as an approval and a decline. A class may move to another module. */
+export function areOtherClasses(one: string, other: string): boolean {
+  const [left = [], right = []] = [one, other].map((payload) =>
+    [...payload.matchAll(OF_MESSAGE)].flatMap(([, like = ""]) => like.split(":").slice(1)).sort(),
+  );
+  return left.length === right.length && left.join() !== right.join();
 }
 
 /** A message as the SDK of 0.3 could send it: without the fields that its sender has not set. */

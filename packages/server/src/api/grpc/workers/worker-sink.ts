@@ -1,5 +1,5 @@
 /** What goes down a worker's stream, and how much of it waits there for a worker that does not read. */
-import { hasMarker, NOTE_NAME, unescapeFields, unescapeNames } from "@baton/sdk/internal";
+import { hasMarker, NOTE_NAME, unescapeFields } from "@baton/sdk/internal";
 import type {
   LeasedJob as LeasedJobMessage,
   Hello,
@@ -8,7 +8,7 @@ import type {
 } from "@baton/sdk/contract";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 
-import { withNotesFor } from "../../../base/json/type-notes.ts";
+import { readableBy } from "../../../base/json/type-notes.ts";
 import { JOBS_PER_MESSAGE_MAX, WORKER_UNSENT_BYTES_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type {
@@ -108,7 +108,7 @@ export class WorkerStreamSink implements WorkerSink {
 
   /** A payload with the name of type notes, as a worker of any release and language can read it. */
   readable(payload: string): string {
-    return unescapeNames(withNotesFor(this.#sdk, payload));
+    return readableBy(this.#sdk, payload);
   }
 
   jobs(jobs: readonly JobDelivery[]): void {

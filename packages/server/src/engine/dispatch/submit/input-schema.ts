@@ -96,7 +96,10 @@ function compile(text: string): InputSchema {
   // Code in another language that passes on such a value escapes its marker.
   const exemptions =
     typeof marker === "string"
-      ? [marker, `${marker}~`].map((name) => `${JSON.stringify(name)}:`)
+      ? [
+          `${JSON.stringify(marker)}:`,
+          ...["unset", "like"].map((hint) => `"${marker}~":{"${hint}":`),
+        ]
       : [];
   const judge = (input: string, isJob = false): Verdict => {
     if (exemptions.some((exemption) => input.includes(exemption))) return FITS;

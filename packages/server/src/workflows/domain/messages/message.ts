@@ -6,7 +6,7 @@ import { opaqueValuesIn, type OptionValues, type RUN_OPTIONS } from "@baton/sdk/
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { contentOf } from "../../../base/json/fingerprints.ts";
-import { withoutUnsetFields } from "../../../base/json/type-notes.ts";
+import { areOtherClasses, withoutUnsetFields } from "../../../base/json/type-notes.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, checkWorkName, show, type SpecProblem } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
@@ -47,6 +47,7 @@ export function isOtherPayload(first: string, repeat: string): boolean {
   const isHidden = [first, repeat]
     .flatMap(opaqueValuesIn)
     .some(({ keyId, fingerprint, stored }) => keyId !== "" && fingerprint === (stored?.hash ?? ""));
+  if (areOtherClasses(first, repeat)) return true;
   if (isHidden || contentOf(first) === contentOf(repeat)) return false;
   return contentOf(withoutUnsetFields(first)) !== contentOf(withoutUnsetFields(repeat));
 }

@@ -5,6 +5,7 @@
  * lock of the key if there is no run, so it finds the first message wherever that has gone.
  */
 import { AppError } from "../../../base/errors.ts";
+import { areOtherClasses } from "../../../base/json/type-notes.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { show } from "../../../base/names.ts";
 import type { Database, Db } from "../../../db/db.ts";
@@ -86,7 +87,10 @@ export async function sendMessage(
     if (sent === undefined) throw new AddressChanged();
     if (first.name !== name || isOtherPayload(sent, payload)) {
       const message = `The message id ${show(id)} was used with another name or payload. That message stands, and this call has had no effect.`;
-      throw new AppError("idempotency_conflict", message, { runId: first.run_id });
+      throw new AppError("idempotency_conflict", message, {
+        runId: first.run_id,
+        ...(areOtherClasses(sent, payload) && { isOtherClass: true }),
+      });
     }
     await requireReplicated(tx);
     return { message: first, effects: NO_EFFECTS };

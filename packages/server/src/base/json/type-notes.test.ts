@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+
+import { templateInput } from "../expression/template-input.ts";
+import { readJson } from "./exact-json.ts";
+import { asData } from "./opaque-json.ts";
+import { readableBy } from "./type-notes.ts";
+
+const DATA = { $batonq: { unset: ["a"] }, "$batonq~": 1, b: { $baton: "encoded:k::" } };
+const PAYLOAD = asData(JSON.stringify(DATA));
+
+it("lets templates read and print data with markers as it was sent", () => {
+  const filled = templateInput(['${input["$batonq"].unset}', "is ${input}"], {
+    input: readJson(PAYLOAD),
+  });
+
+  assert.deepEqual(filled, { kind: "input", input: [["a"], `is ${JSON.stringify(DATA)}`] });
+});
+
+it("gives earlier workers the names of data, unless they would obey it", () => {
+  const namesFor = (sdk: string) =>
+    Object.keys(JSON.parse(readableBy(sdk, asData('{"$batonq":{"value":1}}'))));
+
+  assert.deepEqual(["baton-sdk-js/0.3.0", "batonq/0.2.0", "batonq/0.3.0"].flatMap(namesFor), [
+    "$batonq",
+    "$batonq",
+    "$batonq~",
+  ]);
+});
