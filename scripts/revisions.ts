@@ -15,6 +15,7 @@ export const RELEASES = [
   { commit: "7599a007", lastMigration: 75 },
   { commit: "3ab34cf7", lastMigration: 121 },
   { commit: "90241035", lastMigration: 139 },
+  { commit: "5405dd86", lastMigration: 156 },
 ] as const;
 export type ReleaseCommit = (typeof RELEASES)[number]["commit"];
 

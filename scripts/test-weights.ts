@@ -8,7 +8,7 @@ export const GATES_SECONDS = 400;
 
 /** Files that take longer. Each gets a process of its own. */
 export const SECONDS: Readonly<Record<string, number>> = {
-  "test/upgrade/behaviour/older-releases.slow.test.ts": 700,
+  "test/upgrade/behaviour/older-releases.slow.test.ts": 1_000,
   "test/deploy/image.slow.test.ts": 500,
   "test/python/pytest.ci.test.ts": 500,
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,
@@ -21,7 +21,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/python/wheels/wheels.slow.test.ts": 300,
   "test/torture/workflows.slow.test.ts": 300,
   "test/install/tarballs.ci.test.ts": 300,
-  "test/upgrade/rolling.slow.test.ts": 270,
+  "test/upgrade/rolling.slow.test.ts": 360,
   "packages/server/test/text/awkward-text.slow.test.ts": 260,
   "test/conformance/bank.slow.test.ts": 250,
   "packages/server/test/functions/effects.ci.test.ts": 250,
@@ -75,7 +75,8 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "packages/server/test/outbox/outbox.ci.test.ts": 45,
   "packages/server/test/app-events/app-events.ci.test.ts": 45,
   "packages/dashboard/test/on-call.ci.test.ts": 45,
-  "test/upgrade/from-90241035.ci.test.ts": 45,
+  "test/upgrade/from-90241035.slow.test.ts": 45,
+  "test/upgrade/from-5405dd86.ci.test.ts": 45,
   "test/upgrade/programs-0139/python.ci.test.ts": 45,
   "test/deploy/backup.ci.test.ts": 45,
   "test/embed/embed.ci.test.ts": 45,

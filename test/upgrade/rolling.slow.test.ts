@@ -7,6 +7,7 @@ import type { Client, StepDefinition } from "@baton/sdk";
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { missingHistory, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
+import { beginStories } from "./behaviour/play-stories.ts";
 import { programIn, Release, TODAY, WAIT } from "./release.ts";
 import { eventually } from "./upgrade.ts";
 
@@ -35,7 +36,7 @@ const ORDER_CALLS = ["slow", "a", "b", "c", "d", "e"];
 
 const FUNCTION_CALLS = ["f1", "f2", "f3"];
 
-for (const commit of ["7599a007", "3ab34cf7", "90241035"] as const) {
+for (const commit of ["7599a007", "3ab34cf7", "90241035", "5405dd86"] as const) {
   const skip = await missingHistory(TODAY, commit);
   it(`a rolling upgrade from ${commit} loses and doubles no job, step or tick`, { skip }, (t) =>
     roll(t, commit),
@@ -103,6 +104,14 @@ async function roll(t: TestContext, commit: ReleaseCommit): Promise<void> {
     stop.signal.throwIfAborted();
   };
 
+  const begin = async (prefix: string) =>
+    commit === "5405dd86"
+      ? beginStories(t, { address: one.address, tree: release.directory }, { prefix, caseCount: 2 })
+      : undefined;
+  const reference = await (
+    await begin("twin")
+  )?.({ address: other.address, tree: release.directory });
+
   await phase();
   // The second change is a rollback: the release starts on the new schema, and continues what today's server has begun.
   for (const [server, tree] of [
@@ -111,7 +120,9 @@ async function roll(t: TestContext, commit: ReleaseCommit): Promise<void> {
     [other, TODAY],
     [one, TODAY],
   ] as const) {
+    const finish = await begin(`round-${roundCount}`);
     await server.replace(tree);
+    assert.deepEqual(await finish?.({ address: server.address, tree }), reference);
     await phase();
   }
   const upgradedAtMs = Date.now();
@@ -129,7 +140,8 @@ async function roll(t: TestContext, commit: ReleaseCommit): Promise<void> {
   await eventually("a tick after the upgrade", () => ticks().some((atMs) => atMs > upgradedAtMs));
   await client.schedules.pause("ticks");
   await eventually("all jobs to succeed", async () => {
-    const { counts } = await client.countJobs();
+    // The stories leave dead jobs on purpose.
+    const { counts } = await client.countJobs(reference && { task: "step" });
     return Object.entries(counts).every(([state, count]) => state === "succeeded" || count === 0);
   });
 

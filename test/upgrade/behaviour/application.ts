@@ -2,7 +2,7 @@
 import type * as Sdk from "@baton/sdk";
 
 import type { Bank } from "./bank.ts";
-import type { Payment, Statement } from "./programs.ts";
+import type { Form, Payment, Statement } from "./programs.ts";
 
 export interface Host {
   readonly sdk: typeof Sdk;
@@ -58,7 +58,8 @@ function charge(
 }
 
 /** Its output has each receipt, and the code of each error that it has caught. */
-export function orderFunction(host: Host): Sdk.Workflow {
+export function orderFunction(host: Host, form?: Form): Sdk.Workflow {
+  const name = form ?? "order";
   const { sdk, bank } = host;
   const run = async ({ program, body }: Order, ctx: Sdk.WorkflowContext): Promise<unknown> => {
     const pay = (payment: Payment): Promise<unknown> => {
@@ -68,7 +69,10 @@ export function orderFunction(host: Host): Sdk.Workflow {
         undo === "call"
           ? { call: "refund", input: (receipt: unknown) => ({ ...transfer, receipt }) }
           : (receipt: unknown) => bank.refund(sdk, payment, receipt);
-      const undoing = undo === "none" ? {} : { compensate };
+      const undoing = {
+        ...(undo !== "none" && { compensate }),
+        ...(form !== undefined && maxAttempts > 1 && { idempotent: true }),
+      };
       if (via === "call")
         return ctx.call(id, "charge", transfer, { ...jobOptionsOf(payment), ...undoing });
       return ctx.step(id, (step) => charge(host, transfer, step), {
@@ -101,7 +105,7 @@ export function orderFunction(host: Host): Sdk.Workflow {
             return `caught ${error.code}`;
           });
         case "child":
-          return ctx.call(one.id, { workflow: "order" }, { program, body: one.body });
+          return ctx.call(one.id, { workflow: name }, { program, body: one.body });
         case "throw":
           throw new globalThis[one.error]("The order is invalid.");
         case "deployment":
@@ -111,7 +115,8 @@ export function orderFunction(host: Host): Sdk.Workflow {
     };
     return runBlock(body);
   };
-  return sdk.workflow({ name: "order", run });
+  if (form === undefined) return sdk.workflow({ name, run });
+  return sdk.durable({ name, run, pin: form === "pinned" });
 }
 
 /** For a worker with one slot. Its output says whether it has had the page to itself. */

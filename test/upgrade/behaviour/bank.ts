@@ -19,7 +19,7 @@ export interface Request {
 /** How long a step goes on after its function has thrown. It is no synchronisation: only an abort that must not come ends it early. */
 const OUTLAST_MS = 300;
 const HOUR_MS = 3_600_000;
-const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/g;
+export const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/g;
 
 class CardError extends Error {
   override name = "CardError";

@@ -11,6 +11,7 @@ import { aStage, type Stage } from "../../stage.ts";
 import { Release, TODAY, type Server } from "../release.ts";
 import { describeDifference, differencesOf, wrongResultOf } from "./corrections.ts";
 import { observe, type Observation } from "./observe.ts";
+import { beginStories, embed, type Endings } from "./play-stories.ts";
 import { generatePrograms, type Features, type Program } from "./programs.ts";
 
 const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 150, full: 1_000 }));
@@ -24,6 +25,7 @@ const FEATURES: Readonly<Record<ReleaseCommit, Features>> = {
   "7599a007": { kinds: ["graph", "job"], hasCompensations: false },
   "3ab34cf7": ALL,
   "90241035": ALL,
+  "5405dd86": { ...ALL, hasDurable: true },
 };
 
 const originals = new Map<ReleaseCommit, readonly Observation[]>();
@@ -77,10 +79,17 @@ export async function compareRelease(commit: ReleaseCommit): Promise<void> {
     const release = await Release.build(aStage(t), commit);
     const { sdk, directory } = release;
     const programs = programsOf(commit);
+    const { hasDurable } = FEATURES[commit];
+    const begin = async (address: string, tree: string) =>
+      hasDurable && beginStories(t, { address, tree });
+    const play = async (address: string, tree: string) =>
+      (await begin(address, tree))?.({ address, tree });
+    let endings: Endings | undefined;
     await t.test("end on that release", async (own) => {
       const { address } = await aServer(aStage(own), release, directory);
       const observed = await observe(programs, { address, sdks: [sdk, sdk] });
       originals.set(commit, observed);
+      endings = await play(address, directory);
       assert.deepEqual(
         programs.filter((_, index) => observed[index]?.state === "stuck"),
         [],
@@ -89,15 +98,25 @@ export async function compareRelease(commit: ReleaseCommit): Promise<void> {
     await t.test("do the same with their SDK on today's server", async (own) => {
       const { address } = await aServer(aStage(own), release, TODAY);
       assertSame(own, commit, await observe(programs, { address, sdks: [sdk, sdk] }));
+      assert.deepEqual(await play(address, directory), endings);
     });
     await t.test("do the same on today's SDK", async (own) => {
       assertSame(own, commit, await observeToday(aStage(own), release, commit));
     });
+    if (hasDurable)
+      await t.test("do the same on today's embedded server", async (own) => {
+        const stage = aStage(own);
+        const database = databaseUrl(await anEmptyDatabaseConnection(stage));
+        const { address } = await embed(stage, TODAY, database);
+        assert.deepEqual(await play(address, TODAY), endings);
+      });
     await t.test("do the same when server and SDK are upgraded in mid-run", async (own) => {
       const server = await aServer(aStage(own), release, directory);
       const upgrade = () => server.replace(TODAY);
       const sdks = [sdk, today] as const;
+      const finish = await begin(server.address, directory);
       assertSame(own, commit, await observe(programs, { address: server.address, sdks, upgrade }));
+      assert.deepEqual(await finish?.({ address: server.address, tree: TODAY }), endings);
     });
   });
 }

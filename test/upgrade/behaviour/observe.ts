@@ -117,7 +117,11 @@ class Site {
     const host = { sdk, bank, cancel: (one: string) => void this.#cancels.push(cancel(one)) };
     const common = { address, logger, leaseMs: WAIT_MS };
     const hasFunctions = programs.some(({ kind }) => kind === "function");
-    const functions = hasFunctions ? { workflows: [orderFunction(host)] } : {};
+    const forms = [...new Set(programs.map(({ form }) => form))];
+    const functions = {
+      ...(hasFunctions && { workflows: forms.map((form) => orderFunction(host, form)) }),
+      ...(forms.includes("pinned") && { codeVersion: "1" }),
+    };
     this.#ids = ids;
     this.#client = client;
     this.#workers = [
@@ -168,14 +172,14 @@ class Site {
     this.#client.close();
   }
 
-  #submit({ id: program, kind, body }: Program): Promise<{ readonly id: string }> {
+  #submit({ id: program, kind, form, body }: Program): Promise<{ readonly id: string }> {
     const { runs } = this.#client;
     const [payment] = paymentsOf(body);
     if (kind === "job" && payment !== undefined)
       return this.#client.enqueue("charge", { program, payment }, jobOptionsOf(payment));
     if (kind === "graph")
       return runs.start({ definition: { name: "graph", ...graphOf({ program, body }) } }, null);
-    return runs.start(kind === "function" ? "order" : "scrape", { program, body });
+    return runs.start(kind === "function" ? (form ?? "order") : "scrape", { program, body });
   }
 
   async #endOf({ kind }: Program, id: string, signal: AbortSignal): Promise<End | undefined> {

@@ -45,9 +45,13 @@ export type Statement =
 
 export type Kind = "function" | "graph" | "job" | "shared resource";
 
+export type Form = "durable" | "pinned";
+
 export interface Program {
   readonly id: string;
   readonly kind: Kind;
+  /** Of a function. Absent: `workflow({ run })`. */
+  readonly form?: Form | undefined;
   readonly body: readonly Statement[];
 }
 
@@ -55,6 +59,8 @@ export interface Features {
   /** Repeated members are drawn more often. */
   readonly kinds: readonly [Kind, ...Kind[]];
   readonly hasCompensations: boolean;
+  /** Also pins, and all that stories.ts uses. */
+  readonly hasDurable?: true;
 }
 
 const FAULTS = [
@@ -131,7 +137,9 @@ function generateProgram(seed: number, number: number, features: Features): Prog
     return body;
   };
   const body = kind === "job" ? [pay()] : wholeBody(0);
-  return { id, kind, body: body.toSpliced(draw(body.length + 1), 0, { kind: "deployment" }) };
+  body.splice(draw(body.length + 1), 0, { kind: "deployment" });
+  const form = features.hasDurable && oneOf(draw, [undefined, "durable", "pinned"] as const);
+  return { id, kind, form, body };
 }
 
 export function paymentsOf(body: readonly Statement[]): Payment[] {
