@@ -122,6 +122,15 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "memory",
+    tests: ["test/memory/*.slow.test.ts"],
+    inputs: [
+      `${SERVER}/{app-events,base,kafka,outbox,plugins,api/values,compat/conductor/events}/**`,
+      `${SDK}/{base,chat,functions,outbox,values}/**`,
+      "test/memory/**",
+    ],
+  },
+  {
     name: "plugins",
     tests: [`${SERVER_TESTS}/plugins/*.slow.test.ts`],
     inputs: [

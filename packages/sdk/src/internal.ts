@@ -38,11 +38,20 @@ export {
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";
+export { ByteSemaphore } from "./base/byte-semaphore.ts";
+export { HEAP_BYTES } from "./base/heap.ts";
+export {
+  closingQuote,
+  heldBytesOf,
+  PARSED_FACTOR_MAX,
+  parsedBytesOf,
+} from "./base/parsed-bytes.ts";
 export { JsonScanner } from "./values/json-scanner.ts";
 export {
   copyOf,
   escapeFields,
   hasMarker,
+  payloadFields,
   markedFields,
   openFields,
   unescapeFields,

@@ -19,7 +19,10 @@ export interface Packages {
 
 export interface Story {
   /** @param version of the application's code */
-  code(packages: Packages, version: string): Pick<Sdk.WorkerOptions, "tasks" | "workflows">;
+  code(
+    packages: Packages,
+    version: string,
+  ): Partial<Pick<Sdk.WorkerOptions, "tasks" | "workflows">>;
   /** With a worker of version 1. */
   begin?(client: Sdk.Client): Promise<void>;
   /** Without a worker. */

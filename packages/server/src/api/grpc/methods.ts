@@ -18,7 +18,12 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
-import { PROCESS_BUDGET, TEXT_FACTOR, UNCOUNTED_BYTES, type Claim } from "../memory-budget.ts";
+import {
+  PROCESS_BUDGET,
+  TEXT_FACTOR,
+  UNCOUNTED_BYTES,
+  type Claim,
+} from "../../base/memory-budget.ts";
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";

@@ -7,7 +7,12 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 
 import type { Operations } from "../../app/operations.ts";
 import { REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
-import { TEXT_FACTOR, UNCOUNTED_BYTES, type Claim, type MemoryBudget } from "../memory-budget.ts";
+import {
+  TEXT_FACTOR,
+  UNCOUNTED_BYTES,
+  type Claim,
+  type MemoryBudget,
+} from "../../base/memory-budget.ts";
 import { hasPayloads, setPayloadsAside, storableBytes } from "../values/body-payloads.ts";
 import { throwAsOwn } from "../values/value-calls.ts";
 import type { HttpApp } from "./app.ts";

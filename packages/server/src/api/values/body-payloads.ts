@@ -23,9 +23,10 @@ import type { FastifyRequest } from "fastify";
 import { AppError } from "../../base/errors.ts";
 import { exactJson, readJson } from "../../base/json/exact-json.ts";
 import { contentOf } from "../../base/json/fingerprints.ts";
-import { parsedBytesOf, payloadPlaces } from "../../base/json/json-outline.ts";
+import { PARSED_FACTOR_MAX, parsedBytesOf, payloadPlaces } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
-import { TEXT_FACTOR } from "../memory-budget.ts";
+import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
+import { TEXT_FACTOR } from "../../base/memory-budget.ts";
 import { isLivePath } from "../rest/live/cors.ts";
 import { wantsReferences } from "./inline-values.ts";
 import { partsOf } from "./value-calls.ts";
@@ -44,6 +45,8 @@ const WITH_PAYLOADS =
 /** A shorter payload stays in the body. */
 const ASIDE_BYTES_MIN = 128;
 const TURN_BYTES = 256 * 1024;
+/** What a byte of ordinary JSON, such as a list of records, costs when parsed. */
+const PARSED_FACTOR = 6;
 const MARK = randomUUID();
 const PLACEHOLDER = new RegExp(`("${MARK} \\d+")`);
 
@@ -168,12 +171,31 @@ function compact(
   return wantsReferences(request) ? text : escapeOpaque(text);
 }
 
+/** The server never parses a stored message, but a worker must, and the holder of a run token can be anyone. */
+function requireParsable(
+  name: string,
+  json: Buffer,
+  grantedMax: number,
+  { payloadBytesMax }: ValueLimits,
+): void {
+  const bytesMax = Math.max(
+    Math.max(payloadBytesMax, PAYLOAD_BYTES_MAX_DEFAULT) * PARSED_FACTOR_MAX,
+    grantedMax * PARSED_FACTOR,
+  );
+  const bytes = parsedBytesOf(json);
+  if (bytes <= bytesMax) return;
+  const message = `${name} has too many objects, lists and members: parsed, they must take at most ${bytesMax} bytes, got ${bytes}. Send fewer, or raise the token's messageBytesMax.`;
+  throw new AppError("payload_too_large", message, { field: name, bytes, bytesMax });
+}
+
 async function stored(
   request: FastifyRequest,
   name: string,
   json: Buffer,
   limits: ValueLimits,
 ): Promise<string> {
+  if (grantedBytes.has(request))
+    requireParsable(name, json, storableBytes(request, limits), limits);
   // `seal` checks all but strings.
   if (json[0] === 0x22) {
     const scanner = new JsonScanner();

@@ -1,21 +1,9 @@
-/** What can be told of JSON without parsing it. Parsed, a text can take 20 to 50 times its size. Neither function checks the syntax. */
+/** What can be told of JSON without parsing it. The syntax is not checked. */
+import { closingQuote } from "@baton/sdk/internal";
 
-const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
-/** Estimates for V8, with room for a copy. Each includes the first value inside. */
-const NESTED_BYTES = 128;
-const ITEM_BYTES = 48;
+export { heldBytesOf, PARSED_FACTOR_MAX, parsedBytesOf } from "@baton/sdk/internal";
 
-/** About the memory that the objects, lists and members of a text take when it is parsed. The characters of strings come on top. */
-export function parsedBytesOf(json: Uint8Array): number {
-  let bytes = 0;
-  for (let at = 0; at < json.length; at += 1) {
-    const byte = json[at];
-    if (byte === QUOTE) at = closingQuote(json, at);
-    else if (byte === COMMA || byte === COLON) bytes += ITEM_BYTES;
-    else if (isOpening(byte)) bytes += NESTED_BYTES;
-  }
-  return bytes;
-}
+const [QUOTE, COMMA, COLON] = [0x22, 0x2c, 0x3a];
 
 /** Where a payload is in a request, in bytes. */
 export interface PayloadPlace {
@@ -79,12 +67,6 @@ function endOfValue(json: Uint8Array, start: number): number {
     else if (isClosing(byte)) depth -= 1;
   }
   return json.length;
-}
-
-function closingQuote(json: Uint8Array, start: number): number {
-  let at = start + 1;
-  while (at < json.length && json[at] !== QUOTE) at += json[at] === BACKSLASH ? 2 : 1;
-  return at;
 }
 
 function isOpening(byte: number | undefined): boolean {

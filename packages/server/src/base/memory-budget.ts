@@ -1,16 +1,23 @@
 /**
  * Bounds the memory that the open calls of all APIs hold together: bodies, asks that wait, and responses that their readers have not
  * taken yet. A caller gets at most three quarters of what the others leave, so some is always left for the next one.
+ *
+ * Work that parses what has come in counts too. It waits for its turn in place of a refusal.
  */
-import { getHeapStatistics } from "node:v8";
+import { ByteSemaphore, HEAP_BYTES } from "@baton/sdk/internal";
 
-import { AppError } from "../base/errors.ts";
+import { AppError } from "./errors.ts";
 
 /** Of each call. Ordinary calls stay below it, and so are never refused. */
 export const UNCOUNTED_BYTES = 16 * 1024;
 /** A character takes up to two bytes in a string. */
 export const TEXT_FACTOR = 2;
 const SHARE = 3 / 4;
+/** Of each intake. All together leave room for calls. */
+const INTAKE_SHARE = 1 / 8;
+
+/** The work of one may wait only for those after it. */
+type Intake = "outbox" | "brokers" | "event handlers" | "app events" | "messages";
 
 /** What one call holds. Disposing gives it back. */
 export interface Claim extends Disposable {
@@ -27,6 +34,7 @@ export interface Claim extends Disposable {
 export class MemoryBudget {
   readonly #bytesMax: number;
   readonly #byCaller = new Map<string, number>();
+  readonly #intakes = new Map<Intake, ByteSemaphore>();
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -36,6 +44,15 @@ export class MemoryBudget {
   /** Of all claims. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Runs work when the share of its intake has room for it, or else alone. @param bytes that it holds until it ends */
+  inTurn<Result>(intake: Intake, bytes: number, work: () => Promise<Result>): Promise<Result> {
+    const own =
+      this.#intakes.get(intake) ??
+      new ByteSemaphore(this.#bytesMax * INTAKE_SHARE, UNCOUNTED_BYTES);
+    this.#intakes.set(intake, own);
+    return own.during(bytes, work);
   }
 
   /** @param code of a refusal. The SDKs repeat a gRPC call only after `unavailable`. */
@@ -49,7 +66,9 @@ export class MemoryBudget {
       const before = this.#byCaller.get(caller) ?? 0;
       const own = before + bytes - claimed;
       const ofOthers = this.#bytes - before;
-      if (bytes > claimed && own > (this.#bytesMax - ofOthers) * SHARE) throw exhausted(code);
+      const ofIntakes = this.#intakes.values().reduce((sum, one) => sum + one.bytes, 0);
+      if (bytes > claimed && own > (this.#bytesMax - ofOthers - ofIntakes) * SHARE)
+        throw exhausted(code);
       this.#bytes = ofOthers + own;
       claimed = bytes;
       if (own === 0) this.#byCaller.delete(caller);
@@ -60,9 +79,7 @@ export class MemoryBudget {
 }
 
 /** The servers of a process share its heap. The minimum has room for a bulk call of 64 MiB. */
-export const PROCESS_BUDGET = new MemoryBudget(
-  Math.max(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4),
-);
+export const PROCESS_BUDGET = new MemoryBudget(Math.max(256 * 1024 * 1024, HEAP_BYTES / 4));
 
 function exhausted(code: AppError["code"]): AppError {
   const message = "Too many large requests and responses are open on this server. Try again.";

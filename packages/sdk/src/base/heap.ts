@@ -1,0 +1,4 @@
+import { getHeapStatistics } from "node:v8";
+
+/** What limits of memory are shares of. It follows `--max-old-space-size`, but no limit shrinks below the heap that the manual asks for. */
+export const HEAP_BYTES: number = Math.max(512 * 1024 * 1024, getHeapStatistics().heap_size_limit);
