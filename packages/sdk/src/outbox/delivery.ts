@@ -9,9 +9,11 @@
  *
  * Only Baton knows which jobs are ordered. It refuses those with `order_required`, and they are sent again behind all earlier jobs.
  */
+import { ByteSemaphore } from "../base/byte-semaphore.ts";
 import { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
 import type { WorkerLogger } from "../base/logger.ts";
+import { parsedBytesOf } from "../base/parsed-bytes.ts";
 import type { ClientValues } from "../values/client-values.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { eventOfEntry, jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
@@ -49,6 +51,8 @@ const UNKNOWN_ATTEMPTS_MAX = 2_880;
 /** About a minute, which outlasts a claim. */
 const EARLY_ATTEMPTS_MAX = 9;
 const ERROR_CHARACTERS_MAX = 2_000;
+/** A claim bounds only text. */
+const PARSED_OPTIONS = new ByteSemaphore(32 * 1024 * 1024, 64 * 1024);
 
 /** The same entry would be refused again. */
 const PERMANENT_CODES: ReadonlySet<string> = new Set([
@@ -156,7 +160,9 @@ async function deliver(
   const backoffMs = Math.min(RETRY_MS_MAX, 250 * 2 ** (attempts - 1));
   let refusal: Pick<Failure, "code" | "message">;
   try {
-    await send(route, entry, claimedAtMs);
+    await PARSED_OPTIONS.during(parsedBytesOf(entry.options), () =>
+      send(route, entry, claimedAtMs),
+    );
     return undefined;
   } catch (error) {
     refusal = reasonOf(error);

@@ -1,5 +1,5 @@
 /** The statements of the relay and of the outbox's administration. Each commits by itself, and is safe to repeat. */
-import type { StoredEntry } from "./stored-entry.ts";
+import { ENTRY_BYTES_MAX, type StoredEntry } from "./stored-entry.ts";
 
 /** A `pg` pool on the application's database, or anything with the same `query`. */
 export interface OutboxPool {
@@ -42,6 +42,23 @@ export interface Failure {
 const CLAIM_ENTRIES_MAX = 100;
 /** A claim ends with the entry that exceeds this. */
 const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
+/** The table bounds only `input`, and the options of a message have the input of the run that it starts. */
+const BYTES = "(octet_length(input) + octet_length(options::text))";
+/** No valid name is that long. */
+const NAME = "left(name, 2000) as name";
+const CONTENT = `id::text, kind, ${NAME}, input, request_id::text as "requestId",
+  case when ${BYTES} <= ${ENTRY_BYTES_MAX} then options::text else '' end as options`;
+/**
+ * The ids of the first entries of the sorted query `line` that a claim takes. Measuring options reads them whole. PostgreSQL evaluates
+ * `sized` only as far as it is read, whereas a filter would measure the whole backlog for each claim.
+ */
+const TAKEN = `array(
+  with sized as materialized (
+    select id, count(*) over so_far as place, sum(${BYTES}) over so_far as bytes
+      from line
+    window so_far as (rows unbounded preceding)
+  )
+  select id from sized limit (select place from sized where bytes >= ${CLAIM_BYTES_MAX} limit 1))`;
 
 /** The pending entries with an entry's debounce key. `isfinite` keeps the planner from reading `entry_due` whole for each entry. */
 const SAME_DEBOUNCE = `select other.id from baton_outbox.entry as other
@@ -61,22 +78,23 @@ export async function entryClaim<Entry extends ClaimedEntry>(
 ): Promise<readonly Entry[]> {
   return rowsOf<Entry>(
     pool,
-    `with due as materialized (
-       select entry.id, entry.bytes, sum(entry.bytes) over (order by entry.due_at, entry.id) as total_bytes
-         from (values (false), (true)) as line(is_retry)
+    `with line as materialized (
+       select id, input, options
+         from (values (false), (true)) as kinds(is_retry)
         cross join lateral (
-               select id, due_at, octet_length(input) as bytes
+               select id, due_at, input, options
                  from baton_outbox.entry
-                where namespace = $1 and (attempts > 0) = line.is_retry and due_at <= now()
+                where namespace = $1 and (attempts > 0) = kinds.is_retry and due_at <= now()
                   and (debounce_id is null or id = (${SAME_DEBOUNCE} order by other.position limit 1))
                 order by due_at
                 limit ${CLAIM_ENTRIES_MAX}
                   for update skip locked) as entry
+        order by due_at, id
      )
      update baton_outbox.entry
         set attempts = attempts + 1, due_at = now() + $2::integer * interval '1 ms'
-      where id = any(array(select id from due where total_bytes - bytes < ${CLAIM_BYTES_MAX}))
-     returning id::text, kind, name, input, options::text, request_id::text as "requestId", attempts,
+      where id = any(${TAKEN})
+     returning ${CONTENT}, attempts,
                case when id <> (${SAME_DEBOUNCE} order by other.position desc limit 1) then 0
                     else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
                end::float8 as "waitedMs" ${moreColumns}`,
@@ -98,7 +116,7 @@ export function jobsUpTo(
        select min(namespace) as namespace, max(position) as last, array_agg(distinct name) as names
          from baton_outbox.entry where id = any($1::uuid[])
      )
-     select id, position, octet_length(input) as bytes
+     select id, position, input, options
        from given join baton_outbox.entry using (namespace)
       where kind = 'job' and due_at is not null and debounce_id is null and position <= last
         and (name = any(names) or coalesce(error_code, '') not in ('task_not_found', 'permission_denied', 'job_limit_reached'))`,
@@ -110,25 +128,22 @@ export function jobsUpTo(
 export function entriesBehind(pool: OutboxPool, id: string): Promise<readonly ClaimedEntry[]> {
   return inOrder(
     pool,
-    `select id, position, octet_length(input) as bytes
+    `select id, position, input, options
        from baton_outbox.entry
       where debounce_id = (select debounce_id from baton_outbox.entry where id = $1::uuid) and id <> $1::uuid and isfinite(due_at) is not null`,
     id,
   );
 }
 
-/** As many as a claim takes. @param line selects `id`, `position` and `bytes` */
+/** As many as a claim takes. @param line selects `id`, `position`, `input` and `options` */
 function inOrder(pool: OutboxPool, line: string, value: unknown): Promise<readonly ClaimedEntry[]> {
   return rowsOf<ClaimedEntry>(
     pool,
-    `with first as materialized (
-       select id, sum(bytes) over (order by position) - bytes as earlier_bytes
-         from (${line} order by position limit ${CLAIM_ENTRIES_MAX}) as line
-     )
-     select id::text, kind, name, input, options::text, request_id::text as "requestId", greatest(attempts, 1) as attempts, true as "isInOrder",
+    `with line as materialized (${line} order by position limit ${CLAIM_ENTRIES_MAX})
+     select ${CONTENT}, greatest(attempts, 1) as attempts, true as "isInOrder",
             greatest(0, floor(extract(epoch from now() - created_at) * 1000))::float8 as "waitedMs"
        from baton_outbox.entry
-      where id = any(array(select id from first where earlier_bytes < ${CLAIM_BYTES_MAX}))
+      where id = any(${TAKEN})
       order by position`,
     [value],
   );
@@ -176,7 +191,7 @@ export async function entryList(
 ): Promise<readonly OutboxEntry[]> {
   const rows = await rowsOf<ListedRow>(
     pool,
-    `select id::text, namespace, kind, name, state, attempts, error_code, error,
+    `select id::text, namespace, kind, ${NAME}, state, attempts, error_code, error,
             (extract(epoch from created_at) * 1000)::float8 as created_at_ms
        from baton_outbox.entry
       cross join lateral (select case when due_at is null then 'set_aside' else 'pending' end as state) as derived

@@ -1,6 +1,8 @@
 /** From outbox entries to requests. */
 import { BatonError } from "../base/errors.ts";
+import { HEAP_BYTES } from "../base/heap.ts";
 import { checkOptionNames } from "../base/option-names.ts";
+import { parsedBytesOf } from "../base/parsed-bytes.ts";
 import type { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import {
@@ -17,12 +19,15 @@ import { startRequest } from "../workflows/workflows.ts";
 import type { RunAddress } from "../workflows/run-address.ts";
 import { addressOf } from "../workflows/run-messages.ts";
 
+/** Of an entry's input and options as text, and of its options when parsed. Delivering it takes several copies. */
+export const ENTRY_BYTES_MAX: number = Math.max(64 * 1024 * 1024, Math.floor(HEAP_BYTES / 16));
+
 /** What a relay reads of an entry. Its options are unchecked: the SQL function takes any. */
 export interface StoredEntry {
   readonly id: string;
   readonly name: string;
   readonly input: string;
-  /** JSON text. */
+  /** JSON text. Empty: the entry is too large to be read. */
   readonly options: string;
   readonly waitedMs: number;
   readonly isInOrder?: boolean;
@@ -97,6 +102,10 @@ export async function eventOfEntry(entry: StoredEntry): Promise<EmitRequest> {
 
 /** The table guarantees an object. The callers check its members, as those of a call from plain JavaScript. */
 function optionsOf(entry: StoredEntry): object {
+  if (entry.options === "" || parsedBytesOf(entry.options) > ENTRY_BYTES_MAX) {
+    const message = `the entry would take more than ${ENTRY_BYTES_MAX} bytes; raise --max-old-space-size of the relay or server, and retry it`;
+    throw new BatonError("payload_too_large", message, { bytesMax: ENTRY_BYTES_MAX });
+  }
   const options: unknown = JSON.parse(entry.options);
   return typeof options === "object" && options !== null ? options : {};
 }
@@ -106,7 +115,8 @@ interface Traced {
 }
 
 function bytesOf(json: string): Buffer {
-  const text: unknown = JSON.parse(json);
+  // Anything but a string could fill the heap when parsed.
+  const text: unknown = json.trimStart().startsWith('"') ? JSON.parse(json) : null;
   const bytes = Buffer.from(String(text), "base64");
   // PostgreSQL's `encode` breaks lines.
   if (typeof text === "string" && bytes.toString("base64") === text.replaceAll("\n", ""))

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from ..outbox.store import (
     CLAIM_BYTES_MAX,
     CLAIM_ENTRIES_MAX,
+    CONTENT,
     LEASE_SECONDS,
     LINE,
     Entry,
@@ -39,23 +40,28 @@ SCHEMA = (
 _SAME_DEBOUNCE = """
     select 1 from baton_outbox_entry as other
      where other.debounce_id = entry.debounce_id and other.due_at is not null"""
+_SIZE = "(length(cast(input as blob)) + length(cast(options as blob)))"
 _DUE = f"""
-    select id, length(input), exists ({_SAME_DEBOUNCE} and other.position > entry.position)
+    select id, {_SIZE}, exists ({_SAME_DEBOUNCE} and other.position > entry.position)
       from baton_outbox_entry as entry
      where namespace = %s and due_at <= %s and (attempts > 0) = %s
        and not exists ({_SAME_DEBOUNCE} and other.position < entry.position)
      order by due_at
      limit {CLAIM_ENTRIES_MAX}"""
-_CLAIM = """
+_CLAIM = f"""
     update baton_outbox_entry set attempts = attempts + 1, due_at = %s
      where id in (select value from json_each(%s)) and due_at <= %s
-    returning id, kind, name, input, options, request_id, attempts,
+    returning {CONTENT.format(size=_SIZE)},
               max(0, cast((%s - created_at) * 1000 as integer))"""
 _LINE = LINE.format(
     which="{}",
     table="baton_outbox_entry",
     among="in (select value from json_each(%s))",
-    size="length(input)",
+    size=_SIZE,
+    measured=f"{_SIZE} as size",
+    taken=f"""in (
+        select id from (select id, sum(size) over (order by position) - size as earlier from line)
+         where earlier < {CLAIM_BYTES_MAX})""",
     waited="max(0, %s - created_at)",
 )
 _DELETE = "delete from baton_outbox_entry where id in (select value from json_each(%s))"

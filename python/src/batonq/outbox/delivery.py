@@ -19,6 +19,7 @@ from ..endpoint import Endpoint
 from ..errors import BatonError
 from ..gen import wire
 from ..job_error import shortened
+from ..memory import memory_bytes, parsed_bytes_of
 from ..rpc import error_of_rpc, open_channel
 from ..values import Codec, Sealer, ValueLimits
 from ..values.opaque import as_opaque
@@ -102,6 +103,9 @@ class Sender:
         )
 
     def _seal(self, payload: Payload) -> bytes:
+        if parsed_bytes_of(payload.json) > memory_bytes():  # Sealing parses each member.
+            message = f"{payload.field} has too many objects and lists for the memory of this relay"
+            raise BatonError("payload_too_large", message)
         limits = self._limits
         if limits is None:
             answer = self._call("ValueService/GetLimits", wire.GetValueLimitsRequest())

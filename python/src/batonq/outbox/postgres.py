@@ -8,6 +8,7 @@ from ..errors import BatonError
 from .store import (
     CLAIM_BYTES_MAX,
     CLAIM_ENTRIES_MAX,
+    CONTENT,
     LEASE_SECONDS,
     LINE,
     Entry,
@@ -23,23 +24,35 @@ _SAME_DEBOUNCE = """
     select other.id from baton_outbox.entry as other
      where other.debounce_id = entry.debounce_id and isfinite(other.due_at) is not null
      order by other.position"""
+_SIZE = "(octet_length(input) + octet_length(options::text))"
+# Measuring options reads them whole. PostgreSQL evaluates `sized` only as far as it is read,
+# whereas a filter would measure the whole backlog for each claim.
+_TAKEN = f"""= any(array(
+    with sized as materialized (
+      select id, count(*) over so_far as place, sum({_SIZE}) over so_far as bytes
+        from line
+      window so_far as (rows unbounded preceding)
+    )
+    select id from sized
+     limit (select place from sized where bytes >= {CLAIM_BYTES_MAX} limit 1)))"""
 _CLAIM = f"""
-    with due as materialized (
-      select id, sum(bytes) over (order by due_at, id) - bytes as earlier_bytes
-        from (values (false), (true)) as line(is_retry)
+    with line as materialized (
+      select id, input, options
+        from (values (false), (true)) as kinds(is_retry)
        cross join lateral (
-              select id, due_at, octet_length(input) as bytes
+              select id, due_at, input, options
                 from baton_outbox.entry
-               where namespace = %s and (attempts > 0) = line.is_retry and due_at <= now()
+               where namespace = %s and (attempts > 0) = kinds.is_retry and due_at <= now()
                  and (debounce_id is null or id = ({_SAME_DEBOUNCE} limit 1))
                order by due_at
                limit {CLAIM_ENTRIES_MAX}
                  for update skip locked) as entry
+       order by due_at, id
     )
     update baton_outbox.entry
        set attempts = attempts + 1, due_at = now() + interval '{LEASE_SECONDS} s'
-     where id = any(array(select id from due where earlier_bytes < {CLAIM_BYTES_MAX}))
-    returning id::text, kind, name, input, options::text, request_id::text, attempts,
+     where id {_TAKEN}
+    returning {CONTENT.format(size=_SIZE)},
               case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
               end::bigint as waited_ms"""
@@ -47,7 +60,9 @@ _LINE = LINE.format(
     which="{}",
     table="baton_outbox.entry",
     among="= any(%s::uuid[])",
-    size="octet_length(input)",
+    size=_SIZE,
+    measured="input, options",
+    taken=_TAKEN,
     waited="greatest(0, extract(epoch from now() - created_at))",
 )
 _DURABLY = """

@@ -14,11 +14,12 @@ from google.protobuf.message import Message
 
 from ..client.api import Payload
 from ..client.submissions import ENTRY_NAME
-from ..errors import milliseconds, refuse, shown
+from ..errors import BatonError, milliseconds, refuse, shown
 from ..gen import wire
+from ..memory import parsed_bytes_of
 from ..options import with_wants
 from ..values.opaque import as_opaque, escape
-from .store import Entry
+from .store import ENTRY_BYTES_MAX, Entry
 
 Seal = Callable[[Payload], bytes]
 
@@ -35,7 +36,10 @@ class Rpc(NamedTuple):
 
 
 def rpc_of(entry: Entry, seal: Seal) -> Rpc:
-    """Raises `invalid_argument`, and the errors of `seal`."""
+    """Raises `invalid_argument`, `payload_too_large`, and the errors of `seal`."""
+    if not entry.options or parsed_bytes_of(entry.options.encode()) > ENTRY_BYTES_MAX:
+        message = f"the entry would take more than {ENTRY_BYTES_MAX} bytes"
+        raise BatonError("payload_too_large", f"{message}; retry it in a relay with more memory")
     try:
         options = json.loads(entry.options)
         if entry.kind == "job":
@@ -73,6 +77,8 @@ def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
     if job.input_content_type.lower() in ("", "application/json"):
         job.input = seal(Payload("input", text, is_compared, names_secrets=True))
         return job
+    if not text.lstrip().startswith(b'"'):  # Anything else could fill the memory when parsed.
+        refuse("input must be a JSON string in base64 when inputContentType is set")
     # PostgreSQL's `encode` breaks lines.
     base64 = json.loads(text).replace("\n", "").encode()
     content = b64decode(base64, validate=True)

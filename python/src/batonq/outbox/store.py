@@ -6,11 +6,21 @@ from contextlib import closing, suppress
 from typing import Any, NamedTuple
 from uuid import uuid4
 
+from ..memory import memory_bytes
+
 LEASE_SECONDS = 30
 # Of new entries, and as many that were tried before: neither kind starves the other.
 CLAIM_ENTRIES_MAX = 100
 # A claim ends with the entry that exceeds this.
 CLAIM_BYTES_MAX = 8 * 1024 * 1024
+# Of an entry's input and options as text. Delivering it takes several copies.
+ENTRY_BYTES_MAX = memory_bytes() // 8
+# The options of a message have the input of the run that it starts. No valid name is cut.
+CONTENT = f"""
+    cast(id as text), kind, substr(name, 1, 2000) as name,
+    case when {{size}} <= {ENTRY_BYTES_MAX} then input else '' end as input,
+    case when {{size}} <= {ENTRY_BYTES_MAX} then cast(options as text) else '' end as options,
+    cast(request_id as text), attempts"""
 
 # Jobs of other tasks are left out if their refusal shows that they have no order to keep.
 JOBS_UP_TO = """
@@ -21,22 +31,23 @@ BEHIND = "debounce_id = (select debounce_id from given) and position > (select p
 LINE = f"""
     with given as (select name, position, debounce_id from {{table}} where id {{among}}),
     line as (
-      select id, position, {{size}} as size
+      select id, position, {{measured}}
         from {{table}}
        where namespace = %s and due_at is not null and {{which}}
        order by position
        limit {CLAIM_ENTRIES_MAX}
     )
-    select cast(id as text), kind, name, input, cast(options as text), cast(request_id as text),
-           attempts, cast({{waited}} * 1000 as bigint) as waited_ms, true as is_in_order
-      from (select id, sum(size) over (order by position) - size as earlier from line) as sized
-      join {{table}} using (id)
-     where earlier < {CLAIM_BYTES_MAX}
+    select {CONTENT}, cast({{waited}} * 1000 as bigint) as waited_ms, true as is_in_order
+      from {{table}}
+     where id {{taken}}
      order by position"""
 
 
 class Entry(NamedTuple):
-    """A claimed entry. Its options are unchecked JSON text: the SQL function takes any."""
+    """A claimed entry. Its options are unchecked JSON text: the SQL function takes any.
+
+    They are empty if the entry is too large to be read.
+    """
 
     id: str
     kind: str

@@ -4,6 +4,7 @@ import {
   BatonError,
   ClientValues,
   entryDelete,
+  payloadFields,
   type EntryRequest,
   type Route,
 } from "@baton/sdk/internal";
@@ -14,6 +15,8 @@ import { messageOf } from "../../api/grpc/messages.ts";
 import { runRequest, signalOf } from "../../api/grpc/workflows.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
+import { heldBytesOf } from "../../base/json/json-outline.ts";
+import { PROCESS_BUDGET } from "../../base/memory-budget.ts";
 import { sdkLogger } from "../../base/sdk-logger.ts";
 import type { Core } from "../../engine/core.ts";
 import { outboxClaim, poolOf, type TakenEntry } from "../store/outbox.ts";
@@ -69,7 +72,9 @@ export function routeOf(
     mayHaveMore: () =>
       claimed.length > 1 || claimed.some(({ options }) => options.includes('"debounce"')),
     send: (request, entry) =>
-      call((operations) => send(operations, request, entry, payloadBytesMax)),
+      PROCESS_BUDGET.inTurn("outbox", bytesOf(request), () =>
+        call((operations) => send(operations, request, entry, payloadBytesMax)),
+      ),
     recover: ({ kind, requestId }) => {
       return call<readonly unknown[]>((operations) =>
         kind === "job"
@@ -83,6 +88,11 @@ export function routeOf(
         await entryDelete(pool, ids);
     },
   };
+}
+
+/** Large values are references by now. */
+function bytesOf(request: EntryRequest): number {
+  return payloadFields(request).reduce((sum, { content }) => sum + heldBytesOf(content), 0);
 }
 
 function send(
