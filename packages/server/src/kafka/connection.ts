@@ -23,7 +23,13 @@ export interface KafkaRecord {
 /** The partitions of a server that died rest this long. Brokers allow 6 s and more by default. */
 const SESSION_MS = 10_000;
 const HEARTBEAT_MS = 2_000;
-const FETCH_BYTES_MAX = 4 * 1024 * 1024;
+/**
+ * As compressed, where a small job takes a few bytes. The library turns a whole fetch into messages of about a kilobyte each. A broker
+ * still sends a first batch that is larger.
+ */
+const FETCH_BYTES_MAX = 256 * 1024;
+/** The library fetches while fewer wait, whatever their size. */
+const WAITING_MESSAGES = 4;
 
 function connectionOf({
   brokers,
@@ -101,7 +107,7 @@ export async function openConsumer(options: KafkaOptions, groupId: string): Prom
     heartbeatInterval: HEARTBEAT_MS,
     maxBytes: FETCH_BYTES_MAX,
     maxWaitTime: 1_000,
-    highWaterMark: 100,
+    highWaterMark: WAITING_MESSAGES,
     // The default assigner ignores what members subscribe to. Its protocol stays, because 7599a007 knows no other. In that
     // protocol members give up all partitions before they join.
     partitionAssigner: (current, members, _ownTopics, metadata) =>

@@ -55,7 +55,7 @@ export class Subscription {
       const message = stream?.read() ?? null;
       if (message === null) break;
       messages.push(message);
-      bytes += message.value?.length ?? 0;
+      bytes += bytesOf(message);
     }
     return messages;
   }
@@ -102,6 +102,11 @@ export class Subscription {
       autocommit: false,
     });
   }
+}
+
+/** With its key and headers. */
+export function bytesOf({ key, value, headerEntries }: Message): number {
+  return [key, value, ...headerEntries.flat()].reduce((sum, part) => sum + (part?.length ?? 0), 0);
 }
 
 /** The offsets of the consumer's group, by partition. Negative: it has none. */

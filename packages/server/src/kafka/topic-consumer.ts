@@ -2,7 +2,6 @@
  * Turns the messages of topics into jobs. An offset is committed when every message before it is a job, or was refused. A
  * message that comes again leads to the same job, by an idempotency key that is made of its position.
  */
-import { isUtf8 } from "node:buffer";
 import { isDeepStrictEqual } from "node:util";
 
 import type { Consumer, Message } from "@platformatic/kafka";
@@ -10,6 +9,8 @@ import type { Consumer, Message } from "@platformatic/kafka";
 import { cutText } from "../base/cut-text.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
+import { PROCESS_BUDGET } from "../base/memory-budget.ts";
+import { previewOf, whyNotKept } from "../base/refused-body.ts";
 import type { Database } from "../db/db.ts";
 import { isolate } from "../db/isolate.ts";
 import { Strikes } from "../db/strikes.ts";
@@ -19,7 +20,7 @@ import { undeliveredKeep, type Resend } from "../engine/store/undelivered.ts";
 import type { KafkaSender } from "./connection.ts";
 import { failTo, isRecordError, isTopicError } from "./kafka-error.ts";
 import { topicFirstId } from "./store/kafka.ts";
-import { Subscription, type GroupStart, type Topic } from "./subscription.ts";
+import { bytesOf, Subscription, type GroupStart, type Topic } from "./subscription.ts";
 
 /** What a consumer reads, and what it makes of it. */
 export interface MessageSource extends GroupStart {
@@ -61,6 +62,8 @@ const LOOK_MS = 2_000;
 const FAILURES_MAX = 3;
 const IDLE_MS = 1_000;
 const REASON_CHARACTERS_MAX = 1_000;
+/** Below the default of `socket.request.max.bytes`. A compressed message can have more. */
+const COPY_BYTES_MAX = 99 * 1024 * 1024;
 
 interface Unsent {
   readonly topic: string;
@@ -255,27 +258,31 @@ export class TopicConsumer {
       ...headerEntries.filter(([name]) => !Object.hasOwn(own, String(name))),
       ...Object.entries(own),
     ];
-    const [failure] = await isolate(
-      [{ topic: `${topic}.refused`, key, value, headers }],
-      (copies) => sender.send(copies).then(() => undefined),
-      (_, sendError) => reasonOf(sendError),
-      (sendError) => !isRecordError(sendError) && !isTopicError(sendError),
-    );
-    const text =
-      value === undefined || isUtf8(value)
-        ? value?.toString()
-        : `base64:${value.toString("base64")}`;
-    await undeliveredKeep<Unsent>(db, {
-      loop,
-      item,
-      error: reason,
-      of: { name: namespace ?? (namespaceOf(message) || "default") },
-      content: { topic, key: this.#keyOf(message), base64: value?.toString("base64") },
-      preview: text ?? "",
-    });
+    // A broker answers a request above its limit by disconnecting, which would look like an endless outage.
+    const [failure] =
+      bytesOf(message) > COPY_BYTES_MAX
+        ? ["It is too large to be copied."]
+        : await isolate(
+            [{ topic: `${topic}.refused`, key, value, headers }],
+            (copies) => sender.send(copies).then(() => undefined),
+            (_, sendError) => reasonOf(sendError),
+            (sendError) => !isRecordError(sendError) && !isTopicError(sendError),
+          );
+    const [text, notKept] = [value ? previewOf(value) : undefined, whyNotKept(value ?? undefined)];
+    const keep = () =>
+      undeliveredKeep<Unsent>(db, {
+        loop,
+        item,
+        error: reason,
+        of: { name: namespace ?? (namespaceOf(message) || "default") },
+        content: { topic, key: this.#keyOf(message), base64: value?.toString("base64") },
+        preview: text ?? "",
+      });
+    if (notKept === undefined)
+      await PROCESS_BUDGET.inTurn("brokers", 3 * (value?.length ?? 0), keep);
     await setAsideNote(db, {
       ...{ loop, item, isRetried: false },
-      error: failure === undefined ? reason : `${failure} ${reason}`,
+      error: [failure, reason, notKept].filter(Boolean).join(" "),
       content: failure === undefined ? undefined : text,
     });
     warn(`Refused ${item}. ${failure ?? `It was copied to ${topic}.refused.`}`);
@@ -283,7 +290,8 @@ export class TopicConsumer {
 }
 
 function namespaceOf({ headerEntries }: Message): string | undefined {
-  return headerEntries.findLast(([name]) => String(name) === "baton-namespace")?.[1]?.toString();
+  const [, value] = headerEntries.findLast(([name]) => String(name) === "baton-namespace") ?? [];
+  return value ? previewOf(value, true) : undefined;
 }
 
 function nameOf(

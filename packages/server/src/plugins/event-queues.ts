@@ -4,6 +4,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { EventQueue, QueueMessage } from "@baton/sdk";
 
+import { reasonOf } from "../base/error-reason.ts";
+import { PROCESS_BUDGET } from "../base/memory-budget.ts";
+import { previewOf, whyNotKept } from "../base/refused-body.ts";
 import type { Database } from "../db/db.ts";
 import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/dispatch/loops/resend.ts";
@@ -150,15 +153,16 @@ export class QueueConsumers {
         } catch (error) {
           const item = `message ${id} of ${event} for ${subscriber.namespace}`;
           if (await this.#strikes.isMessageRetried(item, error)) return false;
-          await undeliveredKeep<Unsent>(db, {
-            loop,
-            item,
-            error,
-            of: { name: subscriber.namespace },
-            content: { event, key, base64: body.toString("base64") },
-            preview: body.toString(),
-          });
-          await setAsideNote(db, { loop, item, error, content: body.toString(), isRetried: false });
+          const [preview, notKept] = [previewOf(body, true), whyNotKept(body)];
+          if (notKept === undefined)
+            await PROCESS_BUDGET.inTurn("brokers", 3 * body.length, () =>
+              undeliveredKeep<Unsent>(db, {
+                ...{ loop, item, error, preview, of: { name: subscriber.namespace } },
+                content: { event, key, base64: body.toString("base64") },
+              }),
+            );
+          const reason = notKept === undefined ? error : `${reasonOf(error)} ${notKept}`;
+          await setAsideNote(db, { loop, item, error: reason, content: preview, isRetried: false });
           onError(error);
         }
         return true;

@@ -9,9 +9,7 @@ import type { JobSpec } from "../engine/domain/job-spec.ts";
 
 /** @param job JSON in bytes, or an object whose `input` may be bytes @throws AppError malformed_json, payload_too_large, invalid_argument */
 export function jobOfBody(job: object): JobSpec {
-  const json = parseJsonText(
-    job instanceof Uint8Array ? Buffer.from(job) : Buffer.from(bodyText(job)),
-  );
+  const json = parseJsonText(job instanceof Uint8Array ? job : Buffer.from(bodyText(job)));
   if (json.kind === "invalid") throw new AppError(json.code, json.message);
   const { value: body } = json;
   // Ajv compiles a schema once, at its first use.

@@ -1,13 +1,15 @@
 /** What an event source can do. The key of its message makes each call safe to repeat. */
-import { escapeOpaque } from "@baton/sdk/internal";
+import { escapeOpaque, HEAP_BYTES } from "@baton/sdk/internal";
 import type { SourceContext, SourceMessage } from "@baton/sdk";
 
 import { brokerEventOf } from "../api/rest/app-events/broker-event.ts";
 import type { Entrance } from "../app/entrance.ts";
 import type { Operations } from "../app/operations.ts";
 import { AppError, ERRORS } from "../base/errors.ts";
+import { heldBytesOf } from "../base/json/json-outline.ts";
+import { PROCESS_BUDGET } from "../base/memory-budget.ts";
 import type { Caller } from "../base/scope.ts";
-import { jobOfBody } from "./job-of-body.ts";
+import { bodyText, jobOfBody } from "./job-of-body.ts";
 
 /** @param plugin the caller's name, as the audit log has it */
 export function sourceCalls(
@@ -18,41 +20,59 @@ export function sourceCalls(
     name: plugin,
     permissions: new Set(["jobs:submit", "runs:start", "runs:change", "app_events:emit"]),
   };
-  const enter = async (message: SourceMessage | undefined): Promise<Operations> => {
+  const enter = async <Result>(
+    message: SourceMessage | undefined,
+    bytes: number,
+    call: (operations: Operations) => Promise<Result>,
+  ): Promise<Result> => {
     if (typeof message?.key === "string" && message.key !== "")
-      return entrance.enterAs(caller, message.namespace);
+      return PROCESS_BUDGET.inTurn("brokers", bytes, async () =>
+        call(await entrance.enterAs(caller, message.namespace)),
+      );
     const problem = "The last argument must be { key }, with a string that identifies the message.";
     throw new AppError("invalid_argument", problem, { field: "key" });
   };
   return {
     isRefusal: (error) =>
       error instanceof AppError && !ERRORS[error.code].isRetryable && ERRORS[error.code].http < 500,
-    enqueue: async (job, message) => {
-      const operations = await enter(message);
-      const event = brokerEventOf(job, message.key);
-      if (event !== undefined) return (await operations.appEventEmit(event)).id;
-      const given = jobOfBody(job);
-      const spec = { ...given, input: escapeOpaque(given.input) };
-      const idempotencyKey = spec.idempotencyKey ?? message.key;
-      const [submitted] = await operations.submit([{ ...spec, idempotencyKey }]);
-      return submitted?.jobId ?? "";
-    },
-    startRun: async (workflow, input, message) => {
-      const operations = await enter(message);
-      const request = {
-        workflow,
-        input: escapeOpaque(JSON.stringify(input ?? null)),
-        idempotencyKey: message.key,
-      };
-      return (await operations.runStart(request)).runId;
-    },
-    signalRun: async ({ runId, name, payload = null }, message) => {
-      const operations = await enter(message);
-      await operations.runSignal(runId, {
-        name,
-        payload: escapeOpaque(JSON.stringify(payload)),
-        id: message.key,
-      });
-    },
+    enqueue: async (job, message) =>
+      enter(
+        message,
+        bytesOf(job instanceof Uint8Array ? job : bodyText(job)),
+        async (operations) => {
+          const event = brokerEventOf(job, message.key);
+          if (event !== undefined) return (await operations.appEventEmit(event)).id;
+          const given = jobOfBody(job);
+          const spec = { ...given, input: escapeOpaque(given.input) };
+          const idempotencyKey = spec.idempotencyKey ?? message.key;
+          const [submitted] = await operations.submit([{ ...spec, idempotencyKey }]);
+          return submitted?.jobId ?? "";
+        },
+      ),
+    startRun: async (workflow, input, message) =>
+      enter(message, bytesOf(JSON.stringify(input ?? null)), async (operations) => {
+        const request = {
+          workflow,
+          input: escapeOpaque(JSON.stringify(input ?? null)),
+          idempotencyKey: message.key,
+        };
+        return (await operations.runStart(request)).runId;
+      }),
+    signalRun: async ({ runId, name, payload = null }, message) =>
+      enter(message, bytesOf(JSON.stringify(payload)), async (operations) => {
+        await operations.runSignal(runId, {
+          name,
+          payload: escapeOpaque(JSON.stringify(payload)),
+          id: message.key,
+        });
+      }),
   };
+}
+
+/** A source may make all its calls at once, so none keeps its text while it waits. @throws AppError payload_too_large */
+function bytesOf(json: Uint8Array | string): number {
+  const bytes = heldBytesOf(json);
+  if (bytes <= HEAP_BYTES / 4) return bytes;
+  const message = `The message has ${json.length} bytes, and would take about ${bytes} when parsed. Send a smaller one.`;
+  throw new AppError("payload_too_large", message);
 }

@@ -8,7 +8,9 @@ import type { Entrance } from "../../app/entrance.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
 import { readJson } from "../../base/json/exact-json.ts";
+import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
+import { PROCESS_BUDGET } from "../../base/memory-budget.ts";
 import type { Caller } from "../../base/scope.ts";
 import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
 import { STATUS_TASK } from "../../engine/domain/check-spec.ts";
@@ -69,7 +71,9 @@ export class EventWorker {
         const jobs = await this.#workers.poll(operations, poll, signal);
         const inOrder = async (some: readonly JobDelivery[]): Promise<void> => {
           for (const job of some.toSorted((a, b) => (a.id < b.id ? -1 : 1)))
-            await this.#handle(operations, job);
+            await PROCESS_BUDGET.inTurn("event handlers", heldBytesOf(job.input), () =>
+              this.#handle(operations, job),
+            );
         };
         await Promise.all([...Map.groupBy(jobs, orderKey).values()].map(inOrder));
       } catch (error) {

@@ -13,7 +13,8 @@ import type { Channel, ChannelModel, ConfirmChannel, ConsumeMessage } from "amqp
 
 import { CONNECT_MS_MAX, sharedConnection } from "./shared-connection.ts";
 
-const PREFETCH = 50;
+/** RabbitMQ cannot limit the bytes that it sends ahead. Messages are handled one by one, so a few hide the round trip. */
+const PREFETCH = 4;
 
 /** Such as `orders?exchangeType=direct&routingKey=paid`. */
 interface Address {

@@ -7,11 +7,12 @@ import type { JetStreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
 
 import type { NatsSettings } from "../../config/config.ts";
+import { readAhead } from "./read-ahead.ts";
 import { CONNECT_MS_MAX, sharedConnection, type SharedConnection } from "./shared-connection.ts";
 
 const PREFETCH = 50;
-/** Messages of one subject that wait in memory. Core NATS has no backpressure. */
-const PENDING_MAX = 10_000;
+/** Turned into a count by the broker's largest message: with `max_bytes`, a larger one would stop the consumer. */
+const PREFETCH_BYTES = 64 * 1024 * 1024;
 /** Subjects with `$` control the server, and `_INBOX` has the replies of other clients. A leading wildcard matches both. */
 const QUEUE = /^(?![$*>]|_INBOX)([^\s:]+)(?::(\S+))?$/;
 
@@ -92,10 +93,9 @@ function core(
         const subscription = connection.subscribe(subject, { queue: group });
         signal.throwIfAborted();
         using _ = addAbortListener(signal, () => subscription.unsubscribe());
-        for await (const { data } of subscription) {
-          if (subscription.getPending() < PENDING_MAX) await receive(data);
-          else logger.warn(`Dropped a message of ${subject}: too many wait. Use JetStream.`);
-        }
+        const onDrop = (): void =>
+          logger.warn(`Dropped a message of ${subject}: too many wait. Use JetStream.`);
+        for await (const data of readAhead(subscription, onDrop)) await receive(data);
       });
     },
   };
@@ -126,7 +126,10 @@ function jetStream(settings: NatsSettings, shared: SharedConnection<Publisher>):
           return consumers.get(stream, name);
         });
         const messages = await consumer.consume({
-          max_messages: PREFETCH,
+          max_messages: Math.min(
+            PREFETCH,
+            Math.ceil(PREFETCH_BYTES / (connection.info?.max_payload ?? 1)),
+          ),
           abort_on_missing_resource: true,
         });
         void connection.closed().then(() => messages.stop());

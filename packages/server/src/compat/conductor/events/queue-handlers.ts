@@ -5,6 +5,9 @@ import type { Entrance } from "../../../app/entrance.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { asData } from "../../../base/json/opaque-json.ts";
+import { heldBytesOf, PARSED_FACTOR_MAX } from "../../../base/json/json-outline.ts";
+import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../../base/limits.ts";
+import { PROCESS_BUDGET } from "../../../base/memory-budget.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
@@ -52,12 +55,25 @@ export function queueHandlers(entrance: Pick<Entrance, "enterAs">): Handlers {
       return subscribers;
     },
     submit: async ({ namespace, event }, body, idempotencyKey) => {
-      const payload = { ...payloadOf(body), event_produced: event };
-      const input = JSON.stringify(withoutReferences(payload, JSON.stringify(payload)));
-      const job = { task: EVENT_TASK, queue: SYSTEM_QUEUE, input, idempotencyKey };
-      await submitDefining(await entrance.enterAs(CALLER, namespace), job, {});
+      const operations = await entrance.enterAs(CALLER, namespace);
+      const bytes = heldBytesOf(body ?? "");
+      if (body !== undefined && body.length > PAYLOAD_BYTES_MAX_DEFAULT)
+        requireParsable(body, bytes, (await operations.valueLimits()).payloadBytesMax);
+      await PROCESS_BUDGET.inTurn("brokers", bytes, async () => {
+        const payload = { ...payloadOf(body), event_produced: event };
+        const input = JSON.stringify(withoutReferences(payload, JSON.stringify(payload)));
+        const job = { task: EVENT_TASK, queue: SYSTEM_QUEUE, input, idempotencyKey };
+        await submitDefining(operations, job, {});
+      });
     },
   };
+}
+
+/** A longer body than the limit can still fit without its white space, but not one that costs more than the densest input. */
+function requireParsable({ length: bytes }: Buffer, heldBytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax || heldBytes <= bytesMax * PARSED_FACTOR_MAX) return;
+  const message = `The message must be at most ${bytesMax} bytes, got ${bytes}.`;
+  throw new AppError("payload_too_large", message, { bytes, bytesMax });
 }
 
 /** What is no JSON object is put under `payload`. @throws AppError malformed_json */
