@@ -16,11 +16,11 @@ import { requireValues } from "../../engine/dispatch/require-values.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { requireAppEvents } from "../../engine/store/old-server.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
-import { planStarts, type PlanParts } from "../dispatch/plan-starts.ts";
+import { withStarts, type PlanParts } from "../dispatch/plan-starts.ts";
 import type { AppEventFilter, AppEventView, Emitted, NewAppEvent } from "../domain/app-event.ts";
 import type { StoredEvent } from "../domain/delivery.ts";
 import { eventFind, eventList, eventSummary, type EventSummary } from "../store/app-event.ts";
-import { deliveryDismiss, deliveryList } from "../store/delivery.ts";
+import { deliveryDismiss, deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.ts";
 import type { DeliveryParts } from "../transactions/deliver.ts";
 import { emitEvent } from "../transactions/emit.ts";
 import { retryEvent } from "../transactions/retry.ts";
@@ -79,8 +79,11 @@ export const APP_EVENTS = {
     run: async (context: Context, name: string, id: string) => {
       const { db } = context;
       const event = await requireEvent(context, name, id);
-      const starts = await planStarts(context, event);
-      await withRetry(db, () => db.transaction((tx) => retryEvent(tx, context, event, starts)));
+      const refused = await withRetry(db, () => deliveryLockQuarantinedStarts(db, event.number));
+      const only = new Set(refused.map(({ subscriptionId }) => subscriptionId));
+      await withStarts(context, { event, only }, (starts, transact) =>
+        transact((tx) => retryEvent(tx, context, event, starts)),
+      );
       return eventView(context, event);
     },
   }),
@@ -120,15 +123,15 @@ async function emit(context: Context, given: NewAppEvent, requestId?: string): P
     emittedBy: caller.name,
     traceParent: validTraceParent(given.traceParent),
   };
-  const starts = (await planStarts(context, event)).filter(({ state }) => state !== "skipped");
-  const write = () =>
-    withRetry(db, (isRepeat) =>
-      db.transaction((tx) => emitEvent(tx, context, { event, starts, requestId, isRepeat })),
+  return withStarts<Emitted>(context, { event }, (planned, transact) => {
+    const starts = planned.filter(({ state }) => state !== "skipped");
+    const write = () =>
+      transact((tx, isRepeat) => emitEvent(tx, context, { event, starts, requestId, isRepeat }));
+    const jobCount = starts.filter(({ task }) => task !== undefined).length;
+    return withRequestId(db, { namespaceId, requestId }, () =>
+      jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
     );
-  const jobCount = starts.filter(({ task }) => task !== undefined).length;
-  return withRequestId(db, { namespaceId, requestId }, () =>
-    jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
-  );
+  });
 }
 
 function checkAddress(name: string, id: string): void {

@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 
 import { newJobId } from "../../base/job-id.ts";
+import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
-import type { OwnedWork } from "../../engine/transactions/job-owner.ts";
+import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import type { OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
 import { runCommandInsert } from "../../workflows/store/run-command.ts";
 import { runHold, runLock } from "../../workflows/store/run.ts";
 import { advanceRuns } from "../../workflows/transactions/advance-runs.ts";
@@ -26,6 +27,9 @@ import { deliveryLockPending, deliverySettle, type StoredDelivery } from "../sto
 export const INLINE_RUNS_MAX = 20;
 /** In one transaction. PostgreSQL slows down above 64 savepoints. */
 export const DELIVERED_MAX = 50;
+
+/** Of the inputs that are parsed and written at once. */
+const GROUP_BYTES_MAX = 32 * 1024 * 1024;
 
 export interface DeliveryParts {
   readonly runs: RunParts;
@@ -54,7 +58,11 @@ export async function deliverStarts(
     return { id, namespaceId, owner: undefined, spec, run: { delayMs } };
   });
   if (jobs.length === 0) return starts;
-  const outcome = await attempt(tx, parts, (part) => parts.work.insertJobs(part, jobs));
+  const outcome = await attempt(tx, parts, async (part) => {
+    const effects: Effects[] = [];
+    for (const group of groupsOf(jobs)) effects.push(await parts.work.insertJobs(part, group));
+    return mergeEffects(effects);
+  });
   const isMade = outcome.state === "delivered";
   if (isMade || jobs.length === 1)
     return planned.map(({ id, input, ...delivery }) => {
@@ -65,6 +73,14 @@ export async function deliverStarts(
   for (const start of starts)
     deliveries.push(...(await deliverStarts(tx, parts, event, [start], delayMs)));
   return deliveries;
+}
+
+/** One group, unless the inputs are large. */
+function groupsOf(jobs: readonly OwnedJob[]): Iterable<readonly OwnedJob[]> {
+  let bytes = 0;
+  return Map.groupBy(jobs, ({ spec }) =>
+    Math.floor((bytes += heldBytesOf(spec.input)) / GROUP_BYTES_MAX),
+  ).values();
 }
 
 /** Gives runs their first pending deliveries, in order, under their locks. @returns how many */

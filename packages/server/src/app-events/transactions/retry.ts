@@ -18,7 +18,7 @@ import * as store from "../store/delivery.ts";
 import { deliverPending, deliverStarts, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 
 /** Payloads in memory at once. */
-const READ_EVENTS_MAX = 50;
+const READ_EVENTS_MAX = 10;
 /** Far longer than a pending cancel takes. */
 const HELD_MS = 86_400_000;
 
