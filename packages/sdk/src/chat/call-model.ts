@@ -12,7 +12,10 @@ import type {
 
 import { describeModelCall } from "../ai/gen-ai.ts";
 import { modelError, requireFinished, statusOf } from "../ai/model-error.ts";
+import { ByteSemaphore } from "../base/byte-semaphore.ts";
 import { refuse, BatonError } from "../base/errors.ts";
+import { HEAP_BYTES } from "../base/heap.ts";
+import { parsedBytesOf } from "../base/parsed-bytes.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import type { StepContext } from "../functions/workflow-context.ts";
@@ -21,7 +24,7 @@ import { controlOf } from "../jobs/control-errors.ts";
 import { retryDelayMs } from "../jobs/retry-delay.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { toolOf, toolOptionsOf, type ChatAgent, type WithAgent } from "./agent.ts";
-import { hashOf, type Conversation, type Notes } from "./conversation.ts";
+import { hashOf, pack, type Conversation, type Notes } from "./conversation.ts";
 import { librarySettings, type MutableNotes } from "./library-settings.ts";
 import { planCall, type CallPlan } from "./plan-calls.ts";
 import { CALLS, piecesOf, type CallEntry } from "./protocol.ts";
@@ -83,16 +86,28 @@ export interface ModelOutcome {
 const WAIT_MS_MAX = 120_000;
 const STEPS_DEFAULT = 20;
 const START_STEP = { type: "start-step" } as const;
+/** Of the parsed prompts of all calls in this process. A page adds to them, and the library copies each several times. */
+const PROMPTS_BYTES_MAX = HEAP_BYTES / 4;
+const PROMPTS = new ByteSemaphore(PROMPTS_BYTES_MAX, PROMPTS_BYTES_MAX / 64);
 
 export async function callModel(
   step: StepContext,
   withAgent: WithAgent,
   call: ModelCall,
 ): Promise<ModelOutcome> {
+  const bytes = call.conversation.parsedBytes + parsedBytesOf(pack(call.messages));
+  if (bytes > PROMPTS_BYTES_MAX) {
+    step.log.warn(
+      `Parsed, the conversation would take about ${bytes} bytes. Raise the worker's --max-old-space-size.`,
+    );
+    return {
+      failure: { forPage: "The conversation is too long. Begin a new one.", blamesPrompt: true },
+    };
+  }
   const attempt = new ModelAttempt(step, call);
-  const outcome = await withAgent(step, (agent) => attempt.run(agent)).catch((error: unknown) =>
-    attempt.fail(error),
-  );
+  const outcome = await PROMPTS.during(bytes, () =>
+    withAgent(step, (agent) => attempt.run(agent)),
+  ).catch((error: unknown) => attempt.fail(error));
   if (outcome.isOver !== true) await attempt.report();
   return { ...outcome, notes: attempt.notes };
 }

@@ -4,6 +4,7 @@
  */
 import type { UIMessage } from "ai";
 
+import { heldBytesOf, parsedBytesOf } from "../base/parsed-bytes.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import type { WorkflowContext } from "../functions/workflow-context.ts";
 import { withAgentOf, type ChatAgent, type Prepare } from "./agent.ts";
@@ -19,13 +20,21 @@ export interface ChatSettings {
   readonly idleMs: number | undefined;
 }
 
-/** A replay costs at most a generation, and each generation copies the conversation. Running chats depend on both numbers. */
-const GENERATION = { stepsMax: 60, charactersMax: 4 * 1024 * 1024 };
+/** A replay costs at most a generation, and each generation copies the conversation. Running chats depend on these numbers. */
+const GENERATION = {
+  stepsMax: 60,
+  charactersMax: 4 * 1024 * 1024,
+  receivedBytesMax: 32 * 1024 * 1024,
+};
 /** With a message and its turn, it fits the 100 MiB of an input, also in base64. */
 const CONVERSATION_CHARACTERS_MAX = 32 * 1024 * 1024;
 /** A run has 10,000 streams. */
 const TURNS_MAX = 9_900;
 const QUEUED_MAX = 10;
+/** Of the questions of all open turns, when parsed. */
+const QUEUED_BYTES_MAX = 64 * 1024 * 1024;
+/** A history that has passed a limit of bytes without this patch must replay as it was recorded. */
+const COUNTS_BYTES = "counts-bytes";
 
 type Refusal = NonNullable<ChatReply["error"]>;
 
@@ -36,7 +45,7 @@ export class Chat {
   readonly #conversation: Conversation;
   /** The first is running. */
   readonly #turns: Turn[] = [];
-  readonly #spent = { steps: 0, characters: 0 };
+  readonly #spent = { steps: 0, characters: 0, receivedBytes: 0 };
   #isIdle = false;
   #wake: () => void = () => undefined;
 
@@ -62,6 +71,7 @@ export class Chat {
       const message = await this.#ctx.receive(SAY, timeout).catch(unlessTimedOut);
       this.#spent.steps += 2;
       if (message !== undefined) {
+        this.#spent.receivedBytes += heldBytesOf(JSON.stringify(message.payload ?? null));
         const outcome = this.#take(readCommand(message.payload, `${this.#nextId}?`));
         void message.reply({ runId: this.#ctx.run.id, ...outcome });
       } else if (this.#turns.every((turn) => turn.isWaiting)) {
@@ -73,10 +83,15 @@ export class Chat {
   }
 
   async #answer(): Promise<void> {
-    const { stepsMax, charactersMax } = GENERATION;
+    const { stepsMax, charactersMax, receivedBytesMax } = GENERATION;
     for (const spent = this.#spent; ;) {
       const [turn] = this.#turns;
-      const isDue = spent.steps >= stepsMax || spent.characters >= charactersMax;
+      const isDue =
+        spent.steps >= stepsMax ||
+        spent.characters >= charactersMax ||
+        (turn === undefined &&
+          spent.receivedBytes >= receivedBytesMax &&
+          this.#ctx.patched(COUNTS_BYTES));
       if (isDue && !this.#isIdle) {
         const { key, context } = this.#input;
         const queued = this.#turns.map(({ id, question, isStopped }) => ({
@@ -136,8 +151,14 @@ export class Chat {
         code: "resource_exhausted",
         message: `${QUEUED_MAX} messages already wait for their answers.`,
       };
-    const queued = [question, ...this.#turns.map((turn) => turn.question)];
-    const characters = conversation.characters(question.id) + JSON.stringify(queued).length;
+    const queued = JSON.stringify([question, ...this.#turns.map((turn) => turn.question)]);
+    if (parsedBytesOf(queued) > QUEUED_BYTES_MAX && this.#ctx.patched(COUNTS_BYTES))
+      return {
+        code: "payload_too_large",
+        message:
+          "The unanswered messages have too many objects, lists and members. Send fewer, or wait for the answers.",
+      };
+    const characters = conversation.characters(question.id) + queued.length;
     return characters > CONVERSATION_CHARACTERS_MAX || conversation.turnCount >= TURNS_MAX
       ? { code: "conversation_full", message: "The conversation is too long. Begin a new one." }
       : undefined;

@@ -4,6 +4,7 @@ import { deflateSync, inflateSync } from "node:zlib";
 
 import type { ModelMessage, UIMessage, UIMessageChunk } from "ai";
 
+import { parsedBytesOf } from "../base/parsed-bytes.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 
@@ -61,11 +62,15 @@ export interface TurnStart {
   readonly chunks: UIMessageChunk[];
 }
 
+/** A conversation that takes more when parsed stays text between model calls. */
+const CACHED_BYTES_MAX = 4 * 1024 * 1024;
+
 export class Conversation {
   notes: Notes;
   turnCount: number;
   readonly #turns: PastTurn[];
   readonly #parsed = new WeakMap<PastTurn, readonly ModelMessage[]>();
+  readonly #parsedBytes = new WeakMap<PastTurn, number>();
 
   constructor({ carried, messages = [] }: CarriedInput) {
     const json = carried === undefined ? "{}" : String(inflateSync(Buffer.from(carried, "base64")));
@@ -80,7 +85,17 @@ export class Conversation {
   }
 
   get messages(): ModelMessage[] {
-    return this.#turns.flatMap((turn) => this.#messagesOf(turn));
+    const isCached = this.parsedBytes <= CACHED_BYTES_MAX;
+    return this.#turns.flatMap((turn) => this.#messagesOf(turn, isCached));
+  }
+
+  /** What `messages` would take beside its characters. */
+  get parsedBytes(): number {
+    return this.#turns.reduce((sum, turn) => {
+      const bytes = this.#parsedBytes.get(turn) ?? parsedBytesOf(turn.messages);
+      this.#parsedBytes.set(turn, bytes);
+      return sum + bytes;
+    }, 0);
   }
 
   /** @param questionId only what a turn with this question would leave */
@@ -124,9 +139,9 @@ export class Conversation {
     this.#turns.push(turn);
   }
 
-  #messagesOf(turn: PastTurn): readonly ModelMessage[] {
+  #messagesOf(turn: PastTurn, isCached = false): readonly ModelMessage[] {
     const messages = this.#parsed.get(turn) ?? trusted(fromTagged(JSON.parse(turn.messages)));
-    this.#parsed.set(turn, messages);
+    if (isCached) this.#parsed.set(turn, messages);
     return messages;
   }
 }

@@ -1,7 +1,8 @@
 /** The task whose jobs run a durable function. */
+import { HEAP_BYTES } from "../base/heap.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { HandlerContext } from "../jobs/context.ts";
-import { Fatal } from "../jobs/control-errors.ts";
+import { Fatal, Snooze } from "../jobs/control-errors.ts";
 import { task, type Task, type TaskSettings } from "../jobs/task.ts";
 import { activationOf } from "../worker/checkpoints.ts";
 import type { FunctionCheck } from "../workflows/workflow-views.ts";
@@ -11,6 +12,7 @@ import { History } from "./core/history.ts";
 import type { Replay } from "./core/replay.ts";
 import { isReceive, isWait } from "./core/step.ts";
 import { Execution, type ExecutionHost } from "./execution.ts";
+import { MessageMemory, MessagesTooLarge } from "./message-memory.ts";
 import {
   openProgram,
   type DurableFunction,
@@ -30,6 +32,7 @@ interface JobInput {
   readonly revision?: number;
   readonly lingerMs?: number;
   readonly isProbe?: boolean;
+  readonly isEnding?: boolean;
   readonly undo?: string;
 }
 
@@ -44,6 +47,7 @@ const KEPT_STEPS_MIN = 50;
 /** Unfinished runs of which a function remembers that it has begun them. */
 const BEGUN_MAX = 10_000;
 const MISMATCH_DELAY_MS = 1_000;
+const TOO_LARGE_SNOOZE_MS = 60_000;
 const OLD_SERVER =
   "The function is made with durable, which its server does not support. Upgrade the server.";
 
@@ -52,7 +56,11 @@ const codes = new WeakMap<Task, DurableFunction>();
 export function functionTask(code: DurableFunction, settings: Omit<TaskSettings, "name">): Task {
   const kept = new WeakMap<object, KeptExecutions>();
   const begun = new Set<string>();
-  const run = async (given: JobInput | null, context: HandlerContext): Promise<unknown> => {
+  const activate = async (
+    given: JobInput | null,
+    context: HandlerContext,
+    messages: MessageMemory,
+  ): Promise<unknown> => {
     const activation = activationOf(context);
     if (activation === undefined || typeof given?.epoch !== "number")
       throw new Fatal(`Only runs of the workflow ${code.name} start jobs of this task.`, {
@@ -60,7 +68,12 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       });
     const { runId, worker } = activation;
     const { signal, log, job } = context;
-    const host = { signal, log, lingerMs: given.lingerMs ?? 0, ...activation };
+    const checkpoint: ExecutionHost["checkpoint"] = async (revision, records, isIdle, ...more) => {
+      const ack = await activation.checkpoint(revision, records, isIdle, ...more);
+      messages.admit(ack.records, isIdle === true);
+      return ack;
+    };
+    const host = { signal, log, lingerMs: given.lingerMs ?? 0, ...activation, checkpoint };
     const cache = kept.get(worker) ?? new KeptExecutions();
     kept.set(worker, cache);
     await activation.registered;
@@ -70,8 +83,9 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const isOriginal = begun.delete(runId) || revision !== undefined;
     const taken = cache.take(key);
     const earlier = given.isProbe === true ? undefined : taken;
+    messages.add(earlier?.messageBytes ?? 0);
     const execution =
-      earlier ??
+      earlier?.execution ??
       (await newExecution(code, host, { ...given, id: runId, revision }, { isOriginal }));
     execution.host = host;
     const { rules, replay } = execution.program;
@@ -83,8 +97,23 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     if (begun.size >= BEGUN_MAX) begun.clear();
     if (isOriginal && end.kind !== "returned") begun.add(runId);
     if (end.kind === "failed") throw fatalOf(end.error);
-    if (end.kind === "suspended" && isWorthKeeping(replay)) cache.keep(key, execution);
+    if (end.kind === "suspended" && isWorthKeeping(replay))
+      cache.keep(key, { execution, messageBytes: messages.bytes });
     return { ...end, rules };
+  };
+  const run = async (given: JobInput | null, context: HandlerContext): Promise<unknown> => {
+    const messages = new MessageMemory();
+    try {
+      return await activate(given, context, messages);
+    } catch (error) {
+      if (!(error instanceof MessagesTooLarge)) throw error;
+      if (given?.isEnding !== true) return { kind: "mismatch", value: error.message };
+      // A stopped run cannot be paused: it would end without its compensations.
+      context.log.warn(error.message);
+      throw new Snooze(TOO_LARGE_SNOOZE_MS, error.message);
+    } finally {
+      messages.release();
+    }
   };
   const made = task({
     ...settings,
@@ -163,30 +192,43 @@ function isWorthKeeping({ open, history }: Replay): boolean {
   );
 }
 
+interface Kept {
+  readonly execution: Execution;
+  /** As `MessageMemory` has counted them. */
+  readonly messageBytes: number;
+}
+
 class KeptExecutions {
   /** The oldest first. */
   readonly #kept = new Map<
     string,
-    { readonly execution: Execution; readonly timer: NodeJS.Timeout }
+    Kept & { readonly bytes: number; readonly timer: NodeJS.Timeout }
   >();
 
   #bytes = 0;
 
-  take(key: string): Execution | undefined {
-    const { execution, timer } = this.#kept.get(key) ?? {};
-    clearTimeout(timer);
+  take(key: string): Kept | undefined {
+    const kept = this.#kept.get(key);
+    clearTimeout(kept?.timer);
     this.#kept.delete(key);
-    this.#bytes -= execution?.program.replay.history.bytes ?? 0;
-    return execution;
+    this.#bytes -= kept?.bytes ?? 0;
+    return kept;
   }
 
-  keep(key: string, execution: Execution): void {
+  keep(key: string, kept: Kept): void {
     this.take(key);
-    this.#bytes += execution.program.replay.history.bytes;
+    // It would leave no room for the messages of running functions.
+    if (kept.messageBytes > HEAP_BYTES / 2) return;
+    const bytes = Math.max(kept.execution.program.replay.history.bytes, kept.messageBytes / 2);
+    this.#bytes += bytes;
     for (const oldest of this.#kept.keys()) {
       if (this.#kept.size < KEPT_MAX && this.#bytes <= KEPT_BYTES_MAX) break;
       this.take(oldest);
     }
-    this.#kept.set(key, { execution, timer: setTimeout(() => this.take(key), KEPT_MS).unref() });
+    this.#kept.set(key, {
+      ...kept,
+      bytes,
+      timer: setTimeout(() => this.take(key), KEPT_MS).unref(),
+    });
   }
 }

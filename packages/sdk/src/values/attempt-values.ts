@@ -3,7 +3,9 @@
  * cannot be written yet is kept and tried again, because its work is done.
  */
 import { BatonError } from "../base/errors.ts";
+import { HEAP_BYTES } from "../base/heap.ts";
 import type { WorkerLogger } from "../base/logger.ts";
+import { parsedBytesOf } from "../base/parsed-bytes.ts";
 import { redactJson, Redactor } from "../base/redactor.ts";
 import { pause } from "../base/timeout.ts";
 import { INPUT, isFinal, isMarker } from "../functions/core/fold-record.ts";
@@ -87,6 +89,7 @@ export class AttemptValues {
       const options = { isImpatient: true, signal: attempt.signal };
       await this.transfer(attempt, () => this.#open(attempt, job, options));
       attempt.signal.throwIfAborted();
+      if (job.task.startsWith(FUNCTION_TASK_PREFIX)) requireParsable(attempt.job, job.input);
     } catch (error) {
       return threw(error);
     }
@@ -248,6 +251,14 @@ export class AttemptValues {
       return { ...given, record: failed, request: undefined, returned };
     }
   }
+}
+
+/** `continueAsNew` can carry messages into an input, which is parsed twice. @throws Unreadable */
+function requireParsable(job: LeasedJob, input: Buffer): void {
+  const bytes = parsedBytesOf(input);
+  if (bytes <= (HEAP_BYTES * 3) / 4) return;
+  const message = `parsed, its input would take about ${bytes} bytes. Raise the worker's --max-old-space-size, or force a cancel.`;
+  throw new Unreadable(endingOf(job, new BatonError("value_unreadable", message)));
 }
 
 /** Conductor's interpreter reads results, and gives its jobs a limit of their own. */

@@ -6,10 +6,12 @@ from contextvars import Context
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from ..gen import wire
+from ..job_error import job_error
 from ..worker.activation import Activation
-from ..worker.outcome import failed
+from ..worker.outcome import Ended, failed
 from .context import RunInfo
-from .core.history import History
+from .core.history import History, MessagesTooLarge
 from .core.replay import Replay
 from .execution import Execution
 from .open_program import open_program
@@ -38,7 +40,14 @@ async def activate(
     """
     hosts = _hosts.setdefault(activation.worker, {})
     host = hosts[workflow.name] = hosts.get(workflow.name) or _Host()
-    return await host.activate(workflow, given, activation)
+    try:
+        return await host.activate(workflow, given, activation)
+    except MessagesTooLarge as cause:
+        if not given.get("isEnding"):
+            return {"kind": "mismatch", "value": str(cause)}
+        # A stopped run cannot be paused: it would end without its compensations.
+        error = job_error("payload_too_large", str(cause))
+        raise Ended(wire.Outcome(kind="snoozed", delay_ms=60_000, error=error)) from None
 
 
 class _Host:

@@ -1,7 +1,9 @@
 /** Operations on the messages and the published state of runs. */
 import { randomUUID } from "node:crypto";
 
+import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
+import { PROCESS_BUDGET } from "../../base/memory-budget.ts";
 import { checkText } from "../../base/names.ts";
 import { IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
@@ -141,8 +143,13 @@ async function send(
     return message;
   };
   const bytes = payload.length + (startOf(to)?.input.length ?? 0);
+  const heldBytes = payloads.reduce((sum, text) => sum + heldBytesOf(text), 0);
   return withRequestId(db, { namespaceId, requestId }, () =>
-    withRetry(db, (isRepeat) => addressQueues.inTurn(address, bytes, () => write(isRepeat))),
+    withRetry(db, (isRepeat) =>
+      addressQueues.inTurn(address, bytes, () =>
+        PROCESS_BUDGET.inTurn("messages", heldBytes, () => write(isRepeat)),
+      ),
+    ),
   );
 }
 

@@ -6,6 +6,7 @@ import math
 from typing import Protocol
 
 from ...gen.wire import StepRecord
+from ...memory import memory_bytes, parsed_bytes_of
 
 INPUT = "(input)"
 STOP = "(stop)"
@@ -72,6 +73,10 @@ class Recorded:
 _UNRECORDED = Recorded(StepRecord())
 
 
+class MessagesTooLarge(Exception):
+    """A function may keep all its messages, and each replay would end another worker."""
+
+
 class History:
     """Folds records into steps. The first final record counts, until a reset discards it."""
 
@@ -93,6 +98,7 @@ class History:
         self.rules = ""
         self.revision = 0
         self.memory_bytes = 0
+        self._message_bytes = 0
         self.waiting_count = 0
         #: The function has reacted to all records before this one.
         self.reacted_to = -1
@@ -109,6 +115,15 @@ class History:
         name = record.name
         before = self.steps.get(name)
         self.memory_bytes += _RECORD_BYTES + len(record.output)
+        if record.kind == "signal":
+            parsed_bytes = parsed_bytes_of(record.output)
+            self.memory_bytes += parsed_bytes // 2
+            self._message_bytes += parsed_bytes + 3 * len(record.output)
+            if self._message_bytes > memory_bytes():
+                raise MessagesTooLarge(
+                    "The run cannot go on: parsed, its messages would take more than "
+                    f"{memory_bytes()} bytes. Give the worker more memory, or force a cancel."
+                )
         self._note_version(record, before)
         self.rules = record.rules or self.rules
         if before and before.state == "waiting":
