@@ -48,9 +48,10 @@ export class MemoryBudget {
 
   /** Runs work when the share of its intake has room for it, or else alone. @param bytes that it holds until it ends */
   inTurn<Result>(intake: Intake, bytes: number, work: () => Promise<Result>): Promise<Result> {
+    // A small message must not overtake a large one of its partition: of debounced jobs, the last wins.
+    const uncountedBytes = intake === "brokers" ? 0 : UNCOUNTED_BYTES;
     const own =
-      this.#intakes.get(intake) ??
-      new ByteSemaphore(this.#bytesMax * INTAKE_SHARE, UNCOUNTED_BYTES);
+      this.#intakes.get(intake) ?? new ByteSemaphore(this.#bytesMax * INTAKE_SHARE, uncountedBytes);
     this.#intakes.set(intake, own);
     return own.during(bytes, work);
   }
