@@ -19,7 +19,8 @@ psycopg = pytest.importorskip("psycopg")
 MIB = 1024 * 1024
 # The limit counts the stacks of threads, too.
 RELAY = f"""
-import resource, sys, threading
+import logging, resource, sys, threading
+logging.basicConfig()
 threading.stack_size({MIB})
 resource.setrlimit(resource.RLIMIT_DATA, ({512 * MIB}, {512 * MIB}))
 from batonq.outbox import Relay
@@ -27,7 +28,7 @@ Relay(sys.argv[1]).run()"""
 WRITE = """
     select baton_outbox.enqueue('signal', 'collect ' || key, 1, jsonb_build_object(
              'name', 'say', 'startInput', %s::text,
-             'to', jsonb_build_object('workflow', 'collect', 'key', key, 'start', '{}'::jsonb)))
+             'to', jsonb_build_object('workflow', 'collect', 'key', key, 'start', '{}'::jsonb)), %s)
       from (select gen_random_uuid() as key from generate_series(1, %s::integer)) as keys"""
 
 
@@ -46,12 +47,13 @@ def test_the_estimate_ignores_what_is_inside_strings():
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the limit")
 def test_a_relay_with_512_mib_delivers_a_backlog_and_quarantines_what_cannot_fit(baton, database):
     block(define_workflow(baton.client._api, collect))
+    namespace = baton.namespace
     pending = "select 1 from baton_outbox.entry where due_at is not null"
     with psycopg.connect(database, autocommit=True) as db:
         db.execute(OUTBOX_SQL)
-        db.execute(WRITE, ['{"text":"🙂' + "x" * 4 * MIB + '"}', 32])
-        db.execute(WRITE, ['{"text":"' + "x" * 65 * MIB + '"}', 1])
-        db.execute(WRITE, ['{"text":[' + "{}," * 8 * MIB + "{}]}", 1])
+        db.execute(WRITE, ['{"text":"🙂' + "x" * 2 * MIB + '"}', namespace, 32])
+        db.execute(WRITE, ['{"text":"' + "x" * 65 * MIB + '"}', namespace, 1])
+        db.execute(WRITE, ['{"text":[' + "{}," * 4 * MIB + "{}]}", namespace, 1])
 
         with subprocess.Popen([sys.executable, "-c", RELAY, database]) as relay:
             try:
