@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { before, describe, it } from "node:test";
+import { before, beforeEach, describe, it } from "node:test";
 
 import { BUILT_IN_ROLES } from "../../src/access/domain/access.ts";
 import { DECLARATIONS, type OperationName } from "../../src/app/operations.ts";
@@ -38,6 +38,7 @@ describe("another namespace with the same names", () => {
     doors = await openDoors(cleanup, { db, engine });
     unchanged = await twoNamespaces(doors);
   });
+  beforeEach(() => unchanged.theirs.heartbeat());
   // A token is another one each time.
   const seenBy = async (as: Tenant, theirs: BusyTenant, ask: Call["ask"]): Promise<string> =>
     (await ask(as, theirs, doors)).text.replace(/baton_\w+/, "");

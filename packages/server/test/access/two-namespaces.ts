@@ -24,6 +24,8 @@ export interface Tenant {
 /** A namespace with something of everything. */
 export interface BusyTenant extends Tenant {
   readonly workerId: string;
+  /** Without it, the worker is lost after ten minutes. */
+  readonly heartbeat: () => void;
   readonly queuedId: string;
   readonly runningId: string;
   readonly deadId: string;
@@ -143,6 +145,7 @@ async function aBusyTenant(
     unresolved: await aRun(operations, "unresolved"),
   };
   return {
+    heartbeat: () => void worker.connection.heartbeat(),
     ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
     ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
     valueId,
