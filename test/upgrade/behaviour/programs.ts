@@ -92,7 +92,6 @@ function generateProgram(seed: number, number: number, features: Features): Prog
   const id = `p${number}`;
   const kind = oneOf(draw, features.kinds);
   const isFunction = kind === "function";
-  const form = features.hasDurable && oneOf(draw, [undefined, "durable", "pinned"] as const);
   let count = 0;
   const nextId = (): string => `${id}s${(count += 1)}`;
   const payment = (conduct: Conduct, more: Partial<Payment> = {}): Payment => {
@@ -116,8 +115,7 @@ function generateProgram(seed: number, number: number, features: Features): Prog
     return { kind: "race", loser, winner: payment("works", { waitsFor: [loser.id] }) };
   };
   const all = (): Statement => {
-    // A throw in `durable` aborts open steps, so timing would decide whether one outlasts it.
-    const open = STOPPED.slice(0, 2).map((one) => payment(form ? one : "outlasts a throw"));
+    const open = [payment("outlasts a throw"), payment("outlasts a throw")];
     const failing = payment("declines", { waitsFor: open.map((one) => one.id) });
     const branches = open.map((one) => [one, payment("works", { followsThrow: true })]);
     return { kind: "all", failing, branches };
@@ -140,6 +138,7 @@ function generateProgram(seed: number, number: number, features: Features): Prog
   };
   const body = kind === "job" ? [pay()] : wholeBody(0);
   body.splice(draw(body.length + 1), 0, { kind: "deployment" });
+  const form = features.hasDurable && oneOf(draw, [undefined, "durable", "pinned"] as const);
   return { id, kind, form, body };
 }
 
