@@ -38,14 +38,14 @@ export {
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";
-export { ByteSemaphore } from "./base/byte-semaphore.ts";
-export { HEAP_BYTES } from "./base/heap.ts";
+export { ByteSemaphore } from "./base/memory/byte-semaphore.ts";
+export { HEAP_BYTES } from "./base/memory/heap.ts";
 export {
   closingQuote,
   heldBytesOf,
   PARSED_FACTOR_MAX,
   parsedBytesOf,
-} from "./base/parsed-bytes.ts";
+} from "./base/memory/parsed-bytes.ts";
 export { JsonScanner } from "./values/json-scanner.ts";
 export {
   copyOf,

@@ -12,10 +12,10 @@ import type {
 
 import { describeModelCall } from "../ai/gen-ai.ts";
 import { modelError, requireFinished, statusOf } from "../ai/model-error.ts";
-import { ByteSemaphore } from "../base/byte-semaphore.ts";
+import { ByteSemaphore } from "../base/memory/byte-semaphore.ts";
 import { refuse, BatonError } from "../base/errors.ts";
-import { HEAP_BYTES } from "../base/heap.ts";
-import { parsedBytesOf } from "../base/parsed-bytes.ts";
+import { HEAP_BYTES } from "../base/memory/heap.ts";
+import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import type { StepContext } from "../functions/workflow-context.ts";

@@ -4,7 +4,7 @@
  */
 import type { UIMessage } from "ai";
 
-import { heldBytesOf, parsedBytesOf } from "../base/parsed-bytes.ts";
+import { heldBytesOf, parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import type { WorkflowContext } from "../functions/workflow-context.ts";
 import { withAgentOf, type ChatAgent, type Prepare } from "./agent.ts";

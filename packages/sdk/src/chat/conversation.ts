@@ -4,7 +4,7 @@ import { deflateSync, inflateSync } from "node:zlib";
 
 import type { ModelMessage, UIMessage, UIMessageChunk } from "ai";
 
-import { parsedBytesOf } from "../base/parsed-bytes.ts";
+import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 

@@ -1,5 +1,5 @@
 /** The task whose jobs run a durable function. */
-import { HEAP_BYTES } from "../base/heap.ts";
+import { HEAP_BYTES } from "../base/memory/heap.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { HandlerContext } from "../jobs/context.ts";
 import { Fatal, Snooze } from "../jobs/control-errors.ts";

@@ -2,8 +2,8 @@
  * Counts the messages and signals of a run before its function parses them. The function may keep them all, and every replay reads
  * them again: a run that ended one worker would end the next.
  */
-import { HEAP_BYTES } from "../base/heap.ts";
-import { heldBytesOf } from "../base/parsed-bytes.ts";
+import { HEAP_BYTES } from "../base/memory/heap.ts";
+import { heldBytesOf } from "../base/memory/parsed-bytes.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import { Snooze } from "../jobs/control-errors.ts";
 

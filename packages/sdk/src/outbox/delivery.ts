@@ -9,11 +9,11 @@
  *
  * Only Baton knows which jobs are ordered. It refuses those with `order_required`, and they are sent again behind all earlier jobs.
  */
-import { ByteSemaphore } from "../base/byte-semaphore.ts";
+import { ByteSemaphore } from "../base/memory/byte-semaphore.ts";
 import { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
 import type { WorkerLogger } from "../base/logger.ts";
-import { parsedBytesOf } from "../base/parsed-bytes.ts";
+import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import type { ClientValues } from "../values/client-values.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { eventOfEntry, jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";

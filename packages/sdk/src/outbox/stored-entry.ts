@@ -1,8 +1,8 @@
 /** From outbox entries to requests. */
 import { BatonError } from "../base/errors.ts";
-import { HEAP_BYTES } from "../base/heap.ts";
+import { HEAP_BYTES } from "../base/memory/heap.ts";
 import { checkOptionNames } from "../base/option-names.ts";
-import { parsedBytesOf } from "../base/parsed-bytes.ts";
+import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import type { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import {

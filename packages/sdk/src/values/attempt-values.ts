@@ -3,9 +3,9 @@
  * cannot be written yet is kept and tried again, because its work is done.
  */
 import { BatonError } from "../base/errors.ts";
-import { HEAP_BYTES } from "../base/heap.ts";
+import { HEAP_BYTES } from "../base/memory/heap.ts";
 import type { WorkerLogger } from "../base/logger.ts";
-import { parsedBytesOf } from "../base/parsed-bytes.ts";
+import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import { redactJson, Redactor } from "../base/redactor.ts";
 import { pause } from "../base/timeout.ts";
 import { INPUT, isFinal, isMarker } from "../functions/core/fold-record.ts";

@@ -5,8 +5,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { EventQueue, QueueMessage } from "@baton/sdk";
 
 import { reasonOf } from "../base/error-reason.ts";
-import { PROCESS_BUDGET } from "../base/memory-budget.ts";
-import { previewOf, whyNotKept } from "../base/refused-body.ts";
+import { PROCESS_BUDGET } from "../base/memory/memory-budget.ts";
+import { previewOf, whyNotKept } from "../base/memory/refused-body.ts";
 import type { Database } from "../db/db.ts";
 import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/dispatch/loops/resend.ts";

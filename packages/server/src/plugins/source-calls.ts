@@ -7,7 +7,7 @@ import type { Entrance } from "../app/entrance.ts";
 import type { Operations } from "../app/operations.ts";
 import { AppError, ERRORS } from "../base/errors.ts";
 import { heldBytesOf } from "../base/json/json-outline.ts";
-import { PROCESS_BUDGET } from "../base/memory-budget.ts";
+import { PROCESS_BUDGET } from "../base/memory/memory-budget.ts";
 import type { Caller } from "../base/scope.ts";
 import { bodyText, jobOfBody } from "./job-of-body.ts";
 

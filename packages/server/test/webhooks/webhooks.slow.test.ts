@@ -8,7 +8,7 @@ import type { FastifyInstance } from "fastify";
 import { pino } from "pino";
 
 import { createHttpApp } from "../../src/api/http/http.ts";
-import { MemoryBudget } from "../../src/api/memory-budget.ts";
+import { MemoryBudget } from "../../src/base/memory/memory-budget.ts";
 import { limitedEntrance } from "../../src/app/limited-entrance.ts";
 import type { Operations } from "../../src/app/operations.ts";
 import { readJson } from "../../src/base/json/exact-json.ts";

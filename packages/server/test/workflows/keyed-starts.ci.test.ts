@@ -252,11 +252,11 @@ describe("concurrent starts of runs", () => {
     const repeats = held.map(({ namespace_id: namespaceId, key, fingerprint }): SingleStart => {
       const program = { programId: 0, workflow: "waits", workflowVersion: 1 };
       const given = { input: "1", correlationId: mark, tags: undefined };
-      const fingerprintsWith = () => ({ fingerprint, unordered: "" });
+      const earlierFingerprints = () => ({ fingerprint, unordered: "" });
       const idempotency = {
         key,
-        ...fingerprintsWith(),
-        fingerprintsWith,
+        ...earlierFingerprints(),
+        earlierFingerprints,
         keepMs: 1,
         isFreedAtEnd: false,
       };

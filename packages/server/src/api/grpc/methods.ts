@@ -23,7 +23,7 @@ import {
   TEXT_FACTOR,
   UNCOUNTED_BYTES,
   type Claim,
-} from "../../base/memory-budget.ts";
+} from "../../base/memory/memory-budget.ts";
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";

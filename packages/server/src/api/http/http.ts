@@ -16,7 +16,7 @@ import {
 } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
 import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.ts";
-import { PROCESS_BUDGET, type MemoryBudget } from "../../base/memory-budget.ts";
+import { PROCESS_BUDGET, type MemoryBudget } from "../../base/memory/memory-budget.ts";
 import { accessRoutes } from "../rest/access.ts";
 import { approvalRoutes } from "../rest/approvals.ts";
 import { auditRoutes } from "../rest/audit.ts";

@@ -5,7 +5,7 @@ import { exactJson } from "../../base/json/exact-json.ts";
 import { parsedBytesOf } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { asData } from "../../base/json/opaque-json.ts";
-import { TEXT_FACTOR } from "../../base/memory-budget.ts";
+import { TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { payloadText, type WithPayloads } from "../values/body-payloads.ts";
 import { wantsReferences } from "../values/inline-values.ts";
 

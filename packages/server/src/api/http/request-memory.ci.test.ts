@@ -12,7 +12,7 @@ import { SEED } from "../../../test/seed.ts";
 import { until } from "../../../test/until.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { MemoryBudget } from "../../base/memory-budget.ts";
+import { MemoryBudget } from "../../base/memory/memory-budget.ts";
 
 const KIB = 1024;
 const ACCEPTED = [{ jobId: JOB_ID, state: "queued", isDuplicate: false }] as const;

@@ -12,7 +12,7 @@ import {
   UNCOUNTED_BYTES,
   type Claim,
   type MemoryBudget,
-} from "../../base/memory-budget.ts";
+} from "../../base/memory/memory-budget.ts";
 import { hasPayloads, setPayloadsAside, storableBytes } from "../values/body-payloads.ts";
 import { throwAsOwn } from "../values/value-calls.ts";
 import type { HttpApp } from "./app.ts";

@@ -26,7 +26,7 @@ import { contentOf } from "../../base/json/fingerprints.ts";
 import { PARSED_FACTOR_MAX, parsedBytesOf, payloadPlaces } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
-import { TEXT_FACTOR } from "../../base/memory-budget.ts";
+import { TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { isLivePath } from "../rest/live/cors.ts";
 import { wantsReferences } from "./inline-values.ts";
 import { partsOf } from "./value-calls.ts";

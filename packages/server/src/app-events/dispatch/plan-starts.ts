@@ -6,7 +6,7 @@ import { HEAP_BYTES } from "@baton/sdk/internal";
 import { AppError } from "../../base/errors.ts";
 import { fillInput, passesFilter } from "../../base/expression/trigger.ts";
 import { heldBytesOf } from "../../base/json/json-outline.ts";
-import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory-budget.ts";
+import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { Transaction } from "../../db/transaction.ts";

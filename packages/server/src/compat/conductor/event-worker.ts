@@ -10,7 +10,7 @@ import { AppError, ERRORS } from "../../base/errors.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
-import { PROCESS_BUDGET } from "../../base/memory-budget.ts";
+import { PROCESS_BUDGET } from "../../base/memory/memory-budget.ts";
 import type { Caller } from "../../base/scope.ts";
 import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
 import { STATUS_TASK } from "../../engine/domain/check-spec.ts";

@@ -16,7 +16,7 @@ import { runRequest, signalOf } from "../../api/grpc/workflows.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { heldBytesOf } from "../../base/json/json-outline.ts";
-import { PROCESS_BUDGET } from "../../base/memory-budget.ts";
+import { PROCESS_BUDGET } from "../../base/memory/memory-budget.ts";
 import { sdkLogger } from "../../base/sdk-logger.ts";
 import type { Core } from "../../engine/core.ts";
 import { outboxClaim, poolOf, type TakenEntry } from "../store/outbox.ts";

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 
 import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
-import { PROCESS_BUDGET } from "../../base/memory-budget.ts";
+import { PROCESS_BUDGET } from "../../base/memory/memory-budget.ts";
 import { checkText } from "../../base/names.ts";
 import { IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";

@@ -7,7 +7,7 @@ import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { asData } from "../../../base/json/opaque-json.ts";
 import { heldBytesOf, PARSED_FACTOR_MAX } from "../../../base/json/json-outline.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../../base/limits.ts";
-import { PROCESS_BUDGET } from "../../../base/memory-budget.ts";
+import { PROCESS_BUDGET } from "../../../base/memory/memory-budget.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";

@@ -6,7 +6,7 @@
  */
 import { ByteSemaphore, HEAP_BYTES } from "@baton/sdk/internal";
 
-import { AppError } from "./errors.ts";
+import { AppError } from "../errors.ts";
 
 /** Of each call. Ordinary calls stay below it, and so are never refused. */
 export const UNCOUNTED_BYTES = 16 * 1024;
