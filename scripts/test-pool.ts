@@ -7,8 +7,8 @@ import type { TestEvent } from "node:test/reporters";
 import { KEEP_FREED_MEMORY } from "../packages/server/test/run-postgres.ts";
 import { EXCLUSIVE, type Group } from "./test-groups.ts";
 
-/** More than there are cores, because many tests mostly wait. Each has a PostgreSQL, so memory sets the upper bound. */
-const PROCESSES_AT_ONCE = Math.min(availableParallelism() + 2, 8);
+/** One more than there are cores, because many tests wait. With more, servers under test lose their leases for lack of CPU. */
+const PROCESSES_AT_ONCE = Math.min(availableParallelism() + 1, 8);
 /** A shared process runs much code briefly: the top tier of the compiler does not pay off, and a small heap is collected too often. */
 const SHARED_FLAGS = ["--max-opt=2", "--min-semi-space-size=16", "--initial-old-space-size=768"];
 /** A hung test must not hold a build for ever, and a busy machine must not fail one. */

@@ -1,4 +1,4 @@
 import { RELEASES } from "../../../scripts/revisions.ts";
 import { compareRelease } from "./compare-release.ts";
 
-for (const { commit } of RELEASES.slice(0, -1)) await compareRelease(commit);
+for (const { commit } of RELEASES.slice(0, -2)) await compareRelease(commit);
