@@ -80,7 +80,7 @@ describe("on call", { skip: whyNoBrowser() }, () => {
     await page.getByRole("link", { name: "Show capture" }).click();
     const panel = page.getByRole("complementary", { name: "Step capture" });
     const frame = await panel.locator("mark").first().innerText();
-    const line = Number(/on-call\.slow\.test\.ts:(\d+)/.exec(frame)?.[1]);
+    const line = Number(/on-call\.ci\.test\.ts:(\d+)/.exec(frame)?.[1]);
     assert.match(
       readFileSync(import.meta.filename, "utf8").split("\n")[line - 1] ?? "",
       /^const buggy/,

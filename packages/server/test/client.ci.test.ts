@@ -113,7 +113,7 @@ describe("a client and a worker", () => {
       stack: /\n +at /,
     });
 
-    assert.match(new Error("later").stack ?? "", /client\.test\.ts/);
+    assert.match(new Error("later").stack ?? "", /client\.ci\.test\.ts/);
   });
 
   it("take empty batches", async () => {

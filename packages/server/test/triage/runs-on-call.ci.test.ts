@@ -70,7 +70,7 @@ describe("runs on call", () => {
 
     const { attempts, output, error } = await baton.client.runs.step(id, 'pay "a/b"');
 
-    assert.match(failed.error?.stack ?? "", /^TypeError: c\n.*runs-on-call\.test\.ts:\d+/);
+    assert.match(failed.error?.stack ?? "", /^TypeError: c\n.*runs-on-call\.ci\.test\.ts:\d+/);
     assert.deepEqual(
       attempts.map((one) => `${one.outcome} ${one.error?.message ?? "-"}`),
       ["snoozed -", "retry a", "retry b", "failed c", "succeeded -"],

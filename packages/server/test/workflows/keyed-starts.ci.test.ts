@@ -124,12 +124,13 @@ describe("concurrent starts of runs", () => {
 
   it("find their run after a deployment, unless they ask for another version", async () => {
     const [name, idempotencyKey] = [randomUUID(), randomUUID()];
-    const deploy = (sleep: string) => on(0).workflowPut({ name, steps: { only: { sleep } } });
+    const deploy = (forMs: number) =>
+      on(0).workflowPut({ name, steps: { only: { wait: { forMs } } } });
     const call = { workflow: name, input: "1", idempotencyKey };
-    await deploy("1h");
+    await deploy(3_600_000);
     const { runId } = await on(0).runStart(call);
 
-    await deploy("2h");
+    await deploy(7_200_000);
 
     assert.deepEqual(await on(1).runStart(call), { runId, isDuplicate: true });
     for (const other of [{ version: 2 }, { input: "2" }])

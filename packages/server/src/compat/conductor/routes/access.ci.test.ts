@@ -145,7 +145,7 @@ describe("Conductor's API with access control", () => {
   for (const { name } of BUILT_IN_ROLES) {
     // A rejection that nothing handles fails the test, too.
     it(`answers the role ${name} without a failure`, async () => {
-      const { key } = await engine.operations.keyCreate({ name, roles: [name] });
+      const { key } = await engine.operations.keyCreate({ name: "tried", roles: [name] });
       const failed: string[] = [];
       for (const route of routes) {
         const status = await call(route, key);
