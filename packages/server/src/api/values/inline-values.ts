@@ -9,6 +9,7 @@ import {
   JsonScanner,
   OPAQUE_MARKER,
   piecesOf,
+  unescapeNames,
   VALUES_HEADER,
   type OpaqueValue,
 } from "@baton/sdk/internal";
@@ -19,12 +20,19 @@ import { AppError } from "../../base/errors.ts";
 import { partsOf, throwAsOwn } from "./value-calls.ts";
 import type { HttpApp } from "../http/app.ts";
 
+/**
+ * Clients before 0.4 would show the tilde of data that has the name of type notes. These need it: the dashboard sends inputs back as
+ * they are, and Python's SDK of 0.3 would obey that data. That of 0.2 sends no user agent.
+ */
+const KEEPS_ESCAPED_NAMES = /^(?:Mozilla|batonq)\//;
+
 export function wantsReferences({ headers }: Pick<FastifyRequest, "headers">): boolean {
   return headers[VALUES_HEADER] === "references";
 }
 
 export function needsInlining(request: FastifyRequest, text: string): boolean {
-  return (text.includes(OPAQUE_MARKER) || hasEscapedName(text)) && !wantsReferences(request);
+  if (!wantsReferences(request)) return text.includes(OPAQUE_MARKER) || hasEscapedName(text);
+  return hasEscapedName(text) && !KEEPS_ESCAPED_NAMES.test(request.headers["user-agent"] ?? "");
 }
 
 /** For all routes of `app`. */
@@ -52,6 +60,10 @@ export function inlineValues(app: HttpApp): void {
  * @throws AppError opaque_value, and those of reading values
  */
 export async function* inlined(request: FastifyRequest, text: string): AsyncGenerator<Uint8Array> {
+  if (wantsReferences(request)) {
+    yield Buffer.from(unescapeNames(text));
+    return;
+  }
   // Absent on public routes.
   const operations: Operations | undefined = request.operations;
   // One encrypted, lost or damaged value must not fail a list, or the confirmation of a change.
