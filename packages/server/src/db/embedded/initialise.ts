@@ -96,8 +96,10 @@ async function runInitdb(
         "--encoding=UTF8",
         // Sorts by code point everywhere alike, whatever the system's C library thinks, and still knows Unicode.
         "--locale=C",
-        "--locale-provider=builtin",
-        "--builtin-locale=C.UTF-8",
+        // Tests also run on PostgreSQL 15, which lacks that provider.
+        ...(binaries.major < 17
+          ? ["--lc-ctype=C.UTF-8"]
+          : ["--locale-provider=builtin", "--builtin-locale=C.UTF-8"]),
         ...(isThrowAway ? ["--no-sync"] : []),
       ],
       { ...account, cwd: pgdata, env: { LC_ALL: "C", TZ: "UTC" } },
