@@ -26,7 +26,7 @@ const LOOK = sql`
   select current_setting('transaction_isolation') as isolation, current_setting('synchronous_commit') as commit,
          to_timestamp(86400.5) as at, 1234567890123.5::float8 as number, 'a\\n'::text as backslash, chr(8364) as euro,
          array_position('{NULL}'::text[], null) as null_at, 'a'::bytea::text as bytes,
-         array(select current_setting(name || '_timeout')
+         array(select coalesce(current_setting(name || '_timeout', true), '0')
                  from unnest('{lock,statement,transaction,idle_session}'::text[]) as name) as timeouts`;
 
 describe("a session", () => {
@@ -34,6 +34,9 @@ describe("a session", () => {
     const connection = await anEmptyDatabaseConnection(t);
     await onServer(connection, async (client) => {
       for (const [name, value] of Object.entries(DEFAULTS)) {
+        // PostgreSQL 15 lacks transaction_timeout.
+        const known = await client.query("select from pg_settings where lower(name) = $1", [name]);
+        if (known.rowCount === 0) continue;
         await client.query(`alter database ${connection.database} set ${name} = '${value}'`);
       }
     });
