@@ -83,7 +83,14 @@ export { seal, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
 export { ITEM_WAIT_MS_MAX, ITEMS_MAX, OVERDUE_MS_MAX, TRANSFER_MS_MAX } from "./base/limits.ts";
 export { entryFiles } from "./workflows/code-version.ts";
-export { hasEscapedName, mayHaveName, NOTE_NAME, unescapeNames } from "./values/type-notes.ts";
+export {
+  hasEscapedName,
+  mayHaveName,
+  MESSAGE_NOTE,
+  NOTE_NAME,
+  unescapeNames,
+  withoutClosedNotes,
+} from "./values/type-notes.ts";
 export { ClientValues } from "./values/client-values.ts";
 export type { EntryRequest, Route } from "./outbox/delivery.ts";
 export { entryClaim, entryDelete, type ClaimedEntry, type OutboxPool } from "./outbox/store.ts";

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { ClientValues, type PartOptions } from "./client-values.ts";
+import { open } from "./open.ts";
 import { seal } from "./seal.ts";
 import type { PartStore } from "./stored-parts.ts";
 
@@ -38,4 +39,16 @@ it("downloads large values in turn, and an aborted call does not wait for its tu
 
   assert.equal(readIds.length, 2);
   assert.ok(first.result === json && last.result === json);
+});
+
+it("gives a strict schema the encrypted message of a closed Python model without its type note", async () => {
+  const sent = Buffer.from('{"email":null,"$batonq":{"unset":["email"],"like":""}}');
+  const same = (bytes: Uint8Array) => Promise.resolve(bytes);
+
+  const json = await open(`{"$baton":"encoded:k::${sent.toString("base64")}"}`, {
+    store: { get: () => assert.fail() },
+    codec: { keyId: "k", encode: same, decode: same, fingerprint: same },
+  });
+
+  assert.equal(json, '{"email":null}');
 });

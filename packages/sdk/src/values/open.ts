@@ -4,6 +4,7 @@ import { fromBase64, textOf } from "./bytes.ts";
 import type { Codec } from "./codec.ts";
 import { opaqueValuesIn, piecesOf, type OpaqueValue, type StoredValue } from "./opaque.ts";
 import { download, type PartStore } from "./stored-parts.ts";
+import { withoutClosedNotes } from "./type-notes.ts";
 
 export interface Opening {
   readonly store: Pick<PartStore, "get">;
@@ -25,7 +26,10 @@ export async function open(payload: string, opening: Opening): Promise<string> {
   let json = "";
   for (const piece of piecesOf(payload)) {
     if (typeof piece === "string") json += piece;
-    else json += textOf(opening.known?.get(piece.text) ?? (await jsonOf(piece, opening)));
+    else
+      json += withoutClosedNotes(
+        textOf(opening.known?.get(piece.text) ?? (await jsonOf(piece, opening))),
+      );
   }
   return json;
 }

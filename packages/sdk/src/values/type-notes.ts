@@ -56,3 +56,13 @@ export function unescapeNames(payload: string): string {
 export function respellNames(json: string): string {
   return json.includes(NOTE_NAME) ? json.replace(NOTE_START, String.raw`$1"\u0024batonq":`) : json;
 }
+
+/** The note of a model in a message. Its `like` is empty if the model forbids unknown members. */
+export const MESSAGE_NOTE =
+  /,"\$batonq":\{(?:"unset":\[[\p{ID_Continue}",]*\],)?"like":"([\w.:<>]*)"\}/gu;
+
+/** A strict schema would refuse them. The name of a class stays: if the value is passed on, Python can then refuse to guess it. */
+export function withoutClosedNotes(json: string): string {
+  if (!json.includes(NOTE_NAME)) return json;
+  return json.replaceAll(MESSAGE_NOTE, (note, like: string) => (like === "" ? "" : note));
+}

@@ -38,7 +38,9 @@ async def send_sealed(
                 raise
             conflict = error
         for at in (item["index"] for item in items):
-            if not (forms := untried.setdefault(at, _earlier_forms(payloads[at]))):
+            if at not in untried:
+                untried[at] = _earlier_forms(payloads[at])
+            if not (forms := untried[at]):
                 raise conflict
             [sealed[at]] = await api.seal(payloads[at]._replace(json=forms.pop(0)))
 

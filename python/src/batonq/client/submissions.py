@@ -57,11 +57,10 @@ def take_detour(
 
 
 def ask_for_exact_result(options: dict[str, Any], *more_tags: str) -> None:
-    """All of the tags or none: the first alone would ask for more than the others allow."""
-    given = options.get("tags", ())
-    tags = [*given, *(tag for tag in (EXACT_TAG, *more_tags) if tag not in given)]
-    if len(tags) <= _TAGS_MAX:
-        options["tags"] = tags
+    """Adds those that fit."""
+    for tag in (EXACT_TAG, *more_tags):
+        if tag not in (given := options.get("tags", ())) and len(given) < _TAGS_MAX:
+            options["tags"] = [*given, tag]
 
 
 def job_of(

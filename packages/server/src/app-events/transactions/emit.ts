@@ -134,7 +134,7 @@ async function requireSame(tx: Transaction, event: NamedEvent) {
   if (!isOtherPayload(first.payload, event.payload)) return first;
   throw new AppError(
     "idempotency_conflict",
-    `The app event ${show(event.name)} with the id ${show(event.id)} was emitted with another payload. That event stands, and this call has had no effect.`,
+    `The app event ${show(event.name)} with the id ${show(event.id)} was emitted with another payload. That event was accepted, and this call has had no effect.`,
     { field: "id" },
   );
 }

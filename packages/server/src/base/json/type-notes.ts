@@ -1,12 +1,10 @@
 /** What the server does with the type notes of Python's SDK. The SDK's type-notes.ts keeps users' data from having their name. */
-import { NOTE_NAME, unescapeNames } from "@baton/sdk/internal";
+import { MESSAGE_NOTE, NOTE_NAME, unescapeNames, withoutClosedNotes } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "./exact-json.ts";
 
 /** A note that does not change the meaning of its object. The SDK of 0.2 sent the same call without it. */
 const HINT = /(?:,|(?<=\{))"\$batonq":\{(?:"unset":\[[\w",]*\])?,?(?:"like":"[\w.:<>]*")?\}/g;
-/** The note of a model in a message. Its `like` is empty if the model forbids unknown members. */
-const OF_MESSAGE = /,"\$batonq":\{(?:"unset":\[[\p{ID_Continue}",]*\],)?"like":"([\w.:<>]*)"\}/gu;
 
 /** The name under which a payload has a member of users' data. */
 export function storedName<Name>(name: Name): Name | string {
@@ -25,20 +23,14 @@ export function readableBy(sdk: string, payload: string): string {
   // This release obeys any object of that name, however it is spelled. With its tilde, that stays data.
   if (sdk.startsWith("batonq/0.3."))
     return payload.replaceAll(/[{,]"\$batonq~":(?!\s*\{)/g, (name) => unescapeNames(name));
-  const isEarlyPython = sdk.startsWith("batonq/0.2.");
-  if (sdk.startsWith("batonq/") && !isEarlyPython) return payload;
-  // Other languages keep the name of a class. If they pass the value on, Python can then refuse to guess it.
-  return unescapeNames(
-    payload.replaceAll(OF_MESSAGE, (note, like: string) =>
-      isEarlyPython || like === "" ? "" : note,
-    ),
-  );
+  if (sdk.startsWith("batonq/0.2.")) return unescapeNames(payload.replaceAll(MESSAGE_NOTE, ""));
+  return sdk.startsWith("batonq/") ? payload : unescapeNames(withoutClosedNotes(payload));
 }
 
 /** Whether two messages with the same fields name different classes, such as an approval and a decline. A class may move to another module. */
 export function areOtherClasses(one: string, other: string): boolean {
   const [left = [], right = []] = [one, other].map((payload) =>
-    [...payload.matchAll(OF_MESSAGE)].flatMap(([, like = ""]) => like.split(":").slice(1)).sort(),
+    [...payload.matchAll(MESSAGE_NOTE)].flatMap(([, like = ""]) => like.split(":").slice(1)).sort(),
   );
   return left.length === right.length && left.join() !== right.join();
 }

@@ -86,7 +86,7 @@ export async function sendMessage(
     // It has just gone to the next run.
     if (sent === undefined) throw new AddressChanged();
     if (first.name !== name || isOtherPayload(sent, payload)) {
-      const message = `The message id ${show(id)} was used with another name or payload. That message stands, and this call has had no effect.`;
+      const message = `The message id ${show(id)} was used with another name or payload. That message was accepted, and this call has had no effect.`;
       throw new AppError("idempotency_conflict", message, {
         runId: first.run_id,
         ...(areOtherClasses(sent, payload) && { isOtherClass: true }),
