@@ -36,7 +36,8 @@ async function ask(origin: string, line: string, authorization?: string) {
   });
   const body = await text(response);
   if (response.statusCode === 400 || response.statusCode === 404) return {};
-  if (response.statusCode === 302) return { location: response.headers.location };
+  if (response.statusCode === 307 || (response.statusCode === 302 && method === "GET"))
+    return { location: response.headers.location };
   const { length: _, ...echoed }: Record<string, string> = JSON.parse(body);
   return echoed;
 }

@@ -23,11 +23,12 @@ export const SITES: Readonly<Record<string, (baton: EmbeddedBaton) => Promise<Re
       [DASHBOARD.path]: baton.dashboard(DASHBOARD),
     };
     for (const [path, handler] of Object.entries(handlers))
-      app.all(
-        `${path}/*`,
-        { onRequest: async (request, reply) => handler(request.raw, reply.hijack().raw) },
-        () => {},
-      );
+      for (const route of [path, `${path}/*`])
+        app.all(
+          route,
+          { onRequest: async (request, reply) => handler(request.raw, reply.hijack().raw) },
+          () => {},
+        );
     await app.ready();
     return (request, response) => app.routing(request, response);
   },

@@ -54,7 +54,7 @@ def test_the_shared_cases(echo, serve, monkeypatch):
         method, path = case["request"].split()
         sent = {"authorization": case["sent"]} if "sent" in case else {}
         with http(port, path, method, cookie="a=b", **sent) as response:
-            if response.status == 302:
+            if response.status == 307 or (response.status, method) == (302, "GET"):
                 return {"location": response.headers["location"]}
             return {} if response.status in (400, 404) else json.load(response)
 

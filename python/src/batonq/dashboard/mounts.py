@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable
 
 from ..errors import refuse
-from .paths import encoded_path, public_route_of
+from .paths import encoded_path, public_route_of, respelled
 from .proxy import Answer, Asked, Destination, problem, redirect
 
 Decision = Answer | Destination
@@ -13,14 +13,14 @@ Decision = Answer | Destination
 def to_dashboard(asked: Asked, verdict: object) -> Decision:
     """The whole HTTP API, with the application's rights. `authorize` has returned `verdict`."""
     if (path := encoded_path(asked.prefix, asked.path, asked.raw_path)) is None:
-        return _ambiguous()
+        return _ambiguous(asked)
     # Exactly True: a redirect to the login page and a coroutine are truthy too.
     if verdict is not True:
         return problem(403, "permission_denied", "The application does not let you use Baton.")
     if _is_forged(asked):
         return problem(403, "origin_not_allowed", "Pages of other origins cannot change anything.")
     if path in ("", "/"):
-        return redirect(f"{asked.encoded_prefix}/ui/")
+        return redirect(f"{asked.encoded_prefix}/ui/{asked.search}")
     route = public_route_of(asked.method, path)
     # Behind its login, the application can be a step's approver.
     return Destination(path, None if route == "approval" else route)
@@ -33,7 +33,7 @@ def public_mount(dashboard_path: str | None) -> Callable[[Asked], Decision]:
 
     def decide(asked: Asked) -> Decision:
         if (path := encoded_path(asked.prefix, asked.path, asked.raw_path)) is None:
-            return _ambiguous()
+            return _ambiguous(asked)
         dashboard = (dashboard_path or asked.encoded_prefix).rstrip("/")
         if dashboard != asked.encoded_prefix and asked.method == "GET" and path.startswith("/ui/"):
             return redirect(dashboard + path + asked.search)
@@ -54,6 +54,8 @@ def _is_forged(asked: Asked) -> bool:
     return origin not in (None, f"http://{host}", f"https://{host}")
 
 
-def _ambiguous() -> Answer:
+def _ambiguous(asked: Asked) -> Answer:
+    if plain := respelled(asked.path, asked.raw_path):
+        return redirect(asked.encoded_prefix + plain + asked.search, 307)
     advice = "Remove dot segments, doubled slashes, backslashes and needless escapes."
     return problem(400, "invalid_argument", f"The path is ambiguous. {advice}")

@@ -181,8 +181,8 @@ async def _body_of(connection: Connection, response: Response) -> AsyncGenerator
             await connection.read_more(response, _deadline())
 
 
-def redirect(location: str) -> Answer:
-    return Answer(302, {"location": location}, _once(b""))
+def redirect(location: str, status: int = 302) -> Answer:
+    return Answer(status, {"location": location}, _once(b""))
 
 
 def problem(status: int, code: str, detail: str) -> Answer:

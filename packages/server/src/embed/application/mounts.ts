@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 
 import { BatonError } from "@baton/sdk";
 
-import { isAmbiguous, publicRouteOf } from "./mount-paths.ts";
+import { isAmbiguous, publicRouteOf, respelled } from "./mount-paths.ts";
 import { forward, problem, type Answer, type Asked, type Upstream } from "./proxy.ts";
 
 const PREFIX = /^(?:\/[\w.~%-]+)+\/?$/;
@@ -28,13 +28,13 @@ export function dashboardMount<Request>(
   return async (request, asked) => {
     const path = pathBelow(prefix, asked);
     if (path === undefined) return undefined;
-    if (isAmbiguous(path)) return ambiguous();
+    if (isAmbiguous(path)) return ambiguous(prefix, path, asked);
     // Exactly true: a redirect to the login page is truthy too.
     if ((await options.authorize(request)) !== true)
       return problem(403, "permission_denied", "The application does not let you use Baton.");
     if (isForged(asked))
       return problem(403, "origin_not_allowed", "Pages of other origins cannot change anything.");
-    if (path === "" || path === "/") return redirect(`${prefix}/ui/`);
+    if (path === "" || path === "/") return redirect(`${prefix}/ui/${asked.search}`);
     const route = publicRouteOf(asked.method, path);
     // Behind its login, the application can be a step's approver.
     return forward(upstream, asked, {
@@ -64,7 +64,7 @@ export function publicMount(
   return async (_request, asked) => {
     const path = pathBelow(prefix, asked);
     if (path === undefined) return undefined;
-    if (isAmbiguous(path)) return ambiguous();
+    if (isAmbiguous(path)) return ambiguous(prefix, path, asked);
     if (dashboard !== prefix && asked.method === "GET" && path.startsWith("/ui/"))
       return redirect(dashboard + path + asked.search);
     const route = publicRouteOf(asked.method, path);
@@ -96,11 +96,13 @@ function withoutEndSlash(path: string): string {
   return path.replace(/\/$/, "");
 }
 
-function redirect(location: string): Answer {
-  return { status: 302, headers: { location }, body: Readable.from([]) };
+function redirect(location: string, status = 302): Answer {
+  return { status, headers: { location }, body: Readable.from([]) };
 }
 
-function ambiguous(): Answer {
+function ambiguous(prefix: string, path: string, { search }: Asked): Answer {
+  const plain = respelled(path);
+  if (plain !== undefined) return redirect(prefix + plain + search, 307);
   const detail =
     "The path is ambiguous. Remove dot segments, doubled slashes, backslashes and needless escapes.";
   return problem(400, "invalid_argument", detail);
