@@ -128,6 +128,34 @@ describe("a narrow caller", () => {
     assert.deepEqual(await limitsOf("bill/"), []);
   });
 
+  for (const [task, change] of Object.entries({
+    key: { key: "${input.m}" },
+    keyless: { key: undefined },
+    queue: { queue: "elsewhere" },
+    weight: { count: undefined, weight: "1" },
+  })) {
+    it(`does not get around a paused key by changing its limit: ${task}`, async () => {
+      const first = { name: "customer", key: "${input.n}", count: 3 };
+      const second = { ...first, count: 5, ...change };
+      const caller = await callerWith(["tasks:change"], [task]);
+      const deploy = async (limit: typeof second) => {
+        await caller.taskPut({ name: task, limits: [limit] });
+        return (await limitsOf(`${task}/`)).map(([, count]) => count);
+      };
+      const key = { kind: "key", name: `${task}/customer=7` } as const;
+      await deploy(first);
+      await owner.holdSet(key, {});
+
+      assert.deepEqual(await deploy(second), [3, second.count]);
+      const [job] = await owner.submit([{ task, input: '{"n":7,"m":8}' }]);
+      assert.match(JSON.stringify((await owner.jobGet(present(job).jobId)).holds), /key_paused/);
+      assert.deepEqual(await deploy({ ...first, count: 4 }), [4]);
+      await deploy(second);
+      await owner.holdLift(key);
+      assert.deepEqual(await deploy(second), [second.count]);
+    });
+  }
+
   for (const [queue, kind] of [
     ["running", "turn_awaited"],
     ["dead", "key_blocked"],

@@ -89,7 +89,10 @@ export class JobLimits {
     );
     if (signOf(known) === signOf(given)) return NO_EFFECTS;
     const stored = await limitList(this.#db, namespaceId);
-    const declared = given.map((limit) => besideForeign(caller, limit, stored));
+    const paused = await this.#pausedFor(namespaceId, caller, stored);
+    const declared = given.map((limit) =>
+      besidePaused(besideForeign(caller, limit, stored), paused),
+    );
     const ordered = await this.#keepingOrder(
       namespaceId,
       declared,
@@ -97,10 +100,14 @@ export class JobLimits {
         ({ name, ofTask = "" }) => names.has(ofTask) || declared.some((one) => one.name === name),
       ),
     );
-    const omitted = stored.filter(
+    // Deleting a limit resumes its paused keys.
+    const omitted = paused.filter(
       ({ name, ofTask = "" }) => names.has(ofTask) && !ordered.some((one) => one.name === name),
     );
-    const wanted = [...ordered, ...(await this.#keptForPauses(namespaceId, caller, omitted))];
+    const wanted = [
+      ...ordered,
+      ...omitted.map((limit) => ({ ...limit, task: limit.ofTask ?? "" })),
+    ];
     requireRoom(stored, names, wanted);
     await requireOrderKept(this.#db, wanted);
     const ids = await this.inTurn(namespaceId, () =>
@@ -111,19 +118,16 @@ export class JobLimits {
     return mergeEffects(effects);
   }
 
-  /** Deleting a limit resumes its paused keys. So an omitted one stays, unless the caller could do either directly. */
-  async #keptForPauses(
+  /** The limits with a paused key that the caller may not resume. */
+  async #pausedFor(
     namespaceId: number,
     caller: Caller,
-    omitted: readonly StoredLimit[],
-  ): Promise<readonly TaskLimit[]> {
-    const mayResume =
-      isPermittedForAll(caller, "holds:change") || isPermittedForAll(caller, "queues:change");
-    if (mayResume || omitted.length === 0) return [];
+    stored: readonly StoredLimit[],
+  ): Promise<readonly StoredLimit[]> {
+    if (isPermittedForAll(caller, "holds:change") || isPermittedForAll(caller, "queues:change"))
+      return [];
     const paused = await limitPausedList(this.#db, namespaceId);
-    return omitted
-      .filter(({ name }) => paused.includes(name))
-      .map((limit) => ({ ...limit, task: limit.ofTask ?? "" }));
+    return stored.filter(({ name }) => paused.includes(name));
   }
 
   /** A worker with older code can connect at any time, so an order ends only where a definition says so. */
@@ -235,9 +239,22 @@ function besideForeign(
 ): TaskLimit {
   const namesake = stored.find(({ name }) => name === limit.name);
   const isForeign = namesake !== undefined && namesake.task !== limit.task;
-  return isForeign && !isPermittedForAll(caller, "queues:change")
-    ? { ...limit, name: `${limit.name} (${limit.task})` }
-    : limit;
+  return isForeign && !isPermittedForAll(caller, "queues:change") ? renamed(limit) : limit;
+}
+
+/** A pause holds the jobs that take permits of its key. If some would no longer take them, both limits apply. */
+function besidePaused(limit: TaskLimit, paused: readonly StoredLimit[]): TaskLimit {
+  const namesake = paused.find(({ name }) => name === limit.name);
+  if (namesake === undefined) return limit;
+  const holdsSameJobs =
+    limit.key === namesake.key &&
+    (limit.queue ?? namesake.queue) === namesake.queue &&
+    (limit.count ?? limit.rate) !== undefined;
+  return holdsSameJobs ? limit : besidePaused(renamed(limit), paused);
+}
+
+function renamed(limit: TaskLimit): TaskLimit {
+  return { ...limit, name: `${limit.name} (${limit.task})` };
 }
 
 /** @param wanted replace the limits of `tasks` @throws AppError resource_exhausted */
