@@ -1,8 +1,9 @@
 /** Connections to Kafka. The library is loaded with the first one. */
-import type { BaseOptions, Consumer, Producer } from "@platformatic/kafka";
+import type { BaseOptions, Producer } from "@platformatic/kafka";
 
 import { VERSION } from "../base/version.ts";
 import type { KafkaSettings } from "../config/config.ts";
+import type { BoundedConsumer } from "./bounded-consumer.ts";
 import { failTo } from "./kafka-error.ts";
 
 export type KafkaOptions = Pick<
@@ -98,9 +99,13 @@ export class KafkaSender {
 }
 
 /** The members of a group share the partitions of the topics that they subscribe to. */
-export async function openConsumer(options: KafkaOptions, groupId: string): Promise<Consumer> {
+export async function openConsumer(
+  options: KafkaOptions,
+  groupId: string,
+): Promise<BoundedConsumer> {
   const library = await import("@platformatic/kafka");
-  return new library.Consumer({
+  const bounded = await import("./bounded-consumer.ts");
+  return new bounded.BoundedConsumer({
     ...connectionOf(options),
     groupId,
     sessionTimeout: SESSION_MS,

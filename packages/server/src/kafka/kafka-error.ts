@@ -48,7 +48,7 @@ export function isTopicError(error: unknown): boolean {
   return error instanceof KafkaError && error.codes.some((code) => TOPIC_CODES.includes(code));
 }
 
-function rootCauses(error: unknown): readonly Error[] {
+export function rootCauses(error: unknown): readonly Error[] {
   if (!(error instanceof Error)) return [];
   const nested: readonly unknown[] = error instanceof AggregateError ? error.errors : [];
   const causes = [...nested, error.cause].flatMap(rootCauses);

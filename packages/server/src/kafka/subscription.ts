@@ -1,6 +1,7 @@
 /** One membership in a consumer group, for a fixed set of topics. After any failure it is closed and replaced. */
 import type { Consumer, Message, MessagesStream } from "@platformatic/kafka";
 
+import type { BoundedConsumer } from "./bounded-consumer.ts";
 import { failTo, KafkaError } from "./kafka-error.ts";
 
 export interface Topic {
@@ -26,13 +27,18 @@ const BATCH_BYTES = 8 * 1024 * 1024;
 
 export class Subscription {
   readonly topics: readonly Topic[];
-  readonly #consumer: Consumer;
+  readonly #consumer: BoundedConsumer;
   #stream: Stream | undefined;
   #failure: KafkaError | undefined;
   #isClosed = false;
 
   /** Joins in the background, since a rebalance can take a minute. @param wake called when {@link take} has news */
-  constructor(consumer: Consumer, topics: readonly Topic[], start: GroupStart, wake: () => void) {
+  constructor(
+    consumer: BoundedConsumer,
+    topics: readonly Topic[],
+    start: GroupStart,
+    wake: () => void,
+  ) {
     this.topics = topics;
     this.#consumer = consumer;
     const fail = (error: unknown): void => {
@@ -57,7 +63,15 @@ export class Subscription {
       messages.push(message);
       bytes += bytesOf(message);
     }
+    if (this.#stream?.readableLength === 0) this.#consumer.release();
     return messages;
+  }
+
+  /** Why partitions of a topic are not read. */
+  problemsOf({ id }: Topic): readonly string[] {
+    return this.#consumer.stopped
+      .filter(({ topicId }) => topicId === id)
+      .map(({ reason }) => reason);
   }
 
   /** Commits the offsets behind a batch. @throws KafkaError */
@@ -78,6 +92,7 @@ export class Subscription {
     this.#stream?.destroy();
     // If the broker cannot be told, it ends the membership after the session timeout.
     await this.#consumer.close(true).catch(() => this.#consumer.close(true).catch(() => undefined));
+    this.#consumer.release();
   }
 
   async #join({ startOffsets, onJoined }: GroupStart): Promise<Stream> {

@@ -17,6 +17,7 @@ import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/dispatch/loops/resend.ts";
 import { setAsideClear, setAsideNote } from "../engine/store/set-aside.ts";
 import { undeliveredKeep, type Resend } from "../engine/store/undelivered.ts";
+import type { BoundedConsumer } from "./bounded-consumer.ts";
 import type { KafkaSender } from "./connection.ts";
 import { failTo, isRecordError, isTopicError } from "./kafka-error.ts";
 import { topicFirstId } from "./store/kafka.ts";
@@ -49,7 +50,7 @@ export interface TopicConsumerOptions {
   readonly loop: string;
   readonly db: Database;
   readonly source: MessageSource;
-  readonly open: () => Promise<Consumer>;
+  readonly open: () => Promise<BoundedConsumer>;
   readonly sender: KafkaSender;
   readonly wake: () => void;
   readonly onLag: (lagMs: number) => void;
@@ -188,6 +189,7 @@ export class TopicConsumer {
     const { db, loop, source } = this.#options;
     const wanted = await source.topics();
     await resendOnce({ db, loop }, this.#resend);
+    await this.#noteStopped();
     const problems: unknown[] = [];
     const usable = await isolate(
       wanted.toSorted(),
@@ -202,6 +204,16 @@ export class TopicConsumer {
     this.#topics = usable.flat();
     if (this.#topics.length === 0 && problems.length > 0) throw problems[0];
     this.#lookAtMs = performance.now() + LOOK_MS;
+  }
+
+  async #noteStopped(): Promise<void> {
+    const { db, loop } = this.#options;
+    for (const topic of this.#subscription?.topics ?? []) {
+      const problems = this.#subscription?.problemsOf(topic) ?? [];
+      if (problems.length === 0) continue;
+      const error = `${problems.join(" ")} Raise the server's --max-old-space-size, or delete the batch.`;
+      await setAsideNote(db, { loop, item: `topic ${topic.name}`, error, isRetried: true });
+    }
   }
 
   /** Always asks the broker, so that passes fail while it is unreachable. */
