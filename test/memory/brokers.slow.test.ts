@@ -63,7 +63,7 @@ describe("a server with 512 MiB takes a backlog of the largest messages", () => 
     stage.after(() => connection.close());
     const channel = await connection.createConfirmChannel();
     await channel.assertQueue("rows");
-    const larger = [31, 127].map((size) => Buffer.from(dense(size * MIB)));
+    const larger = [69, 127].map((size) => Buffer.from(dense(size * MIB)));
     for (const body of [...larger, ...times(BACKLOG, () => LARGEST)])
       channel.sendToQueue("rows", body);
     await channel.waitForConfirms();
@@ -118,5 +118,72 @@ describe("a server with 512 MiB takes a backlog of the largest messages", () => 
     await refusedBeside(site, "baton.app_event", BACKLOG);
 
     assert.deepEqual(await refusedBeside(site, "baton.run", BACKLOG), [2, 0]);
+  });
+
+  it("from Kafka, beside batches that cannot be decompressed", { skip: noKafka }, async (t) => {
+    const stage = aStage(t);
+    const { address } = await aKafka(stage);
+    const options = { clientId: "test", bootstrapBrokers: [address], retries: 40, retryDelay: 250 };
+    const [admin, producer] = [new Admin(options), new Producer({ ...options, timeout: 60_000 })];
+    stage.after(() => Promise.all([admin.close(), producer.close()]));
+    const configs = [{ name: "max.message.bytes", value: String(20 * MIB) }];
+    await admin.createTopics({ topics: ["jobs"], partitions: 6, replicas: 1, configs });
+    const codecs = ["gzip", "zstd", "lz4", "snappy"] as const;
+    const send = (partition: number, compression: (typeof codecs)[number], values: Buffer[]) =>
+      producer.send({
+        messages: values.map((value) => ({ topic: "jobs", partition, value })),
+        compression,
+      });
+    const [event, large] = [Buffer.from('{"emit":"rows"}'), Buffer.alloc(MIB, " ")];
+    for (const [partition, codec] of codecs.entries()) {
+      await send(partition, codec, [event]);
+      // The broker's own heap is too small for such a block of Snappy.
+      if (codec !== "snappy")
+        await send(
+          partition,
+          codec,
+          times(250, () => large),
+        );
+    }
+    await send(
+      4,
+      "zstd",
+      times(240_000, () => Buffer.from("1")),
+    );
+    for (const value of [
+      Buffer.alloc(69 * MIB, "x"),
+      ...times(3, () => Buffer.alloc(100 * MIB)),
+      event,
+    ])
+      await send(5, "zstd", [value]);
+
+    const site = await aSmallSite(stage, {
+      BATON_KAFKA_BROKERS: address,
+      BATON_KAFKA_JOBS_TOPIC: "jobs",
+    });
+    const stops = [
+      "0 waits at offset 1",
+      "1 waits at offset 1",
+      "2 waits at offset 1",
+      "4 waits at offset 0",
+    ];
+    await refusedBeside(
+      site,
+      `baton.set_aside where ${stops.map((stop) => `reason ~ '${stop}'`).join(" and ")}`,
+      1,
+    );
+
+    assert.deepEqual(await refusedBeside(site, "baton.app_event", 5), [4, 1]);
+    // The second resend is of an item that only a larger server could have kept.
+    for (const factor of [1, 2]) {
+      await site.pool.query(
+        `update baton.undelivered set resend_at = at, bytes = bytes * ${factor}`,
+      );
+      await refusedBeside(site, "baton.undelivered where resend_at is null", 1);
+      assert.equal(
+        await site.count("baton.undelivered where reason ~ 'max-old-space'"),
+        factor - 1,
+      );
+    }
   });
 });

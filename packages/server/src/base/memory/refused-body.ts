@@ -1,8 +1,12 @@
 /** What is stored of a broker's message that was refused. */
 import { isUtf8 } from "node:buffer";
 
+import { HEAP_BYTES } from "@baton/sdk/internal";
+
+/** In base64, a larger one would exceed the longest string of V8. */
+const ENCODABLE_BYTES_MAX = 383 * 1024 * 1024;
 /** Storing a message takes several times its size on the heap. If that ended the server, the broker would deliver it again. */
-const KEPT_BYTES_MAX = 32 * 1024 * 1024;
+const KEPT_BYTES_MAX = Math.min(ENCODABLE_BYTES_MAX, Math.floor(HEAP_BYTES / 10));
 /** More than any record shows. */
 const SHOWN_BYTES_MAX = 256 * 1024;
 

@@ -122,13 +122,18 @@ export interface Resend<Content> {
   readonly content: Content;
 }
 
-/** Takes the oldest requested item of a loop. Another server takes it after `leaseMs`. */
+type Leased<Content> =
+  | (Resend<Content> & { readonly isTooLarge: false })
+  | { readonly id: string; readonly isTooLarge: true };
+
+/** Takes the oldest requested item of a loop. Another server takes it after `leaseMs`. Above `bytesMax`, its content is not read. */
 export async function undeliveredLease<Content>(
   db: Db,
   loop: string,
   leaseMs: number,
-): Promise<Resend<Content> | undefined> {
-  const [row] = await db.query<Resend<Content>>(sql`
+  bytesMax: number,
+): Promise<Leased<Content> | undefined> {
+  const [row] = await db.query<Leased<Content>>(sql`
     update baton.undelivered
        set resend_at = baton.clock() + ${leaseMs}::bigint * interval '1 ms'
      where id = (select id from baton.undelivered
@@ -136,7 +141,8 @@ export async function undeliveredLease<Content>(
                   order by number
                   limit 1
                     for update skip locked)
-    returning id, namespace_id as "namespaceId", content::json as content,
+    returning id, namespace_id as "namespaceId", bytes > ${bytesMax}::bigint as "isTooLarge",
+              case when bytes <= ${bytesMax}::bigint then content::json end as content,
               (select name from baton.namespace where namespace.id = namespace_id) as namespace`);
   return row;
 }

@@ -1,10 +1,13 @@
 /** Core NATS has no backpressure, and its library buffers without a limit while a consumer waits for the database. */
+import { totalmem } from "node:os";
+
 import { HEAP_BYTES } from "@baton/sdk/internal";
 
 /** Of one subject. */
 const PENDING_MAX = 10_000;
-/** Of all subjects. Buffers are outside the heap. */
-const PENDING_BYTES_MAX = HEAP_BYTES / 2;
+const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+/** Of all subjects. Buffers are outside the heap, so a small heap is no reason to drop them. */
+const PENDING_BYTES_MAX = Math.max(HEAP_BYTES, MEMORY_BYTES - HEAP_BYTES) / 2;
 /** A subject with less loses nothing because of the others. */
 const OWN_BYTES = 1024 * 1024;
 
