@@ -22,11 +22,11 @@ it("a worker with 512 MiB", async (t) => {
   await survives("the functions", async () => (await count("baton.workflow")) === 2);
   const say = (token: string, payload: string) =>
     post("/api/v1/live/messages", `{"name":"say","payload":${payload}}`, { authorization: token });
-  const collect = async (length: number) => {
+  const collect = async (length: number, text = dense(PAYLOAD_BYTES)) => {
     const run = await runs.start("collect", length);
     await runs.pause(run.id);
     const { token } = await client.tokens.create(run.id, { messages: ["say"] });
-    for (const payload of times(length, () => dense(PAYLOAD_BYTES))) await say(token, payload);
+    for (const payload of times(length, () => text)) await say(token, payload);
     return run;
   };
   const endOfTurn = (key: string, number: number) =>
@@ -99,4 +99,20 @@ it("a worker with 512 MiB", async (t) => {
 
     assert.deepEqual(await Promise.all(all.map((run) => run.result())), [6, 6, 6, 6, 6]);
   });
+  const rows = JSON.stringify(times(36_000, (at) => ({ at, v: 0.5, ok: 1 })));
+  for (const [index, [what, length, text]] of (
+    [
+      ["a history that is full of ordinary records", 60, rows],
+      ["the most objects that it admits", 15, dense(PAYLOAD_BYTES)],
+    ] as const
+  ).entries()) {
+    await t.test(`finishes a run with ${what}`, async () => {
+      const run = await collect(length, text);
+
+      await runs.resume(run.id);
+      await survives("the run", async () => (await count("baton.run_finished")) === 6 + index);
+
+      assert.equal(await run.result(), length);
+    });
+  }
 });

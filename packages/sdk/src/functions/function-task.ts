@@ -1,5 +1,5 @@
 /** The task whose jobs run a durable function. */
-import { HEAP_BYTES } from "../base/memory/heap.ts";
+import { RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { HandlerContext } from "../jobs/context.ts";
 import { Fatal, Snooze } from "../jobs/control-errors.ts";
@@ -218,8 +218,8 @@ class KeptExecutions {
   keep(key: string, kept: Kept): void {
     this.take(key);
     // It would leave no room for the messages of running functions.
-    if (kept.messageBytes > HEAP_BYTES / 2) return;
-    const bytes = Math.max(kept.execution.program.replay.history.bytes, kept.messageBytes / 2);
+    if (kept.messageBytes > RETAINED_BYTES_MAX / 3) return;
+    const bytes = Math.max(kept.execution.program.replay.history.bytes, kept.messageBytes);
     this.#bytes += bytes;
     for (const oldest of this.#kept.keys()) {
       if (this.#kept.size < KEPT_MAX && this.#bytes <= KEPT_BYTES_MAX) break;

@@ -2,13 +2,13 @@
  * Counts the messages and signals of a run before its function parses them. The function may keep them all, and every replay reads
  * them again: a run that ended one worker would end the next.
  */
-import { HEAP_BYTES } from "../base/memory/heap.ts";
-import { heldBytesOf } from "../base/memory/parsed-bytes.ts";
+import { RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
+import { retainedBytesOf } from "../base/memory/retained-bytes.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import { Snooze } from "../jobs/control-errors.ts";
 
-/** Of one run, and of all running functions. The estimate is about twice the real size. */
-const BYTES_MAX = HEAP_BYTES;
+/** Of one run, and of all running functions. */
+const BYTES_MAX = RETAINED_BYTES_MAX;
 /** A run with less never waits for others. */
 const LIGHT_BYTES_MAX = BYTES_MAX / 64;
 const SNOOZE_MS = 1_000;
@@ -20,6 +20,7 @@ export class MessagesTooLarge extends Error {}
 /** Of one job of a function. */
 export class MessageMemory {
   bytes = 0;
+  readonly #classes = new Set<number>();
 
   /** Also for what a kept function has from earlier jobs. */
   add(bytes: number): void {
@@ -31,7 +32,8 @@ export class MessageMemory {
   admit(records: readonly StepRecord[], isIdle: boolean): void {
     const before = this.bytes;
     for (const { kind, output } of records)
-      if (kind === "signal" && output !== undefined) this.add(heldBytesOf(output));
+      if (kind === "signal" && output !== undefined)
+        this.add(retainedBytesOf(output, this.#classes));
     if (this.bytes > BYTES_MAX)
       throw new MessagesTooLarge(
         `The run cannot go on: parsed, its messages would take more than ${BYTES_MAX} bytes. Raise the worker's --max-old-space-size, or force a cancel.`,

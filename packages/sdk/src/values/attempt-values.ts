@@ -3,9 +3,10 @@
  * cannot be written yet is kept and tried again, because its work is done.
  */
 import { BatonError } from "../base/errors.ts";
-import { HEAP_BYTES } from "../base/memory/heap.ts";
+import { HEAP_BYTES, RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
+import { retainedBytesOf } from "../base/memory/retained-bytes.ts";
 import { redactJson, Redactor } from "../base/redactor.ts";
 import { pause } from "../base/timeout.ts";
 import { INPUT, isFinal, isMarker } from "../functions/core/fold-record.ts";
@@ -255,8 +256,9 @@ export class AttemptValues {
 
 /** `continueAsNew` can carry messages into an input, which is parsed twice. @throws Unreadable */
 function requireParsable(job: LeasedJob, input: Buffer): void {
-  const bytes = parsedBytesOf(input);
-  if (bytes <= (HEAP_BYTES * 3) / 4) return;
+  if (parsedBytesOf(input) <= (HEAP_BYTES * 3) / 4) return;
+  const bytes = 2 * retainedBytesOf(input);
+  if (bytes <= RETAINED_BYTES_MAX) return;
   const message = `parsed, its input would take about ${bytes} bytes. Raise the worker's --max-old-space-size, or force a cancel.`;
   throw new Unreadable(endingOf(job, new BatonError("value_unreadable", message)));
 }
