@@ -38,7 +38,7 @@ export {
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";
-export { ByteSemaphore } from "./base/memory/byte-semaphore.ts";
+export { Semaphore } from "./base/memory/semaphore.ts";
 export { HEAP_BYTES } from "./base/memory/heap.ts";
 export {
   closingQuote,

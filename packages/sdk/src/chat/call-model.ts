@@ -12,7 +12,7 @@ import type {
 
 import { describeModelCall } from "../ai/gen-ai.ts";
 import { modelError, requireFinished, statusOf } from "../ai/model-error.ts";
-import { ByteSemaphore } from "../base/memory/byte-semaphore.ts";
+import { Semaphore } from "../base/memory/semaphore.ts";
 import { refuse, BatonError } from "../base/errors.ts";
 import { HEAP_BYTES } from "../base/memory/heap.ts";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
@@ -88,7 +88,7 @@ const STEPS_DEFAULT = 20;
 const START_STEP = { type: "start-step" } as const;
 /** Of the parsed prompts of all calls in this process. A page adds to them, and the library copies each several times. */
 const PROMPTS_BYTES_MAX = HEAP_BYTES / 4;
-const PROMPTS = new ByteSemaphore(PROMPTS_BYTES_MAX, PROMPTS_BYTES_MAX / 64);
+const PROMPTS = new Semaphore(PROMPTS_BYTES_MAX, PROMPTS_BYTES_MAX / 64);
 
 export async function callModel(
   step: StepContext,

@@ -9,7 +9,7 @@
  *
  * Only Baton knows which jobs are ordered. It refuses those with `order_required`, and they are sent again behind all earlier jobs.
  */
-import { ByteSemaphore } from "../base/memory/byte-semaphore.ts";
+import { Semaphore } from "../base/memory/semaphore.ts";
 import { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
 import type { WorkerLogger } from "../base/logger.ts";
@@ -52,7 +52,7 @@ const UNKNOWN_ATTEMPTS_MAX = 2_880;
 const EARLY_ATTEMPTS_MAX = 9;
 const ERROR_CHARACTERS_MAX = 2_000;
 /** A claim bounds only text. */
-const PARSED_OPTIONS = new ByteSemaphore(32 * 1024 * 1024, 64 * 1024);
+const PARSED_OPTIONS = new Semaphore(32 * 1024 * 1024, 64 * 1024);
 
 /** The same entry would be refused again. */
 const PERMANENT_CODES: ReadonlySet<string> = new Set([

@@ -10,18 +10,20 @@ import {
   unescapeFields,
   unescapeNames,
   VALUES_HEADER,
+  Semaphore,
 } from "@baton/sdk/internal";
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { Turns } from "../../values/dispatch/turns.ts";
+import { busyWithValues } from "../../values/dispatch/value-store.ts";
 import { partsOf, throwAsOwn } from "./value-calls.ts";
 import type { Decoded } from "../grpc/decode.ts";
 import type { IncomingCall } from "../grpc/entrance-request.ts";
 
 /** A message is in memory several times. */
 const INLINED_BYTES_MAX = 16 * 1024 * 1024;
-const turns = new Turns(INLINED_BYTES_MAX, 1_000);
+const WAITING_MAX = 1_000;
+const turns = new Semaphore(INLINED_BYTES_MAX);
 
 export function isPlainPeer({ metadata }: Pick<IncomingCall, "metadata">): boolean {
   return metadata.get(VALUES_HEADER).length === 0;
@@ -58,6 +60,9 @@ export async function withValues<Response>(
   }
   const opening = { store: partsOf(operations) };
   const open = openerFor(response);
-  await turns.run(() => openFields(fields, (one) => open(one, opening)), bytes).catch(throwAsOwn);
+  if (turns.waitingCount >= WAITING_MAX) throw busyWithValues();
+  await turns
+    .during(bytes, () => openFields(fields, (one) => open(one, opening)))
+    .catch(throwAsOwn);
   return copy.response;
 }

@@ -4,7 +4,7 @@
  *
  * Work that parses what has come in counts too. It waits for its turn in place of a refusal.
  */
-import { ByteSemaphore, HEAP_BYTES } from "@baton/sdk/internal";
+import { Semaphore, HEAP_BYTES } from "@baton/sdk/internal";
 
 import { AppError } from "../errors.ts";
 
@@ -34,7 +34,7 @@ export interface Claim extends Disposable {
 export class MemoryBudget {
   readonly #bytesMax: number;
   readonly #byCaller = new Map<string, number>();
-  readonly #intakes = new Map<Intake, ByteSemaphore>();
+  readonly #intakes = new Map<Intake, Semaphore>();
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -51,7 +51,7 @@ export class MemoryBudget {
     // A small message must not overtake a large one of its partition: of debounced jobs, the last wins.
     const uncountedBytes = intake === "brokers" ? 0 : UNCOUNTED_BYTES;
     const own =
-      this.#intakes.get(intake) ?? new ByteSemaphore(this.#bytesMax * INTAKE_SHARE, uncountedBytes);
+      this.#intakes.get(intake) ?? new Semaphore(this.#bytesMax * INTAKE_SHARE, uncountedBytes);
     this.#intakes.set(intake, own);
     return own.during(bytes, work);
   }
@@ -67,7 +67,7 @@ export class MemoryBudget {
       const before = this.#byCaller.get(caller) ?? 0;
       const own = before + bytes - claimed;
       const ofOthers = this.#bytes - before;
-      const ofIntakes = this.#intakes.values().reduce((sum, one) => sum + one.bytes, 0);
+      const ofIntakes = this.#intakes.values().reduce((sum, one) => sum + one.weight, 0);
       if (bytes > claimed && own > (this.#bytesMax - ofOthers - ofIntakes) * SHARE)
         throw exhausted(code);
       this.#bytes = ofOthers + own;

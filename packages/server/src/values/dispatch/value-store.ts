@@ -1,5 +1,5 @@
 /** Writes, reads and deletes the parts of stored values, in PostgreSQL or a bucket. Their list is always in PostgreSQL. */
-import { PART_BYTES } from "@baton/sdk/internal";
+import { PART_BYTES, Semaphore } from "@baton/sdk/internal";
 
 import { AppError, valueNotFound } from "../../base/errors.ts";
 import { LOWEST_ID } from "../../base/job-id.ts";
@@ -9,7 +9,6 @@ import { quotaExceeded } from "../../engine/dispatch/submit/quotas.ts";
 import { hasServerWithoutMessages } from "../../engine/store/old-server.ts";
 import * as store from "../store/stored-value.ts";
 import type { Bucket } from "./bucket.ts";
-import { Turns } from "./turns.ts";
 
 /** Leaves the other connections to jobs. */
 const STATEMENTS_MAX = 2;
@@ -24,8 +23,8 @@ export class ValueStore {
   readonly #db: Database;
   readonly #bucket: Bucket | undefined;
   readonly #onError: (error: unknown) => void;
-  readonly #parts = new Turns(PARTS_MAX, WAITING_PARTS_MAX);
-  readonly #statements = new Turns(STATEMENTS_MAX, Infinity);
+  readonly #parts = new Semaphore(PARTS_MAX);
+  readonly #statements = new Semaphore(STATEMENTS_MAX);
   #restsUntilMs = 0;
 
   constructor(db: Database, bucket: Bucket | undefined, onError: (error: unknown) => void) {
@@ -40,7 +39,7 @@ export class ValueStore {
 
   /** @throws AppError resource_exhausted, value_not_found, unavailable */
   put(key: store.CallersPart, data: Uint8Array, jobId: string | undefined): Promise<void> {
-    return this.#parts.run(async () => {
+    return this.#inTurn(async () => {
       const bytes = key.index * PART_BYTES + data.length;
       const upload = { jobId, bytes, isForBucket: this.#bucket !== undefined };
       const bytesMax = await this.#query((db) => store.valueQuotaExceeded(db, key, upload));
@@ -58,7 +57,7 @@ export class ValueStore {
 
   /** @returns undefined when the value has no such part @throws AppError value_not_found, unavailable */
   get(key: store.CallersPart): Promise<Uint8Array | undefined> {
-    return this.#parts.run(async () => {
+    return this.#inTurn(async () => {
       const found = await this.#query((db) => store.partFind(db, key));
       if (found !== null) return found;
       const object = await this.#requireBucket().get(objectKey(key));
@@ -120,9 +119,18 @@ export class ValueStore {
     throw new AppError("unavailable", message);
   }
 
-  #query<Result>(work: (db: Database) => Promise<Result>): Promise<Result> {
-    return this.#statements.run(() => withRetry(this.#db, () => work(this.#db)));
+  async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    if (this.#parts.waitingCount >= WAITING_PARTS_MAX) throw busyWithValues();
+    return this.#parts.during(1, work);
   }
+
+  #query<Result>(work: (db: Database) => Promise<Result>): Promise<Result> {
+    return this.#statements.during(1, () => withRetry(this.#db, () => work(this.#db)));
+  }
+}
+
+export function busyWithValues(): AppError {
+  return new AppError("unavailable", "The server is busy with large values. Try again.");
 }
 
 export function objectKey({ namespaceId, id, index }: store.PartKey): string {

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { ByteSemaphore } from "./byte-semaphore.ts";
+import { Semaphore } from "./semaphore.ts";
 
 it("starts all work in order, within its limit or alone, also after failures", async () => {
-  const semaphore = new ByteSemaphore(100, 0);
+  const semaphore = new Semaphore(100, 0);
   const sizes = Array.from({ length: 200 }, (_, index) => 1 + ((index * 37) % 130));
   const starts: { readonly bytes: number; readonly total: number }[] = [];
   let total = 0;
@@ -24,5 +24,5 @@ it("starts all work in order, within its limit or alone, also after failures", a
   );
   assert.ok(starts.every((one) => one.total <= Math.max(100, one.bytes)));
   assert.ok(starts.some((one) => one.total > one.bytes));
-  assert.equal(semaphore.bytes, 0);
+  assert.equal(semaphore.weight, 0);
 });
