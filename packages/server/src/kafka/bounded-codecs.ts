@@ -2,7 +2,7 @@
  * Bounds what the Kafka library decompresses. It turns all batches of a response into objects at once, and a megabyte can hold
  * gigabytes. If that ended the server, the next one would fetch the same response.
  */
-import { gunzipSync, zstdDecompressSync } from "node:zlib";
+import zlib from "node:zlib";
 
 import { HEAP_BYTES } from "@baton/sdk/internal";
 import {
@@ -43,8 +43,8 @@ export function boundCodecs(heldBytes: () => number): void {
   const bound = { maxOutputLength: BATCH_BYTES_MAX };
   let responseBytes = 0;
   for (const [codec, decompress] of [
-    [gzip, (data: Buffer) => gunzipSync(data, bound)],
-    [zstd, (data: Buffer) => zstdDecompressSync(data, bound)],
+    [gzip, (data: Buffer) => zlib.gunzipSync(data, bound)],
+    [zstd, (data: Buffer) => zlib.zstdDecompressSync(data, bound)],
     [snappy, (data: Buffer) => snappy.decompressSync(ifFits(data, snappyBytes(data)))],
     [lz4, (data: Buffer) => lz4.decompressSync(ifFits(data, lz4BytesMax(data)))],
   ] as const) {
