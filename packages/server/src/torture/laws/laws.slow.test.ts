@@ -21,7 +21,8 @@ const SEEDS = sized({ usual: 3, full: 10 });
 const SEEDS_MAX = SEEDS + 5;
 const SCENARIOS = 28;
 const SCENARIOS_PER_CUT = 10;
-const STUCK_MS = 60_000;
+/** Without the start of a scenario. A limit for all of them would measure the machine. */
+const STUCK_MS = 120_000;
 
 describe("generated ordered jobs, batches and app events", () => {
   const baton = new TestedBaton();
@@ -34,14 +35,17 @@ describe("generated ordered jobs, batches and app events", () => {
     t.after(() => client.close());
     await baton.worker({ ...lawCode({ directory }), slots: 4 });
     const unchecked = new Set(LAWS);
+    const stuck = new AbortController();
+    const watchdog = setTimeout(() => stuck.abort(), STUCK_MS).unref();
 
     for (let index = 0; index < (unchecked.size === 0 ? SEEDS : SEEDS_MAX); index += 1) {
       const seed = SEED + index;
       const { violations, checkCounts } = await driveLaws({
         ...{ client, address, directory, seed, tag: `seed-${seed}`, concurrency: 7 },
         failures: new Failures(),
-        signal: AbortSignal.timeout(STUCK_MS),
+        signal: stuck.signal,
         hasMore: (number) => {
+          watchdog.refresh();
           if (number % SCENARIOS_PER_CUT === 0) proxy.cut();
           return number < SCENARIOS;
         },
