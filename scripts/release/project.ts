@@ -12,7 +12,8 @@ export interface Project {
   readonly gid?: number;
 }
 
-const RUN_MS_MAX = 10 * 60_000;
+/** An install from git builds all packages, on a machine that other tests may share. */
+const RUN_MS_MAX = 25 * 60_000;
 const NOBODY = 65_534;
 
 export const isRoot = process.getuid?.() === 0;
