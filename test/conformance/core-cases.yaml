@@ -471,3 +471,80 @@
     - attempted: slow succeeded
     - expect: [commit slow succeeded, resolve slow]
     - expect: [end continued unread signal:say]
+
+- name: a later step keeps its own number when an earlier one of its name is removed
+  history: [pay succeeded, a succeeded after=1]
+  removed: [pay]
+  script:
+    - expect: [start]
+    - create: a
+    - expect: [resolve a]
+    - create: pay
+    - expect: [commit (reused) pay~2 succeeded, run pay~2, wait]
+
+- name: a later approval does not continue a removed one
+  history: [ok approval waiting, a succeeded]
+  removed: [ok]
+  script:
+    - expect: [start]
+    - create: a
+    - expect: [resolve a]
+    - create: ok approval
+    - expect: [commit (reused) ok~2 succeeded + ok~2 waiting, wait]
+
+- name: a step in the very place of a removed one of its name pauses the run
+  history: [pay succeeded]
+  removed: [pay]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [pause]
+
+- name: so does one that starts beside the follower of the removed one
+  history: [pay succeeded, a succeeded after=1]
+  removed: [pay]
+  script:
+    - expect: [start]
+    - create: pay
+    - create: a
+    - expect: [pause]
+
+- name: so does one that would get the key of a discarded one
+  history: [pay succeeded, pay reset doubt target=(start)]
+  removed: [pay]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [pause]
+
+- name: a retry repeats a step that has begun under the declaration
+  history: ["(reused)_pay succeeded", pay failed, pay reset doubt target=(start)]
+  removed: [pay]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [run pay, wait]
+
+- name: after a rollback, the removed step does not get its key
+  history: ["(reused)_pay succeeded", pay failed, pay reset doubt target=(start)]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [pause]
+
+- name: nor does the remaining step run again under its earlier number
+  history: ["(reused)_pay succeeded", pay succeeded]
+  script:
+    - expect: [start]
+    - create: pay
+    - expect: [resolve pay]
+    - create: pay
+    - expect: [pause]
+
+- name: a renamed step does not get the key of another that had its new name
+  history: [a succeeded, b failed after=1, a reset doubt target=(start), b reset doubt target=a]
+  renamed: { a: b }
+  script:
+    - expect: [start]
+    - create: b
+    - expect: [pause]

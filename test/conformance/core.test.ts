@@ -170,7 +170,7 @@ class Machine {
   }
 
   #create(spec: StepSpec, isCleanUp: boolean): Step {
-    const step = Object.assign(new Step(spec, this.replay.cursor.nameOf(spec.name), this.replay), {
+    const step = Object.assign(new Step(spec, this.replay.nameOf(spec.name), this.replay), {
       isCleanUp,
     });
     this.lifecycle.created(step);

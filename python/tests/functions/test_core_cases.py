@@ -69,7 +69,7 @@ class Machine:
         return Step(given, name, spec, self.replay.after, self.replay.turn)
 
     def open(self, given, spec, is_cleanup):
-        step = self.step(given, self.replay.cursor.name_of(given), spec)
+        step = self.step(given, self.replay.name_of(given), spec)
         step.is_cleanup = is_cleanup
         self.lifecycle.created(step)
         return step

@@ -482,3 +482,33 @@ class AsyncPredicate:
 def test_an_async_predicate_of_fatal_errors_is_refused(fatal):
     with pytest.raises(BatonError, match="synchronous function"):
         task(fatal=fatal)(lost)
+
+
+@pytest.mark.parametrize("form", [durable, workflow])
+@pytest.mark.parametrize(
+    ("first", "then", "changes", "state", "expected"),
+    [
+        ("pay=fee go pay=rent", "go pay=rent", {"removed": ["pay"]}, "succeeded", "fee rent"),
+        ("pay=fee go pay=rent", "pay=fee go", {"removed": ["pay"]}, "succeeded", "fee"),
+        ("pay=fee pay=rent go", "pay=rent go", {"removed": ["pay"]}, "paused", "fee rent"),
+        ("pay=fee go pay=rent", "go pay=rent", {}, "paused", "fee"),
+        ("pay=fee x=x pay=rent go", "x=x pay=rent go", {}, "paused", "fee x rent"),
+        ("pay=fee go pay=rent", "x=fee go pay=rent", {"renamed": {"pay": "x"}}, "paused", "fee"),
+    ],
+)
+def test_a_record_passes_to_no_other_step_of_its_name(form, first, then, changes, state, expected):
+    paid = []
+
+    def version(script, **declared):
+        @form(**declared)
+        async def order(ctx):
+            for name, _, what in (word.partition("=") for word in script.split()):
+                await (ctx.step(name, paid.append, what) if what else ctx.wait_for(name))
+
+        return order
+
+    run = MemoryRun(version(first).prepare())
+    run.deploy(version(then, **changes))
+    run.signal("go")
+
+    assert (run.state, paid) == (state, expected.split())

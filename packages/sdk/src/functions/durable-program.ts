@@ -99,7 +99,7 @@ export class DurableProgram implements Program, Steps {
       this.refuse(
         `the code of step ${outer.name} creates the step ${spec.name}; use ctx only outside of steps`,
       );
-    const step = this.#stepOf(spec, this.replay.cursor.nameOf(spec.name));
+    const step = this.#stepOf(spec, this.replay.nameOf(spec.name));
     step.isCleanUp = isCleanUp;
     this.lifecycle.created(
       step,

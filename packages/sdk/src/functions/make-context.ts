@@ -49,7 +49,7 @@ export function makeContext(
     steps.create({ name: checkedName(name), ...spec });
   // A retry can hand a value back.
   const value = (name: string, kind: string, draw: () => unknown): Promise<never> => {
-    const { output } = replay.history.resets.get(replay.cursor.nameOf(checkedName(name))) ?? {};
+    const { output } = replay.history.resets.get(replay.nameOf(checkedName(name))) ?? {};
     return create(name, {
       kind,
       work: instantly(() => (output ? JSON.parse(String(output)) : draw())),

@@ -31,7 +31,7 @@ export async function race(
 ): Promise<{ readonly winner: string; readonly value: unknown }> {
   const { lifecycle } = program;
   const { replay } = lifecycle;
-  const { history, cursor } = replay;
+  const { history } = replay;
   const promises = branches.filter(
     ([, given]) => given instanceof Promise && !(given instanceof StepPromise),
   );
@@ -62,7 +62,7 @@ export async function race(
     outer.some(({ isLost }) => isLost)
   )
     return { winner: first.key, value: await first.promise };
-  const { output } = history.steps.get(cursor.nameOf(name)) ?? {};
+  const { output } = history.steps.get(replay.nameOf(name)) ?? {};
   const winner = output ? runners.find(({ key }) => JSON.stringify(key) === String(output)) : first;
   if (winner === undefined) {
     replay.reject(

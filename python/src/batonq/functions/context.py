@@ -385,7 +385,7 @@ class WorkflowContext:
 
     def _draw(self, name: str, kind: str, drawn: object) -> StepFuture[Any]:
         # A retry can hand the earlier value back.
-        reset = self._replay.history.resets.get(self._replay.cursor.name_of(checked_name(name)))
+        reset = self._replay.history.resets.get(self._replay.name_of(checked_name(name)))
         text = reset.output if reset and reset.output else to_json(kind, drawn)
         return self._create(name, Spec(kind, Value(text), result_type(type(drawn))))
 

@@ -129,7 +129,7 @@ class DurableProgram(Program):
         """Creates a step of the function's code."""
         self.loop.require_own_code(given)
         is_cleanup, branches, error = scope or current_scope.get()
-        step = DurableStep(self, given, self.replay.cursor.name_of(given), spec)
+        step = DurableStep(self, given, self.replay.name_of(given), spec)
         if self.loop.is_dropped:
             return step
         step.is_cleanup = is_cleanup

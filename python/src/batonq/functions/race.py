@@ -55,11 +55,11 @@ async def race(
         first = await first_of(loop, replay, {key: one.future for key, one in runners.items()})
     except asyncio.CancelledError:
         if not loop.is_dropped and not _is_cancelled(lifecycle):
-            program.call_off(replay.cursor.name_of(name), losers_beside(None))
+            program.call_off(replay.name_of(name), losers_beside(None))
         raise
     if _is_cancelled(lifecycle):
         return RaceResult(first, await runners[first].future)
-    output = replay.history.of(replay.cursor.name_of(name)).last.output
+    output = replay.history.of(replay.name_of(name)).last.output
     winner = json.loads(output) if output else first
     if winner not in runners:
         replay.reject(f"Race {name} was won by {winner}, but the code no longer has that branch.")

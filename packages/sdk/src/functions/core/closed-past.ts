@@ -1,5 +1,5 @@
 /** The past of a run is closed: finds code that departs from its history, and says how to mend that. */
-import { PATCH } from "./cursor.ts";
+import { baseOf, PATCH } from "./cursor.ts";
 import type { Failure } from "./failure.ts";
 import { isMarker } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
@@ -132,14 +132,16 @@ function explain(
   const [was, is] = [old, step?.name ?? "change"].map((name) =>
     JSON.stringify(name.replace(/~\d+$/, "")),
   );
-  const isRenamable = step?.spec.kind === kind && kind !== "signal" && was !== is;
+  // Both declarations are about all steps of a name, and the code has reached an earlier one.
+  const isRepeated = baseOf(old) !== old;
+  const isRenamable = !isRepeated && step?.spec.kind === kind && kind !== "signal" && was !== is;
   const mends = [
     `Roll back, or let older runs keep their path: if (ctx.patched(${is})) { new code } else { old code }`,
     ...(isRenamable && ending !== "passed"
       ? [`Only if the code no longer has ${was}, and ${is} is that step: renamed: {${was}: ${is}}`]
       : []),
-    ...(step === undefined && typeof ending !== "object"
-      ? [`If ${was} was dropped on purpose: removed: [${was}]`]
+    ...(step === undefined && typeof ending !== "object" && !isRepeated
+      ? [`Only if the code no longer has any step named ${was}: removed: [${was}]`]
       : []),
   ];
   const what = step === undefined ? "does not reach" : `starts ${step.name} before`;

@@ -15,9 +15,9 @@ export const PATCH = "(patch) ";
 const NO_MARKERS: readonly Marker[] = [];
 
 export class Cursor {
+  readonly removed: readonly string[];
   readonly #history: History;
   readonly #renamed: readonly (readonly [string, string])[];
-  readonly #removed: readonly string[];
   readonly #counts = new Map<string, number>();
   readonly #reached = new Set<string>();
   /** Candidates for `missed`, in the order of their first records. */
@@ -31,7 +31,7 @@ export class Cursor {
   constructor(history: History, { renamed, removed }: Changes, original?: Cursor) {
     this.#history = history;
     this.#renamed = Object.entries(renamed);
-    this.#removed = removed;
+    this.removed = removed;
     this.#markers = new Map(original === undefined ? [] : original.#markers);
   }
 
@@ -68,15 +68,28 @@ export class Cursor {
   }
 
   isRemoved(name: string): boolean {
-    return (
-      this.marker(`(removed) ${name}`) ??
-      this.#removed.some((pattern) => restOf(name.replace(/~\d+$/, ""), pattern) !== undefined)
-    );
+    return this.marker(`(removed) ${name}`) ?? matchesAny(name, this.removed);
   }
 
   /** Whether the code before a rename knows this step under another name, and so under another key. */
   hasNewName(name: string): boolean {
-    return this.#renamed.some(([, now]) => restOf(name.replace(/~\d+$/, ""), now) !== undefined);
+    return this.#renamed.some(([, now]) => restOf(baseOf(name), now) !== undefined);
+  }
+
+  /** Whether the code before a rename has given this name to another step. */
+  isOldName(given: string): boolean {
+    return (
+      this.#renamed.some(([old]) => restOf(given, old) !== undefined) && !this.hasNewName(given)
+    );
+  }
+
+  /** Whether the history has one step under this new name, and another under its old one. */
+  hasBothNames(given: string): boolean {
+    const { steps, resets } = this.#history;
+    const old = this.#oldName(given);
+    if (old === undefined || old === given || this.hasReached(old) || this.isRemoved(old))
+      return false;
+    return this.#isKnown(given) && (steps.has(old) || resets.get(old)?.isInDoubt === true);
   }
 
   hasReached(name: string): boolean {
@@ -92,13 +105,13 @@ export class Cursor {
   /** The recorded name of the next step that the code calls so; with -1, of the one before. */
   nameOf(given: string, offset = 0): string {
     const count = (this.#counts.get(given) ?? 0) + 1 + offset;
-    const name = this.#formerName(given) ?? given;
+    const name = this.#isKnown(given) ? given : (this.#oldName(given) ?? given);
     return count === 1 ? name : `${name}~${count}`;
   }
 
   /** @param name from `nameOf` */
   reach(given: string, name: string): void {
-    this.#counts.set(given, (this.#counts.get(given) ?? 0) + 1);
+    this.skip(given);
     this.#reached.add(name);
     this.#ahead.delete(name);
   }
@@ -106,7 +119,12 @@ export class Cursor {
   /** Leaves out the numbers of a name whose steps had ended before this record, as when a deployment has removed one of its uses. */
   skipBefore(given: string, after: number): void {
     while ((this.#history.steps.get(this.nameOf(given))?.number ?? Infinity) < after)
-      this.#counts.set(given, (this.#counts.get(given) ?? 0) + 1);
+      this.skip(given);
+  }
+
+  /** Uses up the next number of a name. */
+  skip(given: string): void {
+    this.#counts.set(given, (this.#counts.get(given) ?? 0) + 1);
   }
 
   /** For a run that no other code has begun. Any other may have used an old name in a key, even without a record. */
@@ -141,15 +159,27 @@ export class Cursor {
     return this.#unsent.length === 0 ? NO_MARKERS : this.#unsent.splice(0);
   }
 
-  #formerName(given: string): string | undefined {
+  #isKnown(name: string): boolean {
+    return this.#history.steps.has(name) || this.#history.resets.has(name);
+  }
+
+  #oldName(given: string): string | undefined {
     for (const [old, name] of this.#renamed) {
       const rest = restOf(given, name);
       if (rest === undefined || this.marker(`(renamed) ${name}`) === true) continue;
-      const { steps, resets } = this.#history;
-      if (!steps.has(given) && !resets.has(given)) return old.replace(/\*$/, () => rest);
+      return old.replace(/\*$/, () => rest);
     }
     return undefined;
   }
+}
+
+/** A name without the number of its repetition. */
+export function baseOf(name: string): string {
+  return name.replace(/~\d+$/, "");
+}
+
+export function matchesAny(name: string, patterns: readonly string[]): boolean {
+  return patterns.some((pattern) => restOf(baseOf(name), pattern) !== undefined);
 }
 
 /** What follows the pattern in a name that matches it. */

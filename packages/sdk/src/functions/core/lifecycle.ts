@@ -87,19 +87,15 @@ export class Lifecycle<Own extends Step> {
     return this.#awaited.size === 0 && (this.#ending ?? this.#fault ?? this.#undoing) === undefined;
   }
 
-  /** Its name is from `cursor.nameOf`. @param isLost it is in a branch that has lost its race */
+  /** Its name is from `replay.nameOf`. @param isLost it is in a branch that has lost its race */
   created(step: Own, isLost = false): void {
     const { cursor, history, open } = this.replay;
     const { name, kind, undo } = step.spec;
     if (this.#undoing || (this.#ending?.kind === "continued" && !step.isCleanUp)) return;
-    if (cursor.hasReached(step.name))
-      return this.replay.reject(
-        `The code has two steps for the record ${step.name}. Remove its entry from renamed.`,
-      );
     if (!step.isCleanUp && (this.stopReason !== undefined || isLost))
       step.cancellation = isLost ? "race" : "stop";
     else this.#requireUnique(open.get(cursor.nameOf(name, -1)));
-    cursor.reach(name, step.name);
+    if (!this.replay.claim(step)) return;
     if (undo !== undefined) this.#undoable.set(step.name, step);
     this.#moved(step);
     const doubt = kind === "signal" ? this.#signals.doubt(name) : undefined;

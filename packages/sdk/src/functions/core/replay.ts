@@ -9,6 +9,7 @@ import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { Cursor, type Changes } from "./cursor.ts";
 import { HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
 import type { History, RecordedStep } from "./history.ts";
+import { Owners } from "./owners.ts";
 import type { Step, StepSpec } from "./step.ts";
 
 export const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
@@ -16,6 +17,7 @@ export const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
 export class Replay<Own extends Step = Step> {
   readonly history: History;
   readonly cursor: Cursor;
+  readonly owners: Owners;
   /** Steps that the function has created, and whose results are not delivered. */
   readonly open = new Map<string, Own>();
   /** Open steps that may have to be started or cancelled. */
@@ -33,6 +35,7 @@ export class Replay<Own extends Step = Step> {
   constructor(history: History, changes: Changes, original?: Cursor) {
     this.history = history;
     this.cursor = new Cursor(history, changes, original);
+    this.owners = new Owners(history, this.cursor);
     this.#notice(history.steps.keys());
   }
 
@@ -58,6 +61,22 @@ export class Replay<Own extends Step = Step> {
       this.history.add(record);
     }
     this.#notice(names);
+  }
+
+  /** The recorded name of the next step that the code calls so. */
+  nameOf(given: string): string {
+    for (; ; this.cursor.skip(given)) {
+      const name = this.cursor.nameOf(given);
+      if (!this.owners.isLeftBehind(name, this.after)) return name;
+    }
+  }
+
+  /** Gives a step the name that it has from `nameOf`. @returns false if the run must pause instead */
+  claim(step: Own): boolean {
+    const objection = this.owners.claim(step);
+    if (objection === undefined) this.cursor.reach(step.spec.name, step.name);
+    else this.reject(objection);
+    return objection === undefined;
   }
 
   enter(step: Own): void {

@@ -76,25 +76,14 @@ export class Scheduler {
 
   /** Call it when no record is left to deliver, so that a replay starts nothing. */
   schedule(): readonly StepCommand[] {
-    const { changed, history, cursor, after } = this.#replay;
-    const markers = cursor.takeMarkers();
-    for (const [name, value] of markers) {
-      const output = Buffer.from(JSON.stringify(value));
-      const record = StepRecord.fromPartial({
-        name,
-        after,
-        kind: "step",
-        state: "succeeded",
-        output,
-      });
-      this.#outbox.push({ record: { record, fillsSecrets: false, returned: [] } });
-    }
-    if (markers.length > 0 || changed.size + this.#queued.size === 0) return [];
+    const { changed, history, owners } = this.#replay;
+    if (this.#noteMarkers() || changed.size + this.#queued.size === 0) return [];
     const commands: StepCommand[] = [];
     for (const step of changed) {
       // The result of a step that is recording may be on its way.
       const intent = step.state === "recording" ? "hold" : this.#rules.intentOf(step);
       if (intent === "hold") continue;
+      if (owners.begin(step)) this.#noteMarkers();
       const command = intent === "start" ? this.#start(step) : this.#stop(step, intent);
       if (command !== undefined) commands.push(command);
       if (command?.kind !== "run") changed.delete(step);
@@ -165,6 +154,24 @@ export class Scheduler {
     }
     this.#sent = [];
     return this.#begin(commands);
+  }
+
+  /** @returns whether there were any */
+  #noteMarkers(): boolean {
+    const { cursor, after } = this.#replay;
+    const markers = cursor.takeMarkers();
+    for (const [name, value] of markers) {
+      const output = Buffer.from(JSON.stringify(value));
+      const record = StepRecord.fromPartial({
+        name,
+        after,
+        kind: "step",
+        state: "succeeded",
+        output,
+      });
+      this.#outbox.push({ record: { record, fillsSecrets: false, returned: [] } });
+    }
+    return markers.length > 0;
   }
 
   /** Steps without a record that a later one would pass. Recording them first lets a replay tell them from steps that new code has added. */

@@ -16,7 +16,8 @@ export async function warningsOf(replay: LegacyReplay): Promise<readonly string[
     warnings.push(
       `The code no longer has the recorded step ${name.slice("(removed) ".length)}. Declare it as removed or renamed.`,
     );
-  const { ending } = (await lookToEnd(replay)).fork;
+  const { ending, mismatch } = (await lookToEnd(replay)).fork;
+  if (mismatch !== undefined) warnings.push(`The run may pause when it goes on: ${mismatch}`);
   // A made-up result has every property, so a recorded one lacks it.
   if (
     failureOf(ending?.value).kind === "bug" &&

@@ -1,7 +1,9 @@
 /** Decides whether changed code may go on with a run. docs/older-functions.md has the rules. */
 import { messageOf } from "../../worker/job-error.ts";
+import { baseOf } from "../core/cursor.ts";
 import { isFinal } from "../core/fold-record.ts";
 import type { RecordedStep } from "../core/history.ts";
+import { explainOwner } from "../core/owners.ts";
 import { anything, lookAhead, lookToEnd, type Outlook } from "./look-ahead.ts";
 import type { LegacyReplay } from "./replay.ts";
 import { isAction, isWait } from "../core/step.ts";
@@ -85,6 +87,8 @@ function objectionTo(
   missed: readonly RecordedStep[],
   assumed: readonly LegacyStep[],
 ): string | undefined {
+  const shifted = missed.find(({ name }) => fork.owners.moved.has(baseOf(name)));
+  if (shifted !== undefined) return explainOwner(baseOf(shifted.name));
   const [blocker] = blockers(fork);
   const added = [...assumed, blocker].find((step) => step && isAction(step.spec.kind));
   const worked = missed.find(({ kind, isAdded }) => isAction(kind) && isAdded !== true);

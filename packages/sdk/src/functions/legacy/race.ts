@@ -21,7 +21,7 @@ export async function race(
   branches: readonly (readonly [string, RaceBranch])[],
   keep: readonly unknown[],
 ): Promise<{ readonly winner: string; readonly value: unknown }> {
-  const { history, cursor, delivered: origin } = replay;
+  const { history, delivered: origin } = replay;
   const throwIfStopped = replay.watchForStop();
   const runners = branches.map(([key, given]) => enter(replay, key, given));
   // Of steps that have ended before the race, the earliest wins.
@@ -34,7 +34,7 @@ export async function race(
   );
   const decisive = runners.find(({ key }) => key === first)?.step ?? replay.delivered;
   const { arrival } = history.steps.get(decisive?.name ?? "") ?? {};
-  const recorded = history.steps.get(cursor.nameOf(name));
+  const recorded = history.steps.get(replay.nameOf(name));
   const expected = runners.find(({ key }) => JSON.stringify(key) === String(recorded?.output));
   const losers = runners
     .filter(({ key }) => key !== (expected?.key ?? first) && !keep.includes(key))

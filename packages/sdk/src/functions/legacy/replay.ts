@@ -127,13 +127,13 @@ export class LegacyReplay extends Replay<LegacyStep> {
         `the code of step ${outer.name} creates the step ${spec.name}; use ctx only outside of steps`,
       );
     if (spec.kind === "publish") this.cursor.skipBefore(spec.name, this.after);
-    const step = this.#newStep(spec, this.cursor.nameOf(spec.name), this.#delivered);
+    const step = this.#newStep(spec, this.nameOf(spec.name), this.#delivered);
     if (this.#isClosed || (this.#ending?.kind === "continued" && !isCleanUp)) return step;
     if (this.isStopped || isCleanUp) step.cleanUp = isCleanUp ? "declared" : "undeclared";
     if (step.cleanUp === "undeclared" && this.#isStrict) step.cancellation = "stop";
     else if (branches.some(({ isLost }) => isLost)) step.cancellation = "race";
     else if (this.open.size > 0) this.#replace(this.open.get(this.cursor.nameOf(spec.name, -1)));
-    this.cursor.reach(spec.name, step.name);
+    if (!this.claim(step)) return step;
     if (spec.undo !== undefined) this.undoable.push(step);
     if (step.cancellation !== undefined && !this.history.steps.has(step.name)) {
       this.#refused.push(step);

@@ -7,7 +7,7 @@ from itertools import zip_longest
 from typing import Any
 
 from ...gen.wire import StepRecord
-from .cursor import PATCH
+from .cursor import PATCH, base_of
 from .history import IsCodeChanged, is_marker
 from .replay import Replay
 from .step import ACTIONS, Step
@@ -143,8 +143,11 @@ def _explain(
         f"Roll back, or let older runs keep their path: if ctx.patched({now}): new code, "
         "else: old code",
     ]
+    # Both declarations are about all steps of a name, and the code has reached an earlier one.
+    if base_of(old.name) != old.name:
+        return "\n".join(lines)
     if step is None and may_be_removed:
-        lines.append(f"If {was} was dropped on purpose: removed=[{was}]")
+        lines.append(f"Only if the code no longer has any step named {was}: removed=[{was}]")
     elif step and may_be_renamed and step.spec.kind == old.kind != "signal" and was != now:
         lines.append(
             f"Only if the code no longer has {was}, and {now} is that step: "

@@ -2,7 +2,7 @@
 
 import re
 from collections import OrderedDict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from .history import History, Recorded, is_marker
 
@@ -21,7 +21,7 @@ class Cursor:
         self.unsent: list[tuple[str, bytes]] = []
         self._history = history
         self._renamed = renamed
-        self._removed = removed
+        self.removed = removed
         self._counts: dict[str, int] = {}
         # Finding the first key of a plain dict takes longer with each key that was deleted.
         self._ahead: OrderedDict[str, None] = OrderedDict()
@@ -62,15 +62,22 @@ class Cursor:
 
     def is_removed(self, name: str) -> bool:
         """Whether the run goes on without this step."""
-        return self.marker(f"(removed) {name}") or any(
-            _rest_of(re.sub(r"~\d+$", "", name), pattern) is not None for pattern in self._removed
-        )
+        return self.marker(f"(removed) {name}") or matches_any(name, self.removed)
 
     def has_new_name(self, name: str) -> bool:
         """Whether the code before a rename knows this step under another name and key."""
-        return any(
-            _rest_of(re.sub(r"~\d+$", "", name), new) is not None for new in self._renamed.values()
-        )
+        return matches_any(name, self._renamed.values())
+
+    def is_old_name(self, given: str) -> bool:
+        """Whether the code before a rename has given this name to another step."""
+        return matches_any(given, self._renamed) and not self.has_new_name(given)
+
+    def has_both_names(self, given: str) -> bool:
+        """Whether the history has one step under this new name, and another under its old one."""
+        old = self._old_name(given)
+        if old == given or old in self.reached or self.is_removed(old) or not self._is_known(given):
+            return False
+        return old in self._history.steps or self._history.is_in_doubt(old)
 
     def expect(self, name: str) -> None:
         """Notes a step of the history."""
@@ -82,19 +89,23 @@ class Cursor:
     def name_of(self, given: str, offset: int = 0) -> str:
         """The recorded name of the next step that the code calls so; with -1, of the last one."""
         count = self._counts.get(given, 0) + 1 + offset
-        name = self._former_name(given) if self._renamed else given
+        name = self._old_name(given) if self._renamed and not self._is_known(given) else given
         return name if count == 1 else f"{name}~{count}"
 
     def reach(self, given: str, name: str) -> None:
         """Uses up a name from `name_of`."""
-        self._counts[given] = self._counts.get(given, 0) + 1
+        self.skip(given)
         self.reached.add(name)
         self._ahead.pop(name, None)
 
     def skip_before(self, given: str, after: int) -> None:
         """Skips the uses of a name that had ended before a record: a deployment removed them."""
         while 0 < self._history.of(self.name_of(given)).number < after:
-            self._counts[given] = self._counts.get(given, 0) + 1
+            self.skip(given)
+
+    def skip(self, given: str) -> None:
+        """Uses up the next number of a name."""
+        self._counts[given] = self._counts.get(given, 0) + 1
 
     def use_new_names(self) -> None:
         """Only for a new run. Any other may have an old name in a key, even without a record."""
@@ -131,13 +142,25 @@ class Cursor:
             return False
         return self._history.is_certain(step) and not self.is_removed(name)
 
-    def _former_name(self, given: str) -> str:
-        if given not in self._history.steps and given not in self._history.resets:
-            for old, new in self._renamed.items():
-                rest = _rest_of(given, new)
-                if rest is not None and not self.marker(f"(renamed) {new}"):
-                    return old.removesuffix("*") + rest
+    def _is_known(self, name: str) -> bool:
+        return name in self._history.steps or name in self._history.resets
+
+    def _old_name(self, given: str) -> str:
+        for old, new in self._renamed.items():
+            rest = _rest_of(given, new)
+            if rest is not None and not self.marker(f"(renamed) {new}"):
+                return old.removesuffix("*") + rest
         return given
+
+
+def base_of(name: str) -> str:
+    """A name without the number of its repetition."""
+    return re.sub(r"~\d+$", "", name)
+
+
+def matches_any(name: str, patterns: Collection[str]) -> bool:
+    """Whether one of these entries of `removed` or `renamed` is about a step."""
+    return bool(patterns) and any(_rest_of(base_of(name), one) is not None for one in patterns)
 
 
 def _rest_of(name: str, pattern: str) -> str | None:

@@ -105,19 +105,17 @@ class Lifecycle(Generic[Own]):
         return self._has_started and not (self.replay.open or self._refused or self._undoing)
 
     def created(self, step: Own, is_lost: bool = False) -> None:
-        """Its name is from `Cursor.name_of`. `is_lost`: its branch has lost a race."""
+        """Its name is from `Replay.name_of`. `is_lost`: its branch has lost a race."""
         replay, cursor = self.replay, self.replay.cursor
         has_continued = self.ending and self.ending.kind == "continued"
         if self._undoing or (has_continued and not step.is_cleanup):
             return
-        if step.name in cursor.reached:
-            advice = "Remove its entry from renamed."
-            return replay.reject(f"The code has two steps for the record {step.name}. {advice}")
         if not step.is_cleanup and (self.stop_reason or is_lost):
             step.cancellation = "race" if is_lost else "stop"
         elif replay.open:
             self._require_unique(replay.open.get(cursor.name_of(step.given, -1)))
-        cursor.reach(step.given, step.name)
+        if not replay.claim(step):
+            return
         if step.spec.undo:
             self._undoable[step.name] = step
         self._moved(step)

@@ -13,6 +13,7 @@ from typing import Generic, TypeVar
 from ...gen.wire import StepRecord
 from .cursor import Cursor
 from .history import HALT, STOP, UNWIND, History, Recorded
+from .owners import Owners
 from .step import Step
 
 Own = TypeVar("Own", bound=Step)
@@ -31,6 +32,7 @@ class Replay(Generic[Own]):
     def __init__(self, history: History, cursor: Cursor) -> None:
         self.history = history
         self.cursor = cursor
+        self.owners = Owners(history, cursor)
         #: Steps that the function has created, and whose results are not delivered.
         self.open: dict[str, Own] = {}
         #: Open steps that may have to be started or cancelled.
@@ -66,6 +68,20 @@ class Replay(Generic[Own]):
             elif record.state == "reset":
                 names.pop(record.name, None)
         self._notice(names)
+
+    def name_of(self, given: str) -> str:
+        """The recorded name of the next step that the code calls so."""
+        while self.owners.is_left_behind(name := self.cursor.name_of(given), self.after):
+            self.cursor.skip(given)
+        return name
+
+    def claim(self, step: Own) -> bool:
+        """Gives a step its name from `name_of`. Returns False if the run must pause instead."""
+        if objection := self.owners.claim(step):
+            self.reject(objection)
+        else:
+            self.cursor.reach(step.given, step.name)
+        return not objection
 
     def enter(self, step: Own) -> None:
         """Opens a step."""

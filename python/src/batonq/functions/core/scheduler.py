@@ -86,11 +86,7 @@ class Scheduler:
         """Call it when no record is left to deliver, so that a replay starts nothing."""
         replay = self._replay
         if replay.cursor.unsent:
-            for name, output in replay.cursor.unsent:
-                marker = StepRecord(name=name, kind="step", state="succeeded", output=output)
-                marker.after = replay.after
-                self.note(NewStepRecord(record=marker))
-            replay.cursor.unsent.clear()
+            self._note_markers()
             return []
         if not replay.changed and not self._queued:
             return []
@@ -100,6 +96,8 @@ class Scheduler:
             intent = "hold" if step.state == "recording" else self._run.intent_of(step)
             if intent == "hold":
                 continue
+            if replay.owners.begin(step):
+                self._note_markers()
             command = self._start(step) if intent == "start" else self._stop(step, intent)
             if command:
                 commands.append(command)
@@ -170,6 +168,14 @@ class Scheduler:
                 self.note(permit_release(start.step, recorded.attempts))
         self._starts = []
         return self._begin(commands)
+
+    def _note_markers(self) -> None:
+        replay = self._replay
+        for name, output in replay.cursor.unsent:
+            marker = StepRecord(name=name, kind="step", state="succeeded", output=output)
+            marker.after = replay.after
+            self.note(NewStepRecord(record=marker))
+        replay.cursor.unsent.clear()
 
     def _overtaken(self, batch: list[_Entry]) -> list[_Entry]:
         """Steps without a record that a later one would pass.

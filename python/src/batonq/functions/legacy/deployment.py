@@ -4,7 +4,9 @@ import json
 from collections.abc import Collection
 from typing import NamedTuple
 
+from ..core.cursor import base_of
 from ..core.history import Recorded
+from ..core.owners import explain_owner
 from ..core.step import ACTIONS, WAITS
 from .look_ahead import Anything, look_ahead, look_to_end
 from .replay import LegacyReplay
@@ -101,6 +103,9 @@ def _blockers(fork: LegacyReplay) -> list[LegacyStep]:
 
 
 def _objection(fork: LegacyReplay, missed: list[Recorded], assumed: list[LegacyStep]) -> str | None:
+    for name in (base_of(step.name) for step in missed):
+        if name in fork.owners.moved:
+            return explain_owner(name)
     blockers = _blockers(fork)[:1]
     added = [step.name for step in assumed + blockers if step.spec.kind in ACTIONS]
     worked = [step.name for step in missed if step.kind in ACTIONS and not step.is_added]

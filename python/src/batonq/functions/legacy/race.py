@@ -38,7 +38,7 @@ async def race(
             replay.loop, replay, {key: one.future for key, one in runners.items()}
         )
         decisive = runners[first].step or replay.delivered
-        recorded = history.of(replay.cursor.name_of(name))
+        recorded = history.of(replay.name_of(name))
         expected = json.loads(recorded.last.output or "null") or first
         for key, runner in own.items():
             if key != expected:

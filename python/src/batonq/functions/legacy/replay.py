@@ -126,7 +126,7 @@ class LegacyReplay(Replay[LegacyStep]):
         is_cleanup, branches, error = scope or current_scope.get()
         if spec.kind == "publish":
             self.cursor.skip_before(given, self.after)
-        step = self._new_step(given, self.cursor.name_of(given), spec)
+        step = self._new_step(given, self.name_of(given), spec)
         if error and spec.kind in ACTIONS:
             self.reactions.append((step, error))
         has_continued = self.ending and self.ending.kind == "continued"
@@ -140,7 +140,8 @@ class LegacyReplay(Replay[LegacyStep]):
             step.cancellation = "race"
         elif self.open and (earlier := self.open.get(self.cursor.name_of(given, -1))):
             self._replace(earlier)
-        self.cursor.reach(given, step.name)
+        if not self.claim(step):
+            return step
         if spec.undo:
             self.undoable.append(step)
         if step.cancellation and step.name not in self.history.steps:
