@@ -303,3 +303,27 @@ def test_the_same_types_fit_after_a_deployment(annotation, given):
     run.deploy(durable(order))
 
     assert (run.state, run.error) == ("running", None)
+
+
+@pytest.mark.parametrize("form", [durable, workflow])
+def test_a_run_goes_on_when_its_input_has_expired(form):
+    today = [1]
+
+    def require_open(day):
+        if day < today[0]:
+            raise ValueError("expired")
+        return day
+
+    class Offer(BaseModel):
+        last_day: Annotated[int, AfterValidator(require_open)]
+
+    @form
+    async def order(ctx, offer: Offer):
+        await ctx.wait_for("go")
+        return offer.last_day
+
+    run = MemoryRun(order.prepare(Offer(last_day=2)))
+    today[0] = 3
+    run.signal("go")
+
+    assert run.result() == 2

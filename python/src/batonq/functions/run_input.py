@@ -66,9 +66,7 @@ def fix_input(
         try:
             value = thaw(signature, record) if is_recorded else given
             if is_fixed and is_code_changed():
-                _require_fields(signature, record, "input")
-                if misfit := misfit_of(signature.schema_nodes, value, given):
-                    raise TypeError(misfit)
+                require_fit(signature, record, value, given)
             return value
         except Exception as error:
             steps.replay.reject(f"The code no longer accepts the input of the run: {error}")
@@ -178,6 +176,13 @@ def thaw(signature: Signature, value: Any) -> Any:
     if issubclass(kind, tuple):
         return kind(*thaw(signature, content))
     return shape_of(kind).load("result", to_json("input", content))
+
+
+def require_fit(signature: Signature, record: Any, value: Any, given: Any) -> None:
+    """Raises if a deployment has changed the parameters so that a recorded input no longer fits."""
+    _require_fields(signature, record, "input")
+    if misfit := misfit_of(signature.schema_nodes, value, given):
+        raise TypeError(misfit)
 
 
 def _require_fields(signature: Signature, record: Any, path: str) -> None:

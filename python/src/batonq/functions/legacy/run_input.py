@@ -9,9 +9,15 @@ from ...errors import BatonError
 from ...signature import Signature
 from ..core.history import INPUT, History
 from ..program import Steps
-from ..run_input import Reader, freeze, thaw
+from ..run_input import Reader, freeze, require_fit, thaw
 
 _logger = logging.getLogger("batonq.worker")
+
+#: The class of a record that counts only once a validator refuses the input, as after an expiry
+#: date. Workers of earlier releases find no such class, and so ignore the record.
+_FALLBACK = "(fallback)"
+#: A larger copy could take a history beyond its limit.
+_FALLBACK_BYTES_MAX = 1024 * 1024
 
 
 def legacy_input(history: History, signature: Signature, text: bytes) -> Reader:
@@ -29,6 +35,8 @@ def legacy_input(history: History, signature: Signature, text: bytes) -> Reader:
         try:
             value = signature.value_of(text)
         except BatonError as error:
+            with suppress(Exception):
+                return _fallback_of(signature, text, json.loads(recorded))
             if steps.replay.cursor.first_missed():
                 steps.replay.reject(f"The code no longer accepts the input of the run: {error}")
             raise
@@ -40,9 +48,27 @@ def legacy_input(history: History, signature: Signature, text: bytes) -> Reader:
                 return thaw(signature, json.loads(frozen))
         except BatonError as error:
             _logger.warning("computed defaults of the input may change in a replay: %s", error)
+        if not recorded and len(text) <= _FALLBACK_BYTES_MAX and _has_validator(signature):
+            with suppress(BatonError):
+                frozen = b'{"$class":"%s","of":%s}' % (_FALLBACK.encode(), freeze(signature, value))
+                steps.replay.cursor.mark(INPUT, frozen)
         return value
 
     return read
+
+
+def _fallback_of(signature: Signature, text: bytes, record: Any) -> Any:
+    """Raises unless the record is a fallback that fits the current parameters."""
+    if record["$class"] != _FALLBACK:
+        raise LookupError("the record is no fallback")
+    value = thaw(signature, record["of"])
+    require_fit(signature, record["of"], value, signature.unvalidated(text))
+    return value
+
+
+def _has_validator(signature: Signature) -> bool:
+    nodes = signature.schema_nodes
+    return any(node["type"].startswith("function-") or node.get("post_init") for node in nodes)
 
 
 def _has_same_form(signature: Signature, text: bytes, value: Any) -> bool:
