@@ -201,7 +201,6 @@ export class Lifecycle<Own extends Step> {
   #refuseUnrecorded(): boolean {
     for (const step of this.replay.unrecorded) {
       if (step.cancellation === undefined || step.cancellation === "race") continue;
-      this.replay.forget(step);
       this.#work.delete(step);
       this.#refused.push(step);
     }
@@ -212,7 +211,7 @@ export class Lifecycle<Own extends Step> {
     const steps = this.#refused;
     this.#refused = [];
     for (const step of steps) {
-      step.state = "settled";
+      this.replay.forget(step, "drop");
       this.#awaited.delete(step);
     }
     if ((this.#refusalCount += 1) < REFUSALS_MAX) return { kind: "cancel", steps };

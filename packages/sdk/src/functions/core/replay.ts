@@ -87,12 +87,12 @@ export class Replay<Own extends Step = Step> {
   /** Takes the upcoming record. @returns its step; undefined for a stop */
   take(): Own | undefined {
     const step = this.open.get(this.#ready.pop()?.name ?? "");
-    if (step !== undefined) this.forget(step);
+    if (step !== undefined) this.forget(step, "deliver");
     return step;
   }
 
-  forget(step: Own): void {
-    step.move("deliver");
+  forget(step: Own, event: "deliver" | "drop"): void {
+    step.move(event);
     this.open.delete(step.name);
     this.changed.delete(step);
     this.unrecorded.delete(step);

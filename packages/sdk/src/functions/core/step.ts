@@ -6,21 +6,22 @@ import type { RetryPolicy } from "../../gen/options.ts";
 import type { FatalErrors } from "../../jobs/fatal-errors.ts";
 import type { StepContext } from "../workflow-context.ts";
 
-/** The state that each event leads to. An event that is not listed changes nothing. */
+/** The state that each event leads to. Any other event is a bug in Baton. */
 export const TRANSITIONS = {
   /** It must be started or cancelled. */
-  ready: { queue: "queued", record: "recording", run: "running", wait: "waiting", end: "ended" },
+  ready: { queue: "queued", record: "recording", run: "running", wait: "waiting", resume: "ready", end: "ended", drop: "settled" },
   /** Its request needs room among the waits of the run. */
-  queued: { record: "recording", wait: "waiting", end: "ended" },
-  /** Its next record waits for a checkpoint. */
-  recording: { send: "waiting", end: "ended" },
+  queued: { record: "recording", wait: "waiting", resume: "queued", end: "ended", drop: "settled" },
+  /** Its next record waits for a checkpoint. Earlier ones can arrive meanwhile. */
+  recording: { send: "waiting", wait: "recording", resume: "recording", end: "ended", drop: "settled" },
   /** The server adds its next record. */
-  waiting: { record: "recording", resume: "ready", end: "ended" },
-  /** Its code runs in this worker. */
-  running: { queue: "queued", record: "recording", abandon: "ready", end: "ended" },
-  /** Its final record waits for its turn. */
-  ended: { deliver: "settled" },
-  settled: {},
+  waiting: { record: "recording", wait: "waiting", resume: "ready", end: "ended", drop: "settled" },
+  /** Its code runs in this worker, which can note that in the history. */
+  running: { queue: "queued", record: "recording", abandon: "ready", resume: "running", end: "ended", drop: "settled" },
+  /** Its final record waits for its turn, and may have overtaken one that is still to be sent. */
+  ended: { send: "ended", deliver: "settled", drop: "settled" },
+  /** The code has its outcome. After `drop`, no record has given that. */
+  settled: { send: "settled" },
 } as const;
 
 export type StepState = keyof typeof TRANSITIONS;
@@ -108,7 +109,9 @@ export class Step implements Position {
   }
 
   move(event: StepEvent): void {
-    this.state = NEXT[this.state][event] ?? this.state;
+    const next = NEXT[this.state][event];
+    if (next === undefined) throw new Error(`Step ${this.name} is ${this.state}, and cannot ${event}. This is a bug in Baton.`);
+    this.state = next;
   }
 
   record(fields: Partial<StepRecord>, rest: Partial<NewStepRecord> = {}): NewStepRecord {

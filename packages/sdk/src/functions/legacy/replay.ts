@@ -194,13 +194,13 @@ export class LegacyReplay extends Replay<LegacyStep> {
 
   /** Ends an open step of a fork with a made-up result. */
   assume(step: LegacyStep, result: unknown): void {
-    this.forget(step);
+    this.forget(step, "drop");
     if (step.cancellation === undefined) step.resolve(trusted(step.spec.winner ?? result));
     else this.#rejectCancelled(step);
   }
 
-  override forget(step: LegacyStep): void {
-    super.forget(step);
+  override forget(step: LegacyStep, event: "deliver" | "drop"): void {
+    super.forget(step, event);
     this.#version += 1;
     if (step.isWork) this.#workCount -= 1;
   }

@@ -239,9 +239,8 @@ class Lifecycle(Generic[Own]):
 
         Returns whether there are such steps.
         """
-        for step in list(self.replay.unrecorded.values()):
+        for step in self.replay.unrecorded.values():
             if step.cancellation and step.cancellation != "race":
-                self.replay.forget(step)
                 self._work.discard(step)
                 self._refused.append(step)
         return bool(self._refused)
@@ -249,7 +248,7 @@ class Lifecycle(Generic[Own]):
     def _refuse(self) -> Cancel:
         steps, self._refused = self._refused, []
         for step in steps:
-            step.state = "settled"
+            self.replay.forget(step, "drop")
             self._awaited.discard(step)
         self._refusal_count += 1
         if self._refusal_count < REFUSALS_MAX:

@@ -14,7 +14,7 @@ from ...gen.wire import StepRecord
 from .cursor import Cursor
 from .history import HALT, STOP, UNWIND, History, Recorded
 from .owners import Owners
-from .step import Step
+from .step import Event, Step
 
 Own = TypeVar("Own", bound=Step)
 
@@ -92,13 +92,13 @@ class Replay(Generic[Own]):
         """Takes the upcoming record, and returns its step; None for a stop."""
         step = self.open.get(heapq.heappop(self._ready)[-1])
         if step:
-            self.forget(step)
+            self.forget(step, "deliver")
         return step
 
-    def forget(self, step: Own) -> None:
+    def forget(self, step: Own, event: Event) -> None:
         """The step is no longer open."""
-        step.move("deliver")
-        del self.open[step.name]
+        step.move(event)
+        self.open.pop(step.name, None)
         self.changed.pop(step.name, None)
         self.unrecorded.pop(step.name, None)
 

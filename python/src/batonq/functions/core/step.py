@@ -13,29 +13,24 @@ from ..results import UNTYPED, ResultType
 from .history import Recorded
 
 State = Literal["ready", "queued", "recording", "waiting", "running", "ended", "settled"]
-Event = Literal["queue", "record", "run", "wait", "send", "resume", "abandon", "end", "deliver"]
+Event = Literal["queue", "record", "run", "wait", "send", "resume", "abandon", "end", "deliver", "drop"]
 
-#: The state that each event leads to. An event that is not listed changes nothing.
+#: The state that each event leads to. Any other event is a bug in Baton.
 TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
     # It must be started or cancelled.
-    "ready": {
-        "queue": "queued",
-        "record": "recording",
-        "run": "running",
-        "wait": "waiting",
-        "end": "ended",
-    },
+    "ready": {"queue": "queued", "record": "recording", "run": "running", "wait": "waiting", "resume": "ready", "end": "ended", "drop": "settled"},
     # Its request needs room among the waits of the run.
-    "queued": {"record": "recording", "wait": "waiting", "end": "ended"},
-    # Its next record waits for a checkpoint.
-    "recording": {"send": "waiting", "end": "ended"},
+    "queued": {"record": "recording", "wait": "waiting", "resume": "queued", "end": "ended", "drop": "settled"},
+    # Its next record waits for a checkpoint. Earlier ones can arrive meanwhile.
+    "recording": {"send": "waiting", "wait": "recording", "resume": "recording", "end": "ended", "drop": "settled"},
     # The server adds its next record.
-    "waiting": {"record": "recording", "resume": "ready", "end": "ended"},
-    # Its code runs in this worker.
-    "running": {"queue": "queued", "record": "recording", "abandon": "ready", "end": "ended"},
-    # Its final record waits for its turn.
-    "ended": {"deliver": "settled"},
-    "settled": {},
+    "waiting": {"record": "recording", "wait": "waiting", "resume": "ready", "end": "ended", "drop": "settled"},
+    # Its code runs in this worker, which can note that in the history.
+    "running": {"queue": "queued", "record": "recording", "abandon": "ready", "resume": "running", "end": "ended", "drop": "settled"},
+    # Its final record waits for its turn, and may have overtaken one that is still to be sent.
+    "ended": {"send": "ended", "deliver": "settled", "drop": "settled"},
+    # The code has its outcome. After `drop`, no record has given that.
+    "settled": {"send": "settled"},
 }
 
 WAITS = frozenset({"sleep", "signal", "approval"})
@@ -155,7 +150,11 @@ class Step:
 
     def move(self, event: Event) -> None:
         """Follows `TRANSITIONS`."""
-        self.state = TRANSITIONS[self.state].get(event, self.state)
+        if event not in TRANSITIONS[self.state]:
+            raise AssertionError(
+                f"Step {self.name} is {self.state}, and cannot {event}. This is a bug in Baton."
+            )
+        self.state = TRANSITIONS[self.state][event]
 
     def record(self, state: str, **fields: Any) -> NewStepRecord:
         """Its next record, with these fields of `StepRecord`."""

@@ -11,7 +11,7 @@ from ..core.failure import LEFTOVER_CODES
 from ..core.history import HALT, UNWIND, History, Recorded
 from ..core.lifecycle import REFUSALS_MAX
 from ..core.replay import STOPS, Replay
-from ..core.step import ACTIONS, POSTS, UNORDERED, WAITS, Spec, Value
+from ..core.step import ACTIONS, POSTS, UNORDERED, WAITS, Event, Spec, Value
 from ..failures import StepFailed, error_of_step, stalled
 from ..loop import BranchTask, ReplayLoop
 from ..program import Body, RaceResult
@@ -224,7 +224,7 @@ class LegacyReplay(Replay[LegacyStep]):
         """Ends open steps of a fork with a made-up result."""
         self.has_made_up_results = True
         for step in steps:
-            self.forget(step)
+            self.forget(step, "drop")
         self._react(self._make_up, steps, result)
 
     def _create_main(self) -> None:
@@ -320,8 +320,8 @@ class LegacyReplay(Replay[LegacyStep]):
         if self.delivered and not self.is_closed:
             self.delivered.is_bypassed = False
 
-    def forget(self, step: LegacyStep) -> None:
-        super().forget(step)
+    def forget(self, step: LegacyStep, event: Event) -> None:
+        super().forget(step, event)
         self.version += 1
         self.work_count -= step.is_work
 
