@@ -346,7 +346,7 @@
     - expect: [pause]
 
 - name: in the same code it fails the run, and the plan of the server is carried out
-  history: [hold succeeded, charge failed doubt after=1]
+  history: [hold succeeded undo, charge failed doubt undo idempotent after=1]
   script:
     - expect: [start]
     - create: hold undo
@@ -548,3 +548,12 @@
     - expect: [start]
     - create: b
     - expect: [pause]
+
+- name: a compensation that a deployment has added is recorded before the plan
+  history: [hold succeeded]
+  script:
+    - expect: [start]
+    - create: hold undo
+    - expect: [resolve hold]
+    - end: error
+    - expect: [commit (undoable) hold succeeded, commit (failure) succeeded, plan]

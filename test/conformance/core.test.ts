@@ -182,6 +182,7 @@ class Machine {
     return StepRecord.fromPartial({
       ...{ ...head, state, number: (this.#count += 1), attempts: Number(state === "running") },
       output: state === "succeeded" ? Buffer.from("1") : undefined,
+      isUndoable: words.includes("undo"),
       isInDoubt: words.includes("doubt") || undefined,
       isIdempotent: words.includes("undo") ? words.includes("idempotent") : undefined,
     });

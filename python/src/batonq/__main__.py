@@ -140,9 +140,10 @@ def _check(options: dict[str, Any]) -> None:
         refuse("the modules have no @durable function at their top level")
     checks = check_runs(functions.values(), **options)
     misfits = [one for one in checks if one.mismatch]
-    for workflow, run_id, mismatch in misfits:
-        text = f"mismatch: {workflow} {run_id}: {mismatch}"
-        print("".join(one if one.isprintable() or one == "\n" else "?" for one in text))
+    for workflow, run_id, mismatch, warnings in checks:
+        for finding in [mismatch] if mismatch else warnings:
+            text = f"{'mismatch' if mismatch else 'warning'}: {workflow} {run_id}: {finding}"
+            print("".join(one if one.isprintable() or one == "\n" else "?" for one in text))
     runs = f"{len(checks)} unfinished run{'' if len(checks) == 1 else 's'}"
     if misfits:
         sys.exit(f"The code does not fit {len(misfits)} of {runs}.")

@@ -13,7 +13,9 @@ from .client.defaults import worker_options
 from .client.settings import default_url
 from .endpoint import read_endpoint
 from .functions.context import RunInfo
+from .functions.core.cursor import base_of
 from .functions.core.history import History
+from .functions.core.replay import Replay
 from .functions.open_program import open_program
 from .functions.program import ProgramOptions
 from .functions.workflow import Workflow
@@ -30,6 +32,7 @@ class RunCheck(NamedTuple):
     workflow: str
     run_id: str
     mismatch: str | None
+    warnings: tuple[str, ...] = ()
 
 
 def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> list[RunCheck]:
@@ -60,7 +63,7 @@ def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> li
 
             await client._api.require_payloads()
             return [
-                RunCheck(workflow.name, run["id"], _mismatch_of(workflow, run, history))
+                _check_run(workflow, run, history)
                 for workflow in workflows
                 async for run, history in _unfinished(client, list_records, workflow.name)
             ]
@@ -96,16 +99,32 @@ async def _unfinished(
         query["cursor"] = page["nextCursor"]
 
 
-def _mismatch_of(workflow: Workflow[..., Any], run: dict[str, Any], history: History) -> str | None:
+def _check_run(workflow: Workflow[..., Any], run: dict[str, Any], history: History) -> RunCheck:
     info = RunInfo(run["id"], run["generation"])
     options = ProgramOptions(f"{info.id}:{info.generation}", lambda _step="": True)
     try:
         program = open_program(workflow, info, run.get("input"), history, options)
     except Ended as invalid:
-        return f"The run has not begun, and would fail: {invalid}"
+        return RunCheck(workflow.name, info.id, f"The run has not begun, and would fail: {invalid}")
     try:
         while program.advance():
             pass
-        return program.replay.mismatch or program.departure
+        mismatch = program.replay.mismatch or program.departure
+        warnings = () if mismatch else _undo_warnings(program.replay)
+        return RunCheck(workflow.name, info.id, mismatch, warnings)
     finally:
         program.loop.drop()
+
+
+def _undo_warnings(replay: Replay[Any]) -> tuple[str, ...]:
+    history, cursor = replay.history, replay.cursor
+    removed = (step.name for step in cursor.unused() if cursor.is_removed(step.name))
+    warnings = (
+        f"The code drops compensate from the recorded step {base_of(name)}. "
+        "If the run fails, that step is not undone."
+        if history.is_undoable(name)
+        else f"The code adds compensate to the recorded step {base_of(name)}. "
+        "It applies to this run too."
+        for name in (*replay.changed_undos, *filter(history.is_undoable, removed))
+    )
+    return tuple(dict.fromkeys(warnings))

@@ -61,6 +61,7 @@ class Machine:
             attempts=int(state == "running"),
             code_version=line.partition(" code=")[2] or None,
             output=b"1" if state == "succeeded" else None,
+            is_undoable="undo" in words,
             is_in_doubt="doubt" in words or None,
             is_idempotent="idempotent" in words if "undo" in words else None,
         )

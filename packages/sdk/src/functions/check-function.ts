@@ -1,5 +1,6 @@
 /** Replays a function's code over the history of a run, without running any step. */
 import type { FunctionCheck } from "../workflows/workflow-views.ts";
+import { baseOf } from "./core/cursor.ts";
 import { isMarker } from "./core/fold-record.ts";
 import type { Program } from "./program.ts";
 import type { Waiter } from "./waiter.ts";
@@ -37,7 +38,7 @@ export async function checkFunction(
   const next = [...open.values()].filter(
     ({ name, cancellation }) => !cancellation && !isMarker(name) && !history.steps.has(name),
   );
-  const warnings = (mismatch === undefined && (await program.warnings?.())) || [];
+  const warnings = mismatch === undefined ? [...undoWarnings(program), ...((await program.warnings?.()) ?? [])] : [];
   return {
     runId,
     mismatch,
@@ -45,4 +46,15 @@ export async function checkFunction(
     unusedSteps: cursor.unused.map(({ name }) => name),
     ...(warnings.length > 0 && { warnings }),
   };
+}
+
+function undoWarnings({ replay: { changedUndos, cursor, history } }: Program): ReadonlySet<string> {
+  const removed = cursor.unused.filter(({ name, isUndoable }) => isUndoable && cursor.isRemoved(name));
+  return new Set(
+    [...changedUndos, ...removed.map(({ name }) => name)].map((name) =>
+      history.steps.get(name)?.isUndoable === true
+        ? `The code drops compensate from the recorded step ${baseOf(name)}. If the run fails, that step is not undone.`
+        : `The code adds compensate to the recorded step ${baseOf(name)}. It applies to this run too.`,
+    ),
+  );
 }

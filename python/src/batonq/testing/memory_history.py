@@ -119,7 +119,7 @@ class MemoryHistory:
             if history.of(f"{step.name}.recover").is_in_doubt is False:
                 return False
             is_unwanted = step.state == "succeeded" and not has_succeeded
-            return step.first.is_undoable and (is_unwanted or history.is_in_doubt(step.name))
+            return history.is_undoable(step.name) and (is_unwanted or history.is_in_doubt(step.name))
 
         return [name for name, step in history.steps.items() if is_unresolved(step)]
 
@@ -171,7 +171,7 @@ class MemoryHistory:
         for step in sorted(history.steps.values(), key=lambda step: -step.number):
             name, first = step.name, step.first
             is_undone = history.of(f"{name}.compensate").state == "succeeded"
-            if not first.is_undoable or is_undone or (is_kept and name not in losers):
+            if not history.is_undoable(name) or is_undone or (is_kept and name not in losers):
                 continue
             has_result = "succeeded" in (step.state, history.of(f"{name}.recover").state)
             if has_result or (history.is_in_doubt(name) and first.is_undone_by_key):

@@ -7,6 +7,8 @@ export const SECOND_STOP = "(stop)~2";
 export const UNWIND = "(unwind)";
 export const HALT = "(halt)";
 export const FAILURE = "(failure)";
+/** Before the name of a step that has got its compensation from a later deployment. */
+export const UNDOABLE = "(undoable) ";
 
 export function isMarker(name: string): boolean {
   return name.startsWith("(");
@@ -51,5 +53,8 @@ export function foldRecord<Next extends Head, Folded extends Head>(
     resets.set(name, record);
   } else if (isFinal(before)) return false;
   else steps.set(name, merge(record, before));
+  const own = name.startsWith(UNDOABLE) ? name.slice(UNDOABLE.length) : name;
+  // In place, because a replay knows its steps by their identity.
+  if (steps.has(UNDOABLE + own)) Object.assign(steps.get(own) ?? {}, { isUndoable: true });
   return true;
 }

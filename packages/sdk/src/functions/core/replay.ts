@@ -24,6 +24,8 @@ export class Replay<Own extends Step = Step> {
   readonly changed = new Set<Own>();
   /** Open steps that have no record, the oldest first. */
   readonly unrecorded = new Set<Own>();
+  /** Recorded steps to which the code adds a compensation, or from which it drops one. */
+  readonly changedUndos = new Set<string>();
   after = 0;
   turn = 0;
   /** Why the code does not fit the history. */
@@ -118,6 +120,7 @@ export class Replay<Own extends Step = Step> {
       return this.reject(
         `Step ${step.name} is recorded as "${was}", but the code makes it "${is}".`,
       );
+    if (recorded.isUndoable !== (step.spec.undo !== undefined)) this.changedUndos.add(step.name);
     if (recorded.state !== "due") step.attached = undefined;
     step.move(isFinal(recorded) ? "end" : recorded.state === "waiting" ? "wait" : "resume");
     if (isFinal(recorded)) this.makeReady(recorded);

@@ -1,7 +1,7 @@
 /** What follows the code of a function: the record of its failure, and the compensations that the server plans. */
 import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
 import type { Failure } from "./failure.ts";
-import { FAILURE, STOP } from "./fold-record.ts";
+import { FAILURE, STOP, UNDOABLE } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
 import type { Replay } from "./replay.ts";
 import { posting, type Step, type StepSpec } from "./step.ts";
@@ -54,7 +54,14 @@ export class Undoing<Own extends Step> {
   }
 
   planned(plan: readonly PlannedUndo[]): void {
-    this.#plan = plan.toReversed();
+    const { steps } = this.#replay.history;
+    const planned = new Set(plan.map(({ step }) => step));
+    // The record of a race lacks the losers that had ended, and had no compensation then.
+    const unlisted = [...(this.#closing.request?.isKept ? this.#undoable.values() : [])]
+      .filter(({ name, cancellation }) => cancellation === "race" && !planned.has(name))
+      .filter(({ name }) => steps.has(UNDOABLE + name) && steps.get(name)?.state === "succeeded")
+      .map(({ name }) => ({ step: name, isRecovery: false }));
+    this.#plan = [...unlisted, ...plan.toReversed()];
   }
 
   next(): UndoCommand<Own> | undefined {
@@ -64,6 +71,7 @@ export class Undoing<Own extends Step> {
       if (ended.name.endsWith(".compensate") && ended.state === "failed") this.#problem ??= ended;
     }
     if (replay.open.size > 0) return undefined;
+    if (this.#plan === undefined && this.#markAdded()) return undefined;
     if (this.#failure !== undefined) {
       const { target, summary } = this.#failure;
       this.#failure = undefined;
@@ -87,6 +95,14 @@ export class Undoing<Own extends Step> {
     }
     this.end = this.#finalEnd();
     return undefined;
+  }
+
+  /** The server plans by the records. @returns whether they still lack compensations that a deployment has added */
+  #markAdded(): boolean {
+    const { cursor, history } = this.#replay;
+    const added = [...this.#undoable.keys()].filter((name) => history.steps.get(name)?.isUndoable === false);
+    for (const name of added) cursor.mark(UNDOABLE + name);
+    return added.length > 0;
   }
 
   #finalEnd(): FunctionEnd {

@@ -14,6 +14,8 @@ SECOND_STOP = "(stop)~2"
 UNWIND = "(unwind)"
 HALT = "(halt)"
 FAILURE = "(failure)"
+#: Before the name of a step that has got its compensation from a later deployment.
+UNDOABLE = "(undoable) "
 
 _FINAL_STATES = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 _RECORD_BYTES = 1024
@@ -182,6 +184,10 @@ class History:
         if not self.code_versions:
             return False if is_original else None
         return self.code_versions != {version}
+
+    def is_undoable(self, name: str) -> bool:
+        """Whether the records say that a step has a compensation."""
+        return self.of(name).first.is_undoable or UNDOABLE + name in self.steps
 
     def is_in_doubt(self, name: str) -> bool:
         """Whether a step may have had its effect, although it has not succeeded."""

@@ -39,6 +39,8 @@ class Replay(Generic[Own]):
         self.changed: dict[str, Own] = {}
         #: Open steps that have no record, the oldest first.
         self.unrecorded: OrderedDict[str, Own] = OrderedDict()
+        #: Recorded steps to which the code adds a compensation, or from which it drops one.
+        self.changed_undos: dict[str, None] = {}
         #: A heap of the stops, and of the final records of open steps.
         self._ready: list[tuple[int, int, str]] = []
         self._notice(history.steps)
@@ -133,6 +135,8 @@ class Replay(Generic[Own]):
                 f'but the code makes it "{" ".join(now).strip()}".'
             )
             return
+        if self.history.is_undoable(name) != (spec.undo is not None):
+            self.changed_undos[name] = None
         if recorded.state != "due":
             step.attached = {}
         if recorded.is_final:

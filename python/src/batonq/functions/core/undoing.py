@@ -5,7 +5,7 @@ from typing import Any, Generic, NamedTuple
 
 from ...gen.wire import JobError, PlannedUndo, PlanRequest
 from ...job_error import job_error
-from .history import STOP, Recorded
+from .history import STOP, UNDOABLE, Recorded
 from .replay import Own, Replay
 from .step import Spec, Step
 
@@ -66,7 +66,16 @@ class Undoing(Generic[Own]):
 
     def planned(self, plan: Iterable[PlannedUndo]) -> None:
         """The server has answered `Plan`."""
+        history, request = self._replay.history, self._closing.request
         self._request, self._plan = None, list(plan)[::-1]
+        planned = {one.step for one in self._plan}
+        # The record of a race lacks the losers that had ended, and had no compensation then.
+        self._plan[:0] = [
+            PlannedUndo(step=name)
+            for name, step in (self._undoable.items() if request and request.is_kept else ())
+            if step.cancellation == "race" and name not in planned
+            if UNDOABLE + name in history.steps and history.of(name).state == "succeeded"
+        ]
 
     def next(self) -> UndoCommand | None:
         """None while a step is open, and at the `end`."""
@@ -75,7 +84,7 @@ class Undoing(Generic[Own]):
             replay.take()
             if ended.name.endswith(".compensate") and ended.state == "failed":
                 self._problem = self._problem or ended
-        if replay.open:
+        if replay.open or (self._request is not None and self._mark_added()):
             return None
         if failure := self._failure:
             self._failure = None
@@ -87,6 +96,14 @@ class Undoing(Generic[Own]):
                 return command
         self.end = self._final_end()
         return None
+
+    def _mark_added(self) -> bool:
+        """The server plans by the records. Returns whether they still lack added compensations."""
+        history = self._replay.history
+        added = [n for n in self._undoable if n in history.steps and not history.is_undoable(n)]
+        for name in added:
+            self._replay.cursor.mark(UNDOABLE + name)
+        return bool(added)
 
     def _command_of(self, planned: PlannedUndo) -> UndoCommand | None:
         step = self._undoable.get(planned.step)
