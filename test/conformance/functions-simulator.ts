@@ -16,9 +16,12 @@ import type { Entry } from "../../packages/server/src/torture/effects/bank.ts";
 import type { Teller } from "../../packages/server/src/torture/effects/order-function.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { pythonEnvironment } from "../python-environment.ts";
+import type { Request } from "../repairs/business.ts";
+import type { Network } from "../repairs/shop-function.ts";
 
 type Ask = { readonly id: number } & (
   | { kind: "book"; entry: Entry }
+  | { kind: "request"; request: Request }
   | { kind: "delay"; isLong: boolean }
   | { kind: "checkpoint"; job: number; sent: string }
   | { kind: "end"; job: number; result?: object; code: string; message: string }
@@ -59,8 +62,8 @@ export class PythonSimulator {
     this.#workerCount += 1;
   }
 
-  /** Replaces its worker. @param code a `sample`, or a `plan` of the bank @param teller without one, no time passes */
-  worker(code: object, teller?: Teller): Pick<Task, "run"> {
+  /** Replaces its worker. @param code a `sample`, a `shop`, or a `plan` of the bank @param teller without one, no time passes */
+  worker(code: object, teller?: Teller & Partial<Pick<Network, "request">>): Pick<Task, "run"> {
     const own = (this.#workerCount += 1);
     const jobs: (PromiseWithResolvers<unknown> & { readonly context: TaskContext })[] = [];
     let timer: NodeJS.Timeout | undefined;
@@ -76,6 +79,8 @@ export class PythonSimulator {
       const answer = (value?: string) => tell({ kind: "answer", id: ask.id, value });
       if (ask.kind === "book") return teller?.book(ask.entry);
       if (ask.kind === "delay") return teller?.delay(ask.isLong).then(() => answer());
+      if (ask.kind === "request")
+        return teller?.request?.(ask.request).then((response) => answer(JSON.stringify(response)));
       const job = jobs[ask.job];
       assert.ok(job);
       if (ask.kind === "end")

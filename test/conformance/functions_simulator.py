@@ -11,6 +11,7 @@ from types import SimpleNamespace
 
 import histories_functions
 from bank_order import run_order
+from shop_function import Shop
 
 from batonq import Cancelled, LeaseLost, durable, workflow
 from batonq.functions.host import _hosts, activate
@@ -28,9 +29,12 @@ class SimulatedWorker(asyncio.SelectorEventLoop):
         super().__init__()
         self.event, self.asks, self.answers, self.jobs = event, [], [], {}
         self.is_limited = event.get("isLimited")
-        plan = event.get("plan")
+        plan = event.get("plan") or event.get("shop")
+        self.code_version = event.get("shop", {}).get("version")
 
         async def order(ctx, given, /):
+            if "shop" in event:
+                return await Shop(ctx, plan, self).run(plan["body"])
             given = {"plan": plan, **given} if ctx.run.id != "id1" else {**given, "plan": plan}
             return await run_order(ctx, given, self, cancels_tasks=event["cancelsTasks"])
 
@@ -39,7 +43,7 @@ class SimulatedWorker(asyncio.SelectorEventLoop):
             self.function = (
                 durable(order, **changes)
                 if plan.get("isDurable")
-                else workflow(order, strict=plan["isStrict"], **changes)
+                else workflow(order, strict=plan.get("isStrict", False), **changes)
             )
         else:
             self.function = getattr(histories_functions, event["sample"])
@@ -94,11 +98,12 @@ class SimulatedJob:
 
     connection, result_bytes_max, log = 1, 1024 * 1024, logging.getLogger()
     stop_reason, has_lease, has_streams, is_draining = None, True, False, False
-    code_version, around_step, fatal = None, None, ()
+    around_step, fatal = None, ()
 
     def __init__(self, worker, event):
         self.worker, self.run_id, self.number = worker, event["runId"], event["job"]
         self.info = SimpleNamespace(attempt=event["attempt"])
+        self.code_version = worker.code_version
         self.listeners = []
         self.on_stop = self.listeners.append
         self.task = worker.create_task(self.run(event["input"]))
