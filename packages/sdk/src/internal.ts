@@ -19,6 +19,7 @@ export { optionNames } from "./base/option-names.ts";
 export { readOptions } from "./time/time-options.ts";
 export { retryDelayMs } from "./jobs/retry-delay.ts";
 export {
+  ACCEPTED,
   FAILURE,
   foldDoubt,
   foldRecord,
@@ -101,3 +102,11 @@ export async function loadOutboxDelivery() {
   return deliverDue;
 }
 export { subscriptionsOf } from "./app-events/subscriptions-of.ts";
+export { isAction as isActionKind } from "./functions/core/step.ts";
+export {
+  ANSWERS,
+  DANGER_TEXTS,
+  DANGERS,
+  type Answer,
+  type Danger,
+} from "./portable/retry-dangers.ts";

@@ -16,6 +16,7 @@ import type {
 } from "../gen/api.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { call, get, parse } from "./client.ts";
+import { bodyWithDecisions, type Decisions } from "./decisions.ts";
 import { pagesOf, SLOW_POLL_MS } from "./pages.ts";
 import { rawMembers } from "./raw-members.ts";
 
@@ -82,8 +83,10 @@ export interface RunsChange {
 }
 
 /** Changes one page of runs. */
-export async function changeRuns(change: RunsChange): Promise<RunChanges> {
-  return parse<RunChanges>(await call("POST", "runs/changes", { body: JSON.stringify(change) }));
+export async function changeRuns(change: RunsChange, decisions?: Decisions): Promise<RunChanges> {
+  return parse<RunChanges>(
+    await call("POST", "runs/changes", { body: bodyWithDecisions(change, decisions) }),
+  );
 }
 
 export type ListedStep = UnresolvedPage["items"][number];

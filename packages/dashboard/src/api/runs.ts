@@ -12,6 +12,7 @@ import { costMs, measured, restMs } from "../live/rest.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { shownState } from "../run/step-tree.ts";
 import { call, get, parse, tagOf } from "./client.ts";
+import { bodyWithDecisions, type Decisions } from "./decisions.ts";
 import { pagesOf } from "./pages.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
@@ -165,7 +166,8 @@ export type RunChange =
       readonly reason: string | undefined;
       readonly force?: true | undefined;
     }
-  | { readonly kind: "resume" | "retry" }
+  | { readonly kind: "resume" }
+  | { readonly kind: "retry"; readonly decisions?: Decisions }
   | { readonly kind: "restart"; readonly input: string | undefined }
   | { readonly kind: "rerun"; readonly step: string; readonly input: string | undefined }
   | { readonly kind: "skip" | "undo" | "dismiss"; readonly step: string }
@@ -186,8 +188,9 @@ export function changeRun(id: string, change: RunChange): Promise<string> {
     case "cancel":
       return post(change.kind, JSON.stringify({ reason: change.reason, force: change.force }));
     case "resume":
-    case "retry":
       return post(change.kind);
+    case "retry":
+      return post(change.kind, bodyWithDecisions({}, change.decisions));
     case "restart":
       return post("restart", inputBody(change.input));
     case "rerun":

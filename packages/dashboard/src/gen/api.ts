@@ -805,11 +805,15 @@ export type RetryPlan = {
   /** The first 1,000. */
   readonly steps: readonly ({
     readonly step: string;
-    /** redeliver: it gets the signal, decision or value that it had. */
-    readonly action: "run" | "compensate" | "redeliver";
+    /** redeliver: it gets the signal, decision or value that it had. decide: the retry needs a decision about it. keep: it has happened. */
+    readonly action: "run" | "compensate" | "redeliver" | "decide" | "keep";
     readonly idempotencyKey: string | null;
     /** Its effect was undone, so it takes effect again. */
     readonly isNewKey: boolean;
+    /** Why it needs a decision. */
+    readonly danger: "in_doubt" | "outdated" | "numbered" | "reaction" | "maybe_reversed" | null;
+    /** Of a step that needs a decision. false: it is in doubt. */
+    readonly hasSucceeded: boolean | null;
   })[];
   /** Of all planned steps. */
   readonly stepCount: number;

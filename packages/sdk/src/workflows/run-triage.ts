@@ -7,7 +7,9 @@ import type * as wire from "../gen/baton/v1/workflow.ts";
 import { refuseEmpty } from "../jobs/filter.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
+import type { ClientValues } from "../values/client-values.ts";
 import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
+import { toWireDecisions, type RetryOptions } from "./step-decisions.ts";
 import { toStepDetails } from "./workflow-message.ts";
 import type { StepDetails } from "./workflow-views.ts";
 
@@ -46,8 +48,8 @@ export interface RunTriage {
   history(id: string): Promise<RunHistory>;
   /** One step with its attempts and its whole output. @throws BatonError run_not_found, step_not_found */
   step<Output = unknown>(id: string, step: string): Promise<StepDetails<Output>>;
-  /** What `retry` would run now, and under which idempotency keys. It changes nothing. @throws what `retry` would throw */
-  planRetry(id: string): Promise<RetryPlan>;
+  /** What `retry` would run now, and under which idempotency keys. It changes nothing. Steps with the action `decide` need decisions. @throws the other errors of `retry` */
+  planRetry(id: string, options?: RetryOptions): Promise<RetryPlan>;
   /**
    * Starts the compensation of an unresolved step. A run that has ended runs until that is done, so `wait` gives the result.
    *
@@ -67,7 +69,10 @@ export interface RunTriage {
   changeMany(
     kind: "retry" | "cancel" | "pause" | "resume",
     filter: RunFilter,
-    options?: { readonly reason?: string | undefined; readonly isDryRun?: boolean | undefined },
+    options?: RetryOptions & {
+      readonly reason?: string | undefined;
+      readonly isDryRun?: boolean | undefined;
+    },
   ): Promise<readonly RunChange[]>;
   /** Pins a run to another code version, if that fits its history. @throws BatonError run_not_found, change_refused */
   move(id: string, options: MoveOptions): Promise<void>;
@@ -79,11 +84,10 @@ export interface RunTriage {
   moveMany(filter: RunFilter, options: MoveOptions): Promise<readonly RunChange[]>;
 }
 
-export function makeRunTriage({
-  services: { runs, parseJson },
-  ask,
-  once,
-}: Pick<Calls, "services" | "ask" | "once">): RunTriage {
+export function makeRunTriage(
+  { services: { runs, parseJson }, ask, once }: Pick<Calls, "services" | "ask" | "once">,
+  values: Pick<ClientValues, "send">,
+): RunTriage {
   const moveAll = (filter: wire.RunFilter, options: MoveOptions): Promise<readonly RunChange[]> => {
     checkOptionNames(options, ["to", "isDryRun"]);
     const { to, isDryRun = false } = options;
@@ -98,7 +102,10 @@ export function makeRunTriage({
     },
     history: async (runId) => toView(await ask(runs.getHistory, { runId })),
     step: async (runId, step) => toStepDetails(await ask(runs.getStep, { runId, step }), parseJson),
-    planRetry: async (runId) => toView(await ask(runs.planRetry, { runId })),
+    planRetry: async (runId, options) =>
+      toView(
+        await ask(runs.planRetry, { runId, decisions: await toWireDecisions(values, options) }),
+      ),
     undo: async (runId, step) => void (await once(runs.undo, { runId, step })),
     dismiss: async (runId, step) => void (await once(runs.dismiss, { runId, step })),
     unresolved: async function* ({ step, reason, ...filter } = {}) {
@@ -119,11 +126,13 @@ export function makeRunTriage({
       return dismissals;
     },
     changeMany: async (kind, given, options = {}) => {
-      checkOptionNames(options, ["reason", "isDryRun"]);
+      checkOptionNames(options, ["reason", "isDryRun", "decisions"]);
       const { reason = "", isDryRun = false } = options;
+      const decisions = await toWireDecisions(values, { decisions: options.decisions });
       const request = { kind, filter: strictFilter(given), reason, isDryRun, limit: undefined };
-      const method = given.pinnedVersion === undefined ? runs.changeMany : runs.changePinned;
-      return allChanges((cursor) => once(method, { ...request, cursor }));
+      const plain = given.pinnedVersion === undefined ? runs.changeMany : runs.changePinned;
+      const method = decisions === undefined ? plain : runs.changeDecided;
+      return allChanges((cursor) => once(method, { ...request, decisions, cursor }));
     },
     move: async (runId, options) => {
       const [move] = await moveAll({ ...toWireRunFilter({}), runIds: [runId] }, options);

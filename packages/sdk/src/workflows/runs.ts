@@ -5,6 +5,7 @@ import type { InTransaction, OutboxHandle } from "../outbox/transaction.ts";
 import type { RunFilter } from "./run-filter.ts";
 import type { CancelRunOptions, RunHandle, WaitOptions } from "./run-handle.ts";
 import type { RunTriage } from "./run-triage.ts";
+import type { RetryOptions } from "./step-decisions.ts";
 import type { Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import type { Run, RunLogLine, RunSummary, StepRange } from "./workflow-views.ts";
@@ -156,8 +157,9 @@ export interface Runs extends RunTriage, RunMessages {
   approve(id: string, step: string, decision?: ApprovalDecision): Promise<void>;
   /** Begins a run anew, whatever its state is. @param input in place of its own. @throws BatonError run_not_found */
   restart(id: string, input?: unknown): Promise<void>;
-  /** Runs failed and cancelled steps again, and those behind them. A succeeded run stays as it is. @throws BatonError run_not_found */
+  /** Runs failed and cancelled steps again, and those behind them. A succeeded run stays as it is. @throws BatonError run_not_found; change_refused if steps need decisions */
   retry(id: string): Promise<void>;
+  retry(id: string, options: RetryOptions): Promise<void>;
   /**
    * Runs a step and all that follow it again.
    *

@@ -44,6 +44,7 @@ import {
   type WaitOptions,
 } from "./run-handle.ts";
 import { makeRunTriage } from "./run-triage.ts";
+import { toWireDecisions, type RetryOptions } from "./step-decisions.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
@@ -288,7 +289,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     return started.map((run) => handle(run));
   }
   const all: Runs = {
-    ...makeRunTriage({ services, ask, once }),
+    ...makeRunTriage({ services, ask, once }, values),
     ...makeRunMessages(services, limits, { startRequest, withWorkflow }),
     handle: (runId) => handle({ runId, isDuplicate: false }),
     start,
@@ -340,7 +341,10 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
         execution,
       });
     },
-    retry: async (runId) => void (await once(runs.retry, { runId })),
+    retry: async (runId: string, options?: RetryOptions) => {
+      const decisions = await toWireDecisions(values, options);
+      await once(decisions === undefined ? runs.retry : runs.retryDecided, { runId, decisions });
+    },
     rerun: async (runId, step, input) => {
       const text = input === undefined ? "" : jsonText("input", input);
       await values.sendOne({ runId, step, input: text }, (sealed) => once(runs.rerun, sealed));

@@ -62,11 +62,6 @@ export class Deployments {
     // Its next probe comes within a few seconds.
     if (site.nowMs < (this.#mended ?? 0)) return;
     this.#mended = site.nowMs + 2 * (site.root.state.function?.probe?.intervalMs ?? 0) + 2_000;
-    const bypassed = this.#bypassedStep(pause);
-    if (bypassed !== undefined) {
-      site.waived.push(bypassed);
-      return site.deploy();
-    }
     const { kind, id = "" } = this.#edit ?? {};
     const isRolledBack = this.#story.events.includes("rolled back");
     const hasRecord = site.root.records.some(({ name }) => name === id);
@@ -93,16 +88,6 @@ export class Deployments {
     const isUndeclared = isRenamedBack || UNDECLARED_EDITS.some((one) => one === kind);
     if (isUndeclared) this.#toggle("rolled back");
     return isUndeclared;
-  }
-
-  /** A discarded step that the code leaves out because its predecessor has failed in the retry. To new code, that looks like a rename. */
-  #bypassedStep(pause: string): string | undefined {
-    const [, step] = /repeat its effect: removed\W+"(.*)"/.exec(pause) ?? [];
-    const latest = (wanted?: string) =>
-      this.#story.site.root.records.findLast(({ name }) => name === wanted);
-    const isBypassed = latest(latest(step)?.target)?.state === "failed";
-    const isRenamed = /starts \S+ renamed|step \S+ renamed/.test(pause);
-    return isBypassed && !isRenamed ? step : undefined;
   }
 
   #requireClosedPast(): void {

@@ -1,8 +1,9 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
-import { audit, auditAnswers } from "../../src/torture/effects/bank.ts";
+import { audit, auditAnswers, decideByBooks } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
 import { approvalSignal } from "../../src/workflows/domain/approvals/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
+import { nameInChild } from "../../src/workflows/domain/repairs/decisions.ts";
 import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";
@@ -47,12 +48,34 @@ export class Story {
       if (this.#draw(3) === 2) await this.#undo();
       if (site.root.end?.state === "succeeded" || this.faults.length > 0) break;
       site.entries.push({ kind: "retried" });
-      if (!this.#command(site.root, { kind: "retried" })) break;
+      if (!this.#retry()) break;
       this.#isEnding = false;
       await this.#runToEnd(count === 0 ? this.#draw(2) : 0);
     }
     site.deploy();
     return this;
+  }
+
+  #retry(): boolean {
+    const { root, runs, entries } = this.site;
+    const decisionsOf = (run: MemoryRun) =>
+      decideByBooks(entries, run.questions()).map(({ step, answer, result }) => ({
+        step: run === root ? step : nameInChild(step, run.id),
+        ...{ answer, result: result && JSON.stringify(result) },
+      }));
+    for (const run of runs.slice(1).filter(({ end }) => end?.state !== "succeeded"))
+      Object.assign(run.state.function ?? {}, { fromParent: decisionsOf(run) });
+    if (this.#command(root, { kind: "retried", decisions: decisionsOf(root) })) return true;
+    if (this.events.at(-1)?.includes("could repeat")) this.faults.push("asked twice");
+    return false;
+  }
+
+  /** After a retry, another failure or winner can lead the function past an effect. Its operator lets it go on. */
+  #acceptBypassed(run: MemoryRun): void {
+    const [, step] = /--happened "(.*)"/.exec(run.pause ?? "") ?? [];
+    if (step === undefined || /starts \S+ renamed|step \S+ renamed/.test(run.pause ?? "")) return;
+    this.events.push(`bypassed ${step}`);
+    run.decide({ kind: "retried", decisions: [{ step, answer: "happened" }] });
   }
 
   /** @param isRepeat under the other code, since an undeclared edit keeps the function from reaching the step */
@@ -83,6 +106,7 @@ export class Story {
       if (turn === TURNS_MAX) return void faults.push(`stuck: ${site.root.pause}`);
       if (moments.includes(turn) && site.root.end === undefined) this.#incident();
       if (turn % 16 === 15) site.runs.forEach((run) => this.#answer(run));
+      site.runs.forEach((run) => this.#acceptBypassed(run));
       const { pause } = site.runs.find((run) => run.pause !== undefined) ?? {};
       if (this.#deployments !== undefined) this.#deployments.watch(pause);
       else if (pause !== undefined && (this.#isHarmful || this.#hasClosedPast(pause)))

@@ -8,7 +8,7 @@ import { LOWEST_ID } from "../../src/base/job-id.ts";
 import type { Caller } from "../../src/base/scope.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
 import { compileWorkflow } from "../../src/workflows/domain/compile-workflow.ts";
-import type * as decision from "../../src/workflows/domain/decision.ts";
+import * as decision from "../../src/workflows/domain/decision.ts";
 import { admitted, checkRecord } from "../../src/workflows/domain/functions/checkpoint.ts";
 import * as decider from "../../src/workflows/domain/functions/decide-function.ts";
 import { FunctionDraft } from "../../src/workflows/domain/functions/function-draft.ts";
@@ -78,18 +78,7 @@ export class MemoryRun {
 
   /** Reopens a run that has ended. @param turns limited steps that may ask again */
   decide(happening: decision.Happening, turns: readonly string[] = []): FunctionDraft {
-    const world = this.#world;
-    const read = decider.needsHistory(this.state.function, happening) ? this.records : [];
-    const facts = {
-      ...{ id: this.id, generation: this.generation, revision: this.revision + 1 },
-      ...{ startedMs: 0, nowMs: world.nowMs, payloadBytesMax: BYTES_MAX, isWaiting: false },
-      ...{ isPaused: this.pause !== undefined, isMismatched: this.pause !== undefined },
-      newId: () => world.newId(),
-      ...{ steps: history.stepsOf(read), resets: history.resetsOf(read) },
-      leftoverChildId: undefined,
-    };
-    const run = new FunctionDraft(program, facts, copyState(this.state));
-    decider.takeHappening(run, happening);
+    const run = this.#draft(happening);
     if (happening.kind === "signalled")
       this.#arrivals.set(`${happening.signal} ${String(happening.payload)}`, run.own.lastArrival);
     turnsCame(run, turns);
@@ -130,6 +119,34 @@ export class MemoryRun {
     const page = { revision: this.revision, records: unknown().map(recordMessage) };
     const plan = planRequest ? [...history.planOf(this.records, planRequest)] : [];
     return { jobId, attempt: 0, ...flags, ...page, plan };
+  }
+
+  /** The steps about which a retry needs decisions. */
+  questions() {
+    try {
+      return this.#draft({ kind: "retried", isDryRun: true }).plan.filter(
+        ({ action }) => action === "decide",
+      );
+    } catch (error) {
+      if (error instanceof decision.RefusedChange) return [];
+      throw error;
+    }
+  }
+
+  #draft(happening: decision.Happening): FunctionDraft {
+    const world = this.#world;
+    const read = decider.needsHistory(this.state.function, happening) ? this.records : [];
+    const facts = {
+      ...{ id: this.id, generation: this.generation, revision: this.revision + 1 },
+      ...{ startedMs: 0, nowMs: world.nowMs, payloadBytesMax: BYTES_MAX, isWaiting: false },
+      ...{ isPaused: this.pause !== undefined, isMismatched: this.pause !== undefined },
+      newId: () => world.newId(),
+      ...{ steps: history.stepsOf(read), resets: history.resetsOf(read) },
+      leftoverChildId: undefined,
+    };
+    const run = new FunctionDraft(program, facts, copyState(this.state));
+    decider.takeHappening(run, happening);
+    return run;
   }
 
   #write(run: FunctionDraft): void {

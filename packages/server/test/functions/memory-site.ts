@@ -45,8 +45,6 @@ export class MemorySite implements World {
   /** Requests to the bank that are on their way. */
   delayedCount = 0;
   plan: OrderPlan;
-  /** Steps that an operator has declared as removed in all later code. */
-  readonly waived: string[] = [];
   readonly #draw: Draw;
   readonly #define: Sdks[1];
   readonly #foreign: Foreign | undefined;
@@ -167,8 +165,7 @@ export class MemorySite implements World {
   }
 
   #newWorker(define: Sdks[0]) {
-    const removed = [...(this.plan.removed ?? []), ...this.waived];
-    const plan = this.waived.length > 0 ? { ...this.plan, removed } : this.plan;
+    const { plan } = this;
     const life = { isAlive: true, attempts: new Set<() => void>() };
     const teller: order.Teller = {
       // So deployments add and remove limits.

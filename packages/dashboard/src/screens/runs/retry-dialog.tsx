@@ -1,5 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 
+import type { Decisions } from "../../api/decisions.ts";
+import { useChangeRun } from "../../run/use-change-run.ts";
 import { retryPlan } from "../../api/run-triage.ts";
 import type { RetryPlan, Run } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -7,30 +10,36 @@ import { numberText } from "../../parts/count-text.ts";
 import { Confirm, Dialog } from "../../parts/dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { Fault } from "../../parts/note.tsx";
+import { StepDecisions } from "./step-decisions.tsx";
 import dialog from "../../parts/dialog.module.css";
 
 interface RetryDialogProps {
   readonly run: Run;
   readonly onClose: () => void;
-  readonly onConfirm: () => void;
 }
 
 /** Shows the dry run of a retry before it acts. */
-export function RetryDialog({ run, onClose, onConfirm }: RetryDialogProps) {
+export function RetryDialog({ run, onClose }: RetryDialogProps) {
   const { data, error, isPending } = useQuery(retryPlan(run.id));
-  const confirm = () => {
-    onConfirm();
-    onClose();
-  };
+  const [decisions, setDecisions] = useState<Decisions>(new Map());
+  const retry = useChangeRun(run.id);
+  // It stays open after a refusal, so that the answers are not lost.
+  const confirm = () => retry.mutate({ kind: "retry", decisions }, { onSuccess: onClose });
+  const questions = data?.steps.filter(({ action }) => action === "decide") ?? [];
   return (
     <Dialog title="Retry this run?" look="wide" onClose={onClose}>
       <div className={dialog.fields}>
         {isPending && <p>Planning …</p>}
         {error !== null && <Fault error={error} title="The run cannot be retried now" />}
+        {questions.length > 0 && (
+          <p>A retry could repeat or lose an effect. Decide about these steps first.</p>
+        )}
+        <StepDecisions steps={questions} decisions={decisions} onChange={setDecisions} />
         {data !== undefined && <Plan {...data} />}
+        {retry.error !== null && <Fault error={retry.error} title="The run was not retried" />}
         <Confirm
           action="Retry the run"
-          disabled={data === undefined}
+          disabled={data === undefined || decisions.size < questions.length || retry.isPending}
           onClick={confirm}
           onBack={onClose}
         />
@@ -42,11 +51,13 @@ export function RetryDialog({ run, onClose, onConfirm }: RetryDialogProps) {
 function Plan({ steps, stepCount, isKnown }: RetryPlan) {
   if (!isKnown) return <p>Its failed and cancelled tasks run again, as in Conductor.</p>;
   if (stepCount === 0) return <p>No step is repeated. The run continues where it stopped.</p>;
+  const rows = steps.filter(({ action }) => action !== "decide");
+  if (rows.length === 0) return undefined;
   return (
     <>
       <p>Other finished steps keep their results.</p>
       <ListTable
-        rows={steps}
+        rows={rows}
         keyOf={(_, index) => String(index)}
         columns={{
           Step: ({ step }) => <strong>{visibleText(step)}</strong>,

@@ -51,9 +51,7 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
         />
       )}
       {asked === "cancel" && <CancelDialog name={name} onClose={close} onConfirm={mutate} />}
-      {asked === "retry" && (
-        <RetryDialog run={run} onClose={close} onConfirm={() => mutate({ kind: "retry" })} />
-      )}
+      {asked === "retry" && <RetryDialog run={run} onClose={close} />}
       {asked === "restart" && (
         <ChangeDialog
           title={`Restart this run of ${name}?`}

@@ -1,8 +1,9 @@
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useMutation, useQueries, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
 
 import { serverNow } from "../../api/client.ts";
-import { changeRuns } from "../../api/run-triage.ts";
+import type { Decisions } from "../../api/decisions.ts";
+import { changeRuns, retryPlan } from "../../api/run-triage.ts";
 import type { RunsQuestion } from "../../bulk-question.ts";
 import { instantOf } from "../../frozen-filter.ts";
 import type { RunChanges } from "../../gen/api.ts";
@@ -14,6 +15,7 @@ import { Fault } from "../../parts/note.tsx";
 import { ShortId } from "../../parts/short-id.tsx";
 import table from "../../parts/table.module.css";
 import { FilterWords } from "../jobs/filter-words.tsx";
+import { StepDecisions } from "../runs/step-decisions.tsx";
 import { nameOf } from "./run-list.tsx";
 import dialog from "../../parts/dialog.module.css";
 
@@ -23,7 +25,10 @@ const SAMPLE_RUNS = 4;
 const REFUSALS_SHOWN = 20;
 
 const WORDS = {
-  retry: ["Retry", "Their failed steps run again, and then their downstream steps."],
+  retry: [
+    "Retry",
+    "Their failed steps run again, and then their downstream steps. Runs that lack a decision are listed, and stay as they are.",
+  ],
   cancel: [
     "Cancel",
     "Their running steps are cancelled. Compensations and finally steps still run.",
@@ -63,6 +68,7 @@ export function RunsDialog({
     gcTime: 0,
   });
   const [done, setDone] = useState<RunChanges["items"]>([]);
+  const [decisions, setDecisions] = useState<Decisions>(new Map());
   const isOpen = useRef(true);
   useEffect(() => {
     isOpen.current = true;
@@ -73,7 +79,7 @@ export function RunsDialog({
     mutationFn: async (reason: string | undefined) => {
       let cursor: string | undefined;
       do {
-        const { items, nextCursor } = await changeRuns({ kind, filter, reason, cursor });
+        const { items, nextCursor } = await changeRuns({ kind, filter, reason, cursor }, decisions);
         setDone((before) => [...before, ...items]);
         cursor = nextCursor ?? undefined;
       } while (cursor !== undefined && isOpen.current);
@@ -93,6 +99,13 @@ export function RunsDialog({
         {preview.isPending && <p>Counting …</p>}
         {preview.data?.items.length === 0 && <p>No run matches.</p>}
         {!change.isIdle && <Outcome done={done} isRunning={change.isPending} />}
+        {isAsking && kind === "retry" && (
+          <SharedDecisions
+            runs={preview.data.items}
+            decisions={decisions}
+            onChange={setDecisions}
+          />
+        )}
         {isAsking ? (
           <Question
             kind={kind}
@@ -107,6 +120,36 @@ export function RunsDialog({
         )}
       </div>
     </Dialog>
+  );
+}
+
+interface SharedDecisionsProps {
+  readonly runs: RunChanges["items"];
+  readonly decisions: Decisions;
+  readonly onChange: (decisions: Decisions) => void;
+}
+
+/** The questions of the sample, each once. */
+function SharedDecisions({ runs, ...answers }: SharedDecisionsProps) {
+  const queries = runs
+    .filter(({ refusal }) => refusal !== null)
+    .map(({ runId }) => retryPlan(runId));
+  const questions = useQueries({ queries })
+    .flatMap(({ data }) => data?.steps.filter(({ action }) => action === "decide") ?? [])
+    .map((one) => ({
+      ...one,
+      step: one.step.replace(/@[\da-f-]{36}$/, "@*"),
+      idempotencyKey: null,
+    }));
+  if (questions.length === 0) return undefined;
+  return (
+    <>
+      <p>An answer here counts for every run that needs a decision about that step.</p>
+      <StepDecisions
+        steps={[...new Map(questions.map((one) => [one.step, one])).values()]}
+        {...answers}
+      />
+    </>
   );
 }
 

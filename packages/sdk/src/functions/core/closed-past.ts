@@ -1,46 +1,31 @@
 /** The past of a run is closed: finds code that departs from its history, and says how to mend that. */
 import { baseOf, PATCH } from "./cursor.ts";
 import type { Failure } from "./failure.ts";
-import { isMarker } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
+import { howToAccept, type KeptEffects } from "./kept-effects.ts";
 import type { Replay } from "./replay.ts";
-import { isAction, type Step } from "./step.ts";
+import type { Step } from "./step.ts";
 
 /** The reason of a pause has at most 1,000 characters. */
 const ROWS_MAX = 3;
 const NAME_CHARACTERS_MAX = 40;
-
-interface Place {
-  /** The step whose end has made the code create this one. */
-  readonly cause: string;
-  readonly after: number;
-}
 
 export class ClosedPast {
   readonly #replay: Replay;
   /** The latest turn in which the code has created a recorded step. */
   #closedTurn = 0;
   #closing: string | undefined;
-  /** Of steps after a repair. */
-  readonly #places = new WeakMap<Step, Place>();
-  /** Of the waits and values that are new since a repair, by name. What follows one of them stands in its place. */
-  readonly #insertions = new Map<string, Place>();
+  readonly #effects: KeptEffects;
 
-  constructor(replay: Replay) {
-    this.#replay = replay;
+  constructor(replay: Replay, effects: KeptEffects) {
+    [this.#replay, this.#effects] = [replay, effects];
   }
 
-  created(step: Step, cause: Place["cause"]): void {
+  created(step: Step): void {
     const { history } = this.#replay;
     const recorded = history.steps.get(step.name);
     if (recorded !== undefined && history.isCertain(recorded) && step.turn > this.#closedTurn)
       [this.#closedTurn, this.#closing] = [step.turn, step.name];
-    if (history.resets.size === 0 || history.isBeforeRepair(recorded?.firstNumber ?? Infinity))
-      return;
-    const place = this.#insertions.get(cause) ?? { cause, after: step.after };
-    this.#places.set(step, place);
-    if (!isAction(step.spec.kind) && !history.resets.has(step.name))
-      this.#insertions.set(step.name, place);
   }
 
   /**
@@ -48,10 +33,7 @@ export class ClosedPast {
    *
    * @param ending what the code has done in place of waiting @returns why the run must pause
    */
-  departure(
-    ending: Failure | "returned" | undefined,
-    isCodeChanged: (discarded?: string) => boolean,
-  ): string | undefined {
+  departure(ending: Failure | "returned" | undefined): string | undefined {
     const { cursor, history, unrecorded } = this.#replay;
     const isBehind = cursor.firstMissed !== undefined;
     const patch = isBehind ? undefined : cursor.ignoredPatch;
@@ -66,36 +48,14 @@ export class ClosedPast {
     const early = added.find((step) => step.turn < this.#closedTurn && !this.#replaces(step));
     const closing = history.steps.get(this.#closing ?? "");
     if (early !== undefined && closing !== undefined) return explain([closing], [early], "passed");
-    for (const step of added) {
-      const replaced = isAction(step.spec.kind) && this.#displacedBy(step, isCodeChanged);
-      if (replaced) return explainDisplaced(replaced, step);
-    }
-    return undefined;
+    const [effect, step] = this.#effects.deadEnd() ?? [];
+    return effect && step && `${explain([effect], [step], undefined)}\n${howToAccept(effect)}`;
   }
 
   /** Whether it stands where a step began that is declared as removed, and so may follow that one. */
   #replaces({ after }: Step): boolean {
     const { cursor } = this.#replay;
     return cursor.unused.some((one) => one.after === after && cursor.isRemoved(one.name));
-  }
-
-  /** After a repair: a step whose effect may stay, and in whose place the code starts this one. Other results can lead code that knew the former there. */
-  #displacedBy(
-    step: Step,
-    isCodeChanged: (discarded: string) => boolean,
-  ): Pick<RecordedStep, "name" | "kind"> | undefined {
-    const { cursor, history } = this.#replay;
-    const place = this.#places.get(step) ?? { cause: "", after: step.after };
-    const hasRunAgain = history.resets.has(place.cause);
-    if (!hasRunAgain && !history.isBeforeRepair(place.after)) return undefined;
-    return [
-      ...[...history.resets.values()].filter(({ target }) => target === place.cause),
-      ...[...history.steps.values()].filter(
-        ({ after, kind }) => after === place.after && isAction(kind),
-      ),
-    ]
-      .filter(({ name }) => !cursor.hasReached(name) && !cursor.isRemoved(name) && !isMarker(name))
-      .find(({ name }) => !hasRunAgain || isCodeChanged(name));
   }
 }
 
@@ -105,11 +65,6 @@ function explainPatch(marker: string, isRemoved: boolean): string {
     ? `The run has taken the old path of ${call}, which the code has dropped. Put it back until such runs have ended.`
     : `The run has taken the new path of ${call}, but the code does not ask for it. Deploy code that does.\n` +
         `Only if the new path is now the only one: removed: [${JSON.stringify(marker)}]`;
-}
-
-function explainDisplaced(old: Pick<RecordedStep, "name" | "kind">, step: Step): string {
-  const was = JSON.stringify(old.name.replace(/~\d+$/, ""));
-  return `${explain([old], [step], undefined)}\nOnly if the new path does not repeat its effect: removed: [${was}]`;
 }
 
 function explain(

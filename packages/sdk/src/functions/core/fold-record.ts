@@ -9,6 +9,8 @@ export const HALT = "(halt)";
 export const FAILURE = "(failure)";
 /** Before the name of a step that has got its compensation from a later deployment. */
 export const UNDOABLE = "(undoable) ";
+/** Before the name of a step: its effect stays, although the function may not come back to it. */
+export const ACCEPTED = "(accepted) ";
 
 export function isMarker(name: string): boolean {
   return name.startsWith("(");

@@ -18,6 +18,8 @@ export class History {
   readonly steps = new Map<string, RecordedStep>();
   /** The latest reset of each step that a repair has discarded. */
   readonly resets = new Map<string, StepRecord>();
+  /** Those steps as they last were, without their outputs. */
+  readonly discarded = new Map<string, RecordedStep>();
   /** Of the code that has made the records. Workers of earlier releases report none. */
   readonly codeVersions = new Set<string>();
   /** Of the code that has last recorded a step. It has fitted all records before. */
@@ -39,6 +41,10 @@ export class History {
   readonly #fittedTo = new Map<string, number>();
   /** By discarded step, the versions that have fitted it. */
   readonly #knownTo = new Map<string, readonly string[]>();
+  /** By discarded step, the number of its last record before its first reset. */
+  readonly #firstEnds = new Map<string, number>();
+  /** By the numbers of the records since the first repair. See `passedAt`. */
+  readonly #passed = new Map<number, number>();
 
   add(record: StepRecord): void {
     const { name, state } = record;
@@ -54,9 +60,16 @@ export class History {
       if (record.isInDoubt !== true) this.timedOut.delete(name);
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
       this.#repaired.to = record.number;
+      if (before !== undefined) this.discarded.set(name, { ...before, output: undefined });
+      if (before !== undefined && !this.#firstEnds.has(name))
+        this.#firstEnds.set(name, before.number);
       return;
     }
     const { after } = before ?? record;
+    if (this.lastReset > 0) {
+      const own = this.#firstEnds.get(name) ?? 0;
+      this.#passed.set(record.number, Math.max(own, this.passedAt(after)));
+    }
     if (name === FAILURE || !isMarker(name)) this.reactedTo = Math.max(this.reactedTo, after);
   }
 
@@ -94,9 +107,14 @@ export class History {
     return isInDoubt ?? this.resets.get(name)?.isInDoubt ?? (attempts > 0 && state !== "failed");
   }
 
-  /** Whether a repair has come after the record of this number. */
-  isBeforeRepair(number: number): boolean {
-    return number < this.#repaired.to;
+  /** The number of the latest record of a repair, or 0. */
+  get lastReset(): number {
+    return this.#repaired.to;
+  }
+
+  /** How far a branch that has got this record has come, in numbers from before the repairs. */
+  passedAt(number: number): number {
+    return this.#passed.get(number) ?? number;
   }
 
   /** Whether the code that has recorded a step reaches it in every replay. After a repair, the way to it can be another one. */

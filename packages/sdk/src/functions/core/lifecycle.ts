@@ -8,6 +8,7 @@ import { ClosedPast } from "./closed-past.ts";
 import { failureOf, LEFTOVER_CODES, misuse, type Failure } from "./failure.ts";
 import { FAILURE, STOP, UNWIND } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
+import { KeptEffects } from "./kept-effects.ts";
 import type { Replay } from "./replay.ts";
 import type { Intent } from "./scheduler.ts";
 import { Signals } from "./signals.ts";
@@ -45,6 +46,7 @@ export class Lifecycle<Own extends Step> {
   /** The latest delivered record. */
   delivered: RecordedStep | undefined;
   readonly #circumstances: Circumstances;
+  readonly #effects: KeptEffects;
   readonly #past: ClosedPast;
   readonly #signals: Signals;
   /** By name, the steps that have a compensation. */
@@ -66,7 +68,8 @@ export class Lifecycle<Own extends Step> {
 
   constructor(replay: Replay<Own>, circumstances: Circumstances) {
     [this.replay, this.#circumstances] = [replay, circumstances];
-    this.#past = new ClosedPast(replay);
+    this.#effects = new KeptEffects(replay, circumstances.isCodeChanged);
+    this.#past = new ClosedPast(replay, this.#effects);
     this.#signals = new Signals(replay.history);
   }
 
@@ -102,7 +105,7 @@ export class Lifecycle<Own extends Step> {
     if (doubt !== undefined) this.misused(misuse(doubt, "doubt"));
     if (step.cancellation && !history.steps.has(step.name)) return void this.#refused.push(step);
     if (!isWait(kind) || step.isCleanUp) this.#work.add(step);
-    this.#past.created(step, this.delivered?.name ?? "(start)");
+    this.#past.created(step);
     this.replay.enter(step);
   }
 
@@ -158,19 +161,21 @@ export class Lifecycle<Own extends Step> {
     if ((missed || replay.history.steps.has(FAILURE)) && this.#refuseUnrecorded())
       return this.#refuse();
     if (this.awaitsOther && (missed || this.isEnding)) return undefined;
-    const { undo, isCodeChanged } = this.#circumstances;
+    const { undo } = this.#circumstances;
     if (undo !== undefined) return this.#close({ kind: "stopped" }, { isKept: false, undo });
     const ending =
       this.#ending?.kind === "threw" ? this.#ending.failure : this.#ending && "returned";
-    this.departure = this.#past.departure(this.#fault ?? ending, isCodeChanged);
+    this.departure = this.#past.departure(this.#fault ?? ending);
     return this.departure === undefined ? this.#conclude() : undefined;
   }
 
-  intentOf({ cancellation, state }: Step): Intent {
+  intentOf(step: Step): Intent {
+    const { cancellation, state } = step;
     if (this.#undoing !== undefined) return "start";
     const { cursor, history } = this.replay;
     const isOver = this.#circumstances.undo !== undefined || history.steps.has(FAILURE);
     if (isOver || this.departure !== undefined || cursor.firstMissed !== undefined) return "hold";
+    if (this.#effects.mustWait(step)) return "hold";
     if (cancellation === undefined)
       return this.#signals.isReturning && state === "ready" ? "hold" : "start";
     return cancellation === "throw" && !history.steps.has(STOP) ? "finish" : "cancel";

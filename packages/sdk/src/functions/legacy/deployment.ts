@@ -4,6 +4,7 @@ import { baseOf } from "../core/cursor.ts";
 import { isFinal } from "../core/fold-record.ts";
 import type { RecordedStep } from "../core/history.ts";
 import { explainOwner } from "../core/owners.ts";
+import { howToAccept, type KeptEffects } from "../core/kept-effects.ts";
 import { anything, lookAhead, lookToEnd, type Outlook } from "./look-ahead.ts";
 import type { LegacyReplay } from "./replay.ts";
 import { isAction, isWait } from "../core/step.ts";
@@ -141,19 +142,16 @@ function mayRepeat(added: string, worked: string): string {
 }
 
 /** After a retry: objects to a new step in the place of one whose effect may stay, unless the code comes back to that one. */
-export async function reviewRetry(replay: LegacyReplay): Promise<string | undefined> {
-  const { history, cursor } = replay;
-  const added = new Map<string, string>();
-  for (const { name, spec, lineage } of replay.unrecorded) {
-    const { name: place = "(start)" } = lineage.cause ?? {};
-    const isAsBefore = (history.steps.get(place)?.state ?? "succeeded") === "succeeded";
-    if (isAsBefore && isAction(spec.kind) && !history.resets.has(name)) added.set(place, name);
-  }
-  const missing = [...(added.size > 0 ? history.resets.values() : [])].filter(
-    ({ name, target }) => added.has(target) && !cursor.hasReached(name) && !cursor.isRemoved(name),
-  );
-  if (missing.length === 0) return undefined;
+export async function reviewRetry(
+  replay: LegacyReplay,
+  effects: KeptEffects,
+): Promise<string | undefined> {
+  const added = [...replay.unrecorded].filter((step) => !step.cleanUp && effects.mustWait(step));
+  if (added.length === 0) return undefined;
   const { fork } = await lookToEnd(replay);
-  const lost = missing.find(({ name }) => !fork.cursor.hasReached(name));
-  return lost && mayRepeat(added.get(lost.target) ?? "", lost.name);
+  for (const step of added)
+    for (const lost of effects.displacedBy(step))
+      if (!fork.cursor.hasReached(lost.name))
+        return `${mayRepeat(step.name, lost.name)} ${howToAccept(lost)}`;
+  return undefined;
 }

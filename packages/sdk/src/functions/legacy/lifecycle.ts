@@ -8,6 +8,7 @@ import { Fatal } from "../../jobs/control-errors.ts";
 import { messageOf } from "../../worker/job-error.ts";
 import { failureOf } from "../core/failure.ts";
 import { FAILURE, HALT, SECOND_STOP, STOP, UNWIND } from "../core/fold-record.ts";
+import { KeptEffects } from "../core/kept-effects.ts";
 import type { History } from "../core/history.ts";
 import type { Intent } from "../core/scheduler.ts";
 import { isAction } from "../core/step.ts";
@@ -48,6 +49,7 @@ export class LegacyProgram implements Program {
   #atEnd: Omit<Failure, "isStrict"> | undefined;
   #end: FunctionEnd | undefined;
   #reviewedVersion = -1;
+  #effects: KeptEffects | undefined;
   /** While the code is behind its history: the only steps that may start. */
   #added: ReadonlySet<string> | undefined;
   /** Steps that are known to be clean-up. */
@@ -271,15 +273,14 @@ export class LegacyProgram implements Program {
 
   #reviewRetry(): Promise<unknown> | undefined {
     const { replay } = this;
-    if (
-      replay.history.resets.size === 0 ||
-      this.#options.isCodeChanged() === false ||
-      this.isEnding
-    )
-      return undefined;
+    if (replay.history.resets.size === 0 || this.isEnding) return undefined;
     if (this.#reviewedVersion === replay.version) return undefined;
     this.#reviewedVersion = replay.version;
-    return reviewRetry(replay).then((reason) => reason && replay.reject(reason));
+    this.#effects ??= new KeptEffects(
+      replay,
+      (name) => this.#options.isCodeChanged(name) !== false,
+    );
+    return reviewRetry(replay, this.#effects).then((reason) => reason && replay.reject(reason));
   }
 
   #reviewSteps(): Promise<unknown> | undefined {

@@ -2,6 +2,7 @@
 import {
   type Run,
   type ChangeRunsRequest,
+  type RetryRunRequest,
   RunServiceDefinition,
   RunServiceService,
   type SignalRunRequest,
@@ -20,6 +21,7 @@ import { asData } from "../../base/json/opaque-json.ts";
 import { checkJsonText } from "../../base/json/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
+import type { GivenDecision } from "../../workflows/domain/repairs/decisions.ts";
 import { ListedStep } from "../../workflows/domain/repairs/dismissal.ts";
 import { UNRESOLVED_REASONS } from "../../workflows/domain/repairs/unresolved.ts";
 import {
@@ -163,8 +165,10 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         const { runId, values } = await operations.stateGet(addressOf(to, payloadBytesMax), name);
         return { runId, values: values.map((one) => ({ ...one, value: Buffer.from(one.value) })) };
       },
-      retry: ({ runId }, operations) => operations.runRetry(runId),
-      planRetry: ({ runId }, operations) => operations.runRetryPlan(runId),
+      retry,
+      retryDecided: retry,
+      planRetry: ({ runId, decisions }, operations) =>
+        operations.runRetryPlan(runId, decisionsOf(decisions)),
       undo: ({ runId, step }, operations) => operations.runUndo(runId, step),
       dismiss: ({ runId, step }, operations) => operations.runDismiss(runId, step),
       rerun: ({ runId, step, input }, operations) =>
@@ -178,6 +182,7 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       getHistory: ({ runId }, operations) => operations.runHistoryGet(runId),
       changeMany,
       changePinned: changeMany,
+      changeDecided: changeMany,
       moveMany: ({ filter = {}, ...options }, operations) =>
         operations.runMoveMany({
           ...options,
@@ -199,8 +204,19 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
   );
 }
 
+function retry({ runId, decisions }: RetryRunRequest, operations: Operations): Promise<void> {
+  return operations.runRetry(runId, decisionsOf(decisions));
+}
+
+function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecision[] {
+  return (given?.items ?? []).map(({ result, ...one }) => ({
+    ...one,
+    result: result === "" ? undefined : checkedJson("result", result, MESSAGE_BYTES_MAX).text,
+  }));
+}
+
 function changeMany(
-  { kind, filter, reason, ...options }: ChangeRunsRequest,
+  { kind, filter, reason, decisions, ...options }: ChangeRunsRequest,
   operations: Operations,
 ): Promise<RunChangesView> {
   if (filter === undefined) {
@@ -212,6 +228,7 @@ function changeMany(
     kind: memberOf(RUN_CHANGE_KINDS, kind),
     filter: fromMessage(RunFilterSchema, filter, "filter."),
     reason: presentText(reason),
+    decisions: decisionsOf(decisions),
   });
 }
 

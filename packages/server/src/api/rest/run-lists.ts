@@ -22,6 +22,7 @@ import { reason } from "./jobs/job-change.ts";
 import { INSTANT } from "./jobs/job-filter.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
+import { decisions, decisionsOf } from "./repairs/decisions.ts";
 
 const time = Type.Optional(Type.String({ description: INSTANT }));
 const times = {
@@ -86,15 +87,20 @@ export function runListRoutes(app: HttpApp): void {
       kind: Type.Enum(RUN_CHANGE_KINDS, { type: "string" }),
       filter: closed({ ...RunFilterSchema.properties, ...times }),
       reason,
+      decisions,
       isDryRun: optional(
         Type.Boolean({ description: "Lists and counts the runs, and changes nothing." }),
       ),
       ...paging(100, 100),
     }),
     response: { 200: viewOf(RunChanges), ...refusals(400, 415) },
-    handler: ({ body, operations }) => {
-      const { filter, ...options } = withoutNulls(body);
-      return operations.runChangeMany({ ...options, filter: { ...filter, ...instantsOf(filter) } });
+    handler: (request) => {
+      const { filter, ...options } = withoutNulls(request.body);
+      return request.operations.runChangeMany({
+        ...options,
+        decisions: decisionsOf(request),
+        filter: { ...filter, ...instantsOf(filter) },
+      });
     },
   });
 

@@ -32,6 +32,7 @@ import { changeOnce, requestId, writeOnce } from "./jobs/receipts.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
+import { decisions, decisionsOf } from "./repairs/decisions.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
@@ -277,16 +278,17 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "retryRun",
     summary: "Retries a run's failed and cancelled steps and their downstream steps",
     calls: ["runRetry"],
-    body: Empty,
+    body: closed({ decisions }),
     isBodyOptional: true,
     response: done,
-    handler: (request) => request.operations.runRetry(request.params.id),
+    handler: (request) => request.operations.runRetry(request.params.id, decisionsOf(request)),
   });
 
   route("GET /runs/:id/retry-plan", {
     operationId: "planRetry",
     summary: "What a retry would run, and under which idempotency keys",
-    description: "It changes nothing, and is refused when the retry would be.",
+    description:
+      "It changes nothing. It lists the steps that need decisions, and is otherwise refused when the retry would be.",
     response: { 200: viewOf(RetryPlan), ...refusals(404, 409) },
     handler: ({ params, operations }) => operations.runRetryPlan(params.id),
   });

@@ -5,6 +5,7 @@ import { Argument, Command } from "commander";
 import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
+import { decisionsOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { countText } from "../output/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
@@ -103,13 +104,13 @@ const COUNT_COLUMNS: readonly Column<WorkflowCounts>[] = [
 
 const KINDS = ["retry", "cancel", "pause", "resume"] as const;
 
-interface ChangeFlags extends ClientFlags, RunFilterFlags {
+interface ChangeFlags extends ClientFlags, DecisionFlags, RunFilterFlags {
   readonly reason?: string;
   readonly yes?: true;
 }
 
 export function changeCommand(): Command {
-  const command = withRunFilter(new Command("change"))
+  const command = withDecisionOptions(withRunFilter(new Command("change")))
     .description(
       "Retries, cancels, pauses or resumes all runs that match. Without --yes it is a dry run.",
     )
@@ -120,7 +121,11 @@ export function changeCommand(): Command {
     async (kind: (typeof KINDS)[number], flags: ChangeFlags) => {
       const isDryRun = flags.yes !== true;
       const items = await useClient(flags, (client) =>
-        client.runs.changeMany(kind, runFilterOf(flags), { reason: flags.reason, isDryRun }),
+        client.runs.changeMany(kind, runFilterOf(flags), {
+          reason: flags.reason,
+          isDryRun,
+          decisions: decisionsOf(flags),
+        }),
       );
       const refusedCount = items.filter(({ refusal }) => refusal !== undefined).length;
       if (flags.json) await writeView({ items, isDryRun });

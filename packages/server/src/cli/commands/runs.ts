@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
+import { decisionsOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
 import { readText, STDIN } from "../input/input.ts";
 import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
@@ -253,14 +254,21 @@ function approvalLinkCommand(): Command {
 }
 
 function retryCommand(): Command {
-  return withRun("retry", "Retries a run's failed and cancelled steps and their downstream steps.")
-    .option("--dry-run", "show what would run, and under which idempotency keys")
-    .action(async (run: string, flags: ClientFlags & { readonly dryRun?: true }) => {
-      if (!flags.dryRun)
-        return repair("retry", run, undefined, flags, (client) => client.runs.retry(run));
-      const plan = await useClient(flags, (client) => client.runs.planRetry(run));
-      await (flags.json ? writeView(plan) : writeLine(retryPlanText(plan)));
-    });
+  return withDecisionOptions(
+    withRun("retry", "Retries a run's failed and cancelled steps and their downstream steps."),
+  )
+    .option("--dry-run", "show what would run, under which keys, and which steps need a decision")
+    .action(
+      async (run: string, flags: ClientFlags & DecisionFlags & { readonly dryRun?: true }) => {
+        const options = { decisions: decisionsOf(flags) };
+        if (!flags.dryRun)
+          return repair("retry", run, undefined, flags, (client) =>
+            client.runs.retry(run, options),
+          );
+        const plan = await useClient(flags, (client) => client.runs.planRetry(run, options));
+        await (flags.json ? writeView(plan) : writeLine(retryPlanText(plan)));
+      },
+    );
 }
 
 function undoCommand(): Command {

@@ -1,7 +1,8 @@
 /** The tools that change work. A change takes only the id of a dry run, so it reaches nothing that the dry run has not shown. */
 import { randomUUID } from "node:crypto";
 
-import { BatonError, type Client } from "@baton/sdk";
+import { BatonError, type Client, type RetryDecision } from "@baton/sdk";
+import { ANSWERS, DANGER_TEXTS, DANGERS } from "@baton/sdk/internal";
 import { z } from "zod";
 
 import { CliError } from "../failure.ts";
@@ -10,9 +11,21 @@ import { clientTool, type ClientTool } from "./client-tool.ts";
 const ACTION_NAMES = ["retry_runs", "cancel_runs", "redrive_jobs", "cancel_jobs"] as const;
 /** As many as one answer shows. */
 const TARGETS_MAX = 50;
+const STEPS_MAX = 20;
 const PLANS_MAX = 100;
 const PLAN_MS_MAX = 10 * 60_000;
 const REASON = "by baton mcp";
+
+const Decisions = z
+  .array(
+    z.strictObject({
+      runId: z.guid(),
+      step: z.string(),
+      answer: z.enum(ANSWERS),
+      result: z.unknown().optional(),
+    }),
+  )
+  .describe("For retry_runs. Only the user knows these answers: ask, and never guess.");
 
 interface Target {
   readonly id: string;
@@ -21,6 +34,8 @@ interface Target {
   readonly finishedAt?: string | undefined;
   /** Why it is left as it is. */
   readonly refusal?: string;
+  /** The first ones of its retry. */
+  readonly steps?: readonly object[];
 }
 
 interface Action {
@@ -37,11 +52,7 @@ interface Plan {
 }
 
 const ACTIONS: Readonly<Record<(typeof ACTION_NAMES)[number], Action>> = {
-  retry_runs: {
-    states: ["failed", "cancelled"],
-    read: readRun,
-    apply: (client, id) => client.runs.retry(id),
-  },
+  retry_runs: retrying([]),
   cancel_runs: {
     states: ["running"],
     read: readRun,
@@ -55,6 +66,27 @@ const ACTIONS: Readonly<Record<(typeof ACTION_NAMES)[number], Action>> = {
   },
 };
 
+function retrying(given: z.infer<typeof Decisions>): Action {
+  const decisionsOf = (id: string): RetryDecision[] =>
+    given.flatMap(({ runId, ...one }) => (runId.toLowerCase() === id ? one : []));
+  const states = ["failed", "cancelled"];
+  return {
+    states,
+    read: async (client, id) => {
+      const run = await readRun(client, id);
+      if (!states.includes(run.state ?? "")) return run;
+      const plan = await client.runs.planRetry(id, { decisions: decisionsOf(id) });
+      const steps = plan.steps.slice(0, STEPS_MAX).map((step) => {
+        const danger = DANGERS.find((one) => one === step.danger);
+        return { ...step, ...(danger && DANGER_TEXTS[danger]) };
+      });
+      const refusal = "It needs the user's decision about each step whose action is decide.";
+      return { ...run, steps, ...(steps.some(({ action }) => action === "decide") && { refusal }) };
+    },
+    apply: (client, id) => client.runs.retry(id, { decisions: decisionsOf(id) }),
+  };
+}
+
 /** The tools share their plans. */
 export function changeTools(): readonly ClientTool[] {
   const plans = new Map<string, Plan>();
@@ -62,9 +94,15 @@ export function changeTools(): readonly ClientTool[] {
     name: "plan_change",
     description:
       "Dry run of a retry, redrive or cancel. Show the result to the user before you call apply_change.",
-    input: { action: z.enum(ACTION_NAMES), ids: z.array(z.guid()).min(1).max(TARGETS_MAX) },
-    run: async (client, { action: name, ids }) => {
-      const action = ACTIONS[name];
+    input: {
+      action: z.enum(ACTION_NAMES),
+      ids: z.array(z.guid()).min(1).max(TARGETS_MAX),
+      decisions: Decisions.optional(),
+    },
+    run: async (client, { action: name, ids, decisions }) => {
+      if (decisions && name !== "retry_runs")
+        throw new CliError("invalid_argument", "Only retry_runs takes decisions.");
+      const action = decisions ? retrying(decisions) : ACTIONS[name];
       const unique = new Set(ids.map((id) => id.toLowerCase()));
       const targets = await Promise.all([...unique].map((id) => examine(client, action, id)));
       const planId = randomUUID();

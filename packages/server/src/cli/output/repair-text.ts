@@ -1,5 +1,6 @@
 /** What a run leaves unresolved, and what its retry would do. */
 import type { PlannedStep, RetryPlan, Run, UnresolvedStep } from "@baton/sdk";
+import { DANGER_TEXTS, DANGERS } from "@baton/sdk/internal";
 
 import { countText } from "./count-text.ts";
 import { tableText, type Column } from "./table.ts";
@@ -24,7 +25,7 @@ export function unresolvedStepsText({ id, unresolved, unresolvedCount }: Run): s
 
 const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [
   { head: "STEP", cell: ({ step }) => step },
-  { head: "ACTION", cell: ({ action, isNewKey }) => (isNewKey ? `${action}, new key` : action) },
+  { head: "ACTION", cell: actionText },
   { head: "IDEMPOTENCY KEY", cell: ({ idempotencyKey }) => idempotencyKey ?? "" },
 ];
 
@@ -32,7 +33,20 @@ export function retryPlanText({ steps, stepCount, isKnown }: RetryPlan): string 
   if (!isKnown) return "A retry would be accepted. Executions of Conductor do not list its steps.";
   return stepCount === 0
     ? "A retry would repeat no step."
-    : partText(PLAN_COLUMNS, steps, stepCount);
+    : partText(PLAN_COLUMNS, steps, stepCount) + dangersText(steps);
+}
+
+function actionText({ action, isNewKey, danger, hasSucceeded }: PlannedStep): string {
+  if (danger === undefined) return isNewKey ? `${action}, new key` : action;
+  return `${action}: ${danger}${hasSucceeded === true || danger === "in_doubt" ? "" : ", in doubt"}`;
+}
+
+function dangersText(steps: readonly PlannedStep[]): string {
+  const lines = DANGERS.filter((one) => steps.some(({ danger }) => danger === one)).map(
+    (one) => `${one}: ${DANGER_TEXTS[one].fact}\n  ${DANGER_TEXTS[one].advice}\n`,
+  );
+  if (lines.length === 0) return "";
+  return `\n\n${lines.join("")}\nThe retry needs a decision about each: --happened STEP [--result JSON], --not-happened STEP or --again STEP`;
 }
 
 function partText<Step>(

@@ -82,7 +82,7 @@ export function audit(entries: readonly Entry[], runs: readonly EndedOrder[]): s
         stopped.add(entry.scope);
         break;
       case "retried":
-        begun.clear();
+        for (const key of begun) if (!charged.has(key)) begun.delete(key);
         stopped.clear();
         locked.clear();
         break;
@@ -113,6 +113,31 @@ function* runFaults(
       yield `signal lost or repeated: ${name} was read as ${payloads.join()}`;
   for (const [id, scope] of locked)
     if (hasFailed && !run.isCutShort && scope === own) yield `finally skipped: ${id}`;
+}
+
+interface PlannedStep {
+  readonly step: string;
+  readonly action: string;
+  readonly idempotencyKey?: string | undefined;
+  readonly danger?: string | undefined;
+  readonly hasSucceeded?: boolean | undefined;
+}
+
+interface Decision {
+  readonly step: string;
+  readonly answer: "happened" | "not_happened";
+  readonly result?: object;
+}
+
+/** What an operator who reads the books answers to the plan of a retry. */
+export function decideByBooks(entries: readonly Entry[], plan: readonly PlannedStep[]): Decision[] {
+  return plan.flatMap(({ step, action, idempotencyKey: key, danger, hasSucceeded }): Decision[] => {
+    if (action !== "decide") return [];
+    const isCharged = entries.some((one) => one.kind === "charge" && one.key === key);
+    if (isCharged && hasSucceeded !== true) return [{ step, answer: "happened", result: { key } }];
+    const isUnlock = danger === "reaction" && step.includes("unlock");
+    return [{ step, answer: hasSucceeded === true && !isUnlock ? "happened" : "not_happened" }];
+  });
 }
 
 /** What callers can see of a run that replies to each message with its payload, and publishes that first. */

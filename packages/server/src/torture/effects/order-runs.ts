@@ -7,7 +7,7 @@ import { z } from "zod";
 import type { ModelRunsOptions } from "../model-runs.ts";
 import { randomOf } from "../random.ts";
 import { BankFile, orderFunction } from "./bank-files.ts";
-import { audit, auditAnswers, type Answers, type EndedOrder } from "./bank.ts";
+import { audit, auditAnswers, decideByBooks, type Answers, type EndedOrder } from "./bank.ts";
 import { asDurable, generatePlan, type Draw } from "./order-plan.ts";
 
 const POLL_MS = 250;
@@ -88,7 +88,12 @@ class Order {
       if (runs[0]?.unresolved.some(({ advice }) => advice?.startsWith("byKey has run"))) return [];
       bank.setOutage(false);
       bank.book({ kind: "retried" });
-      if (await failures.tolerate(client.runs.retry(this.id).then(() => true))) continue;
+      const retrying = client.runs
+        .planRetry(this.id)
+        .then(({ steps }) =>
+          client.runs.retry(this.id, { decisions: decideByBooks(bank.entries(), steps) }),
+        );
+      if (await failures.tolerate(retrying.then(() => true))) continue;
       // A retry without a response can still take effect during an audit.
       await this.#untilEnd(Infinity);
       return [];

@@ -1,4 +1,5 @@
 /** The schemas of workflows and runs. run-view.ts has their types. */
+import { DANGERS } from "@baton/sdk/internal";
 import { Type } from "typebox";
 
 import { instant, jsonText, optional, refTo, resource, withDefault } from "../../base/schema.ts";
@@ -242,10 +243,17 @@ export const RetryPlan = resource(
         step: Type.String(),
         action: Type.Enum(RETRY_ACTIONS, {
           type: "string",
-          description: "redeliver: it gets the signal, decision or value that it had.",
+          description:
+            "redeliver: it gets the signal, decision or value that it had. decide: the retry needs a decision about it. keep: it has happened.",
         }),
         idempotencyKey: optional(Type.String()),
         isNewKey: Type.Boolean({ description: "Its effect was undone, so it takes effect again." }),
+        danger: optional(
+          Type.Enum(DANGERS, { type: "string", description: "Why it needs a decision." }),
+        ),
+        hasSucceeded: optional(
+          Type.Boolean({ description: "Of a step that needs a decision. false: it is in doubt." }),
+        ),
       }),
       { description: "The first 1,000." },
     ),

@@ -14,6 +14,8 @@ import { requireValues } from "../../engine/dispatch/require-values.ts";
 import { approvedStep } from "../domain/approvals/approval-link.ts";
 import { decisionText } from "../domain/approvals/approvers.ts";
 import type { RetryPlanView } from "../domain/run-view.ts";
+import { readDecisions, type GivenDecision } from "../domain/repairs/decisions.ts";
+import type { Retry } from "../domain/repairs/retry-plan.ts";
 import { unresolvedText } from "../domain/repairs/unresolved.ts";
 import { runRemove } from "../store/run-remove.ts";
 import {
@@ -126,29 +128,18 @@ export const RUN_CHANGES = {
       return apply(context, runId, restartRun, { input, ...options, by: context.caller });
     },
   }),
-  /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError change_refused */
+  /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError change_refused, step_not_found */
   runRetry: operation({
     ...CHANGES_RUN,
-    run: (context: WorkflowContext, runId: string) =>
-      apply(context, runId, repairRun, () => ({ kind: "retried" }), context.caller),
+    run: async (context: WorkflowContext, runId: string, decisions?: readonly GivenDecision[]) =>
+      retryRun(context, runId, await retryOf(context, decisions)),
   }),
-  /** What a retry would do now. It locks the run as a retry does, so it needs the same permission. @throws what runRetry throws */
+  /** What a retry would do now. It locks the run as a retry does, so it needs the same permission. @throws what runRetry throws, but lists undecided steps */
   runRetryPlan: operation({
     ...CHANGES_RUN,
     isChange: false,
-    run: async (
-      { db, runs: parts, namespaceId, caller }: WorkflowContext,
-      runId: string,
-    ): Promise<RetryPlanView> => {
-      if (!isUuid(runId)) throw runNotFound(runId);
-      const plan = await withRetry(db, () => planRetry({ db, parts, namespaceId, runId }, caller));
-      const steps = plan ?? [];
-      return {
-        steps: steps.slice(0, PLANNED_STEPS_MAX),
-        stepCount: steps.length,
-        isKnown: plan !== undefined,
-      };
-    },
+    run: async (context: WorkflowContext, runId: string, decisions?: readonly GivenDecision[]) =>
+      retryPlanOf(context, runId, await retryOf(context, decisions)),
   }),
   /** Compensates an unresolved step. @throws AppError step_not_found, change_refused */
   runUndo: resolution("undo"),
@@ -226,6 +217,42 @@ export const RUN_CHANGES = {
     },
   }),
 };
+
+/** @throws AppError invalid_argument, value_not_found */
+export async function retryOf(
+  context: WorkflowContext,
+  given: readonly GivenDecision[] = [],
+): Promise<Retry> {
+  if (given.length === 0) return { kind: "retried" };
+  const decisions = readDecisions(given);
+  await requireValues(
+    context.db,
+    context,
+    decisions.map(({ result = "" }) => result),
+  );
+  return { kind: "retried", decisions };
+}
+
+export function retryRun(context: WorkflowContext, runId: string, retry: Retry): Promise<void> {
+  return apply(context, runId, repairRun, () => retry, context.caller);
+}
+
+export async function retryPlanOf(
+  { db, runs: parts, namespaceId, caller }: WorkflowContext,
+  runId: string,
+  retry: Retry,
+): Promise<RetryPlanView> {
+  if (!isUuid(runId)) throw runNotFound(runId);
+  const plan = await withRetry(db, () =>
+    planRetry({ db, parts, namespaceId, runId }, retry, caller),
+  );
+  const steps = plan ?? [];
+  return {
+    steps: steps.slice(0, PLANNED_STEPS_MAX),
+    stepCount: steps.length,
+    isKnown: plan !== undefined,
+  };
+}
 
 function resolution(action: "undo" | "dismiss") {
   return operation({

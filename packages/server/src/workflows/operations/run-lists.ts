@@ -24,12 +24,14 @@ import {
   type RunFilter,
   type RunSelection,
 } from "../domain/run-filter.ts";
+import { undecidedText, type GivenDecision } from "../domain/repairs/decisions.ts";
+import type { Retry } from "../domain/repairs/retry-plan.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import { lookUpByIndex, runCount, runList, type RunCountRow } from "../store/run-list.ts";
 import { toSummary } from "../store/run-read.ts";
 import { changeRun } from "../transactions/change-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
-import { apply, RUN_CHANGES } from "./run-changes.ts";
+import { apply, retryOf, retryPlanOf, retryRun, RUN_CHANGES } from "./run-changes.ts";
 import { SUMMARY_PAYLOADS } from "./run-reads.ts";
 
 /** Of live runs, and of finished ones. */
@@ -47,6 +49,8 @@ export interface RunChangeOptions extends PageOptions {
   readonly filter: RunFilter;
   /** Of a cancel or a pause. */
   readonly reason?: string | undefined;
+  /** Of a retry. Each counts for the runs whose plans ask about its step. */
+  readonly decisions?: readonly GivenDecision[] | undefined;
   /** Changes nothing, and counts. */
   readonly isDryRun?: boolean | undefined;
 }
@@ -70,6 +74,9 @@ export const RUN_LISTS = {
       const { kind, reason, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
       checkLimit(limit, CHANGED_MAX);
       refuse(checkReason(reason));
+      const retry = { ...(await retryOf(context, options.decisions)), isBulk: true };
+      if (kind !== "retry")
+        refuse(retry.decisions && { field: "decisions", message: "Only a retry takes decisions." });
       const filter = selectionOf(kind, options.filter);
       const { items: runs, nextCursor } = await listRuns(context, { filter, limit, cursor });
       const items = [];
@@ -80,7 +87,11 @@ export const RUN_LISTS = {
             ? `It is a step of run ${parentId}. Retry that run.`
             : undefined;
         if (refusal === undefined && !isDryRun)
-          refusal = await change(context, runId, kind, reason).then(() => undefined, refusalText);
+          refusal = await change(context, runId, kind, reason, retry).then(
+            () => undefined,
+            refusalText,
+          );
+        else if (kind === "retry") refusal ??= await undecidedIn(context, runId, retry);
         items.push({ runId, workflow, correlationId, refusal });
       }
       if (!isDryRun) return { items, nextCursor };
@@ -162,15 +173,31 @@ function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly Run
   return states.length > 0 ? states : possible.slice(0, 1);
 }
 
+/** Other refusals, such as a full limit, can be over by the time of the retry. */
+async function undecidedIn(
+  context: WorkflowContext,
+  runId: string,
+  retry: Retry,
+): Promise<string | undefined> {
+  try {
+    const { steps } = await retryPlanOf(context, runId, retry);
+    const questions = steps.filter(({ action }) => action === "decide");
+    return questions.length === 0 ? undefined : undecidedText(questions);
+  } catch (error) {
+    return retry.decisions && refusalText(error);
+  }
+}
+
 function change(
   context: WorkflowContext,
   runId: string,
   kind: RunChangeKind,
   reason: string | undefined,
+  retry: Retry,
 ): Promise<void> {
   switch (kind) {
     case "retry":
-      return RUN_CHANGES.runRetry.run(context, runId);
+      return retryRun(context, runId, retry);
     case "pause":
       return RUN_CHANGES.runPause.run(context, runId, reason);
     case "resume":

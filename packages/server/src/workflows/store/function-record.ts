@@ -295,7 +295,8 @@ export async function recordsOfStep(
 export async function recordListForDecider(db: Db, runId: string): Promise<readonly StepRecord[]> {
   const rows = await db.query<RecordRow>(
     sql`
-    select ${columns}, case when head ~ '"name":"[(]|"kind":"(signal|random|uuid)"' then output end as output
+    select ${columns}, case when head ~ '"name":"[(]|"kind":"(signal|random|uuid)"' then output end as output,
+           case when head ~ '"kind":"(step|task)"' and head !~ '"name":"[(]' and output <> 'null' then octet_length(output) end as output_bytes
       from baton.function_record
      where run_id = ${runId}
      order by revision, number`,

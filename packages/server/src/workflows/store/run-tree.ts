@@ -153,6 +153,35 @@ export function runsEndedWith(
     select id from below where is_found limit ${limit}`);
 }
 
+interface FunctionBelow {
+  readonly id: string;
+  /** The nearest function above it, or else the run that was asked for; and that run's child on the way here. */
+  readonly caller_id: string;
+  readonly call_id: string;
+}
+
+/** The functions below a run that have not succeeded, nor have the runs between. Parents come first. */
+export function runFunctionsBelow(
+  db: Db,
+  id: string,
+  limit: number,
+): Promise<readonly FunctionBelow[]> {
+  return db.query(sql`
+    with recursive below as (
+      select ${id}::uuid as id, null::uuid as caller_id, null::uuid as call_id, true as is_caller, 0 as depth
+      union all
+      select child.id, case when is_caller then below.id else caller_id end, case when is_caller then child.id else call_id end,
+             exists (select from baton.function_record where run_id = child.id offset 0), depth + 1
+        from below
+       cross join lateral (select id from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
+    )
+    select id, caller_id, call_id from below where is_caller and depth > 0 order by depth, id limit ${limit}`);
+}
+
+export async function runFinishedStateSet(tx: Db, id: string, state: string): Promise<void> {
+  await tx.query(sql`update baton.run_finished set state = ${state}::json where id = ${id}`);
+}
+
 /** What a run, live or finished, was started with. */
 export function runStartRead(
   db: Db,

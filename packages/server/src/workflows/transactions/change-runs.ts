@@ -9,7 +9,8 @@ import {
   type NewRunCommand,
 } from "../store/run-command.ts";
 import { runFull } from "../store/run-read.ts";
-import { storableText } from "../../base/cut-text.ts";
+import { cutText, storableText } from "../../base/cut-text.ts";
+import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
@@ -38,6 +39,8 @@ import {
   writeState,
   type Repair,
 } from "../domain/run-state.ts";
+import { decisionsText, namesOwnStep, undecidedText } from "../domain/repairs/decisions.ts";
+import type { Retry } from "../domain/repairs/retry-plan.ts";
 import { isAsListed, type ListedStep } from "../domain/repairs/dismissal.ts";
 import { setUnresolved } from "../domain/repairs/unresolved.ts";
 import { runDescendantsForget, runsEndedWith } from "../store/run-tree.ts";
@@ -51,6 +54,7 @@ import { deciderOf } from "./deciders/choose-decider.ts";
 import type { LockedRun } from "./deciders/decider.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
+import { planChildren } from "./plan-children.ts";
 import { programOf } from "./programs.ts";
 import { lockForEnds, requireRoom, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
@@ -152,6 +156,8 @@ async function repairIn(
 ): Promise<Effects> {
   const { parts, namespaceId, runId } = run;
   const { row, program, repair } = await admitRepair(tx, run, repairOf, by);
+  const questions = repair.kind === "retried" ? await planChildren(tx, row, repair) : [];
+  if (questions.length > 0) throw new RefusedChange(undecidedText(questions));
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
   const effects = await advanceRuns(tx, parts, [row], () => [repair]);
@@ -175,8 +181,17 @@ async function admitRepair(
   const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
   const guard = { tx, programs: parts.programs, row, by };
-  // A command can do as much as a restart with another input.
-  await (repair.kind === "commanded"
+  const { decisions = [], isBulk = false } = repair.kind === "retried" ? repair : {};
+  if (
+    !isBulk &&
+    row.state.function === undefined &&
+    decisions.some(({ step }) => namesOwnStep(step))
+  )
+    throw new RefusedChange(
+      "Only the steps of functions take decisions. Rerun or skip the step of a graph.",
+    );
+  // A command or a decision can do as much as a restart with another input.
+  await (repair.kind === "commanded" || decisions.length > 0
     ? guardRestart(guard, true)
     : guardRepair(guard, program, repair));
   // Otherwise it only runs the rest of its compensations, which nothing may hold up.
@@ -198,12 +213,23 @@ async function admitRepair(
 }
 
 /** Decides about a retry, and rolls it back. @returns undefined if an interpreter decides about the run */
-export async function planRetry(run: ChangedRun, by: Approver): Promise<DecidedRun["plan"]> {
+export async function planRetry(
+  run: ChangedRun,
+  retry: Retry,
+  by: Approver,
+): Promise<DecidedRun["plan"]> {
   const { parts } = run;
   let plan: DecidedRun["plan"] = [];
   await refusable(run, async (tx) => {
-    const { repair, ...locked } = await admitRepair(tx, run, () => ({ kind: "retried" }), by);
-    ({ plan } = await decideRun(tx, parts, locked, [repair], batchBudget()));
+    const { repair, ...locked } = await admitRepair(
+      tx,
+      run,
+      () => ({ ...retry, isDryRun: true }),
+      by,
+    );
+    const questions = await planChildren(tx, locked.row, retry);
+    const { plan: own } = await decideRun(tx, parts, locked, [repair], batchBudget());
+    plan = own && [...questions, ...own];
     throw new UnchangedRun();
   });
   return plan;
@@ -256,6 +282,11 @@ function failedStepsOf(
 function commandOf(repair: Repair | Command, by: Approver | undefined): NewRunCommand {
   const command = { kind: repair.kind, by: by?.name };
   if (repair.kind === "commanded") return command;
+  if (repair.kind === "retried" && repair.decisions !== undefined)
+    return {
+      ...command,
+      reason: storableText(cutText(decisionsText(repair.decisions), REASON_CHARACTERS_MAX)),
+    };
   const input = repair.kind === "rerun" ? repair.input : undefined;
   return {
     ...command,

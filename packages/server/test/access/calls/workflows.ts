@@ -122,6 +122,9 @@ export const WORKFLOW_CASES = {
       rpc(RunServiceService.changePinned, () =>
         ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
       ),
+      rpc(RunServiceService.changeDecided, () =>
+        ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
+      ),
     ],
   },
   runMoveMany: {
@@ -363,6 +366,7 @@ export const WORKFLOW_CASES = {
     changes: [
       rest("POST /api/v1/runs/{id}/retry", inRun("failed")),
       rpc(RunServiceService.retry, ofRun("failed", {})),
+      rpc(RunServiceService.retryDecided, ofRun("failed", {})),
     ],
     renew: another("failed"),
   },

@@ -8,9 +8,9 @@ from typing import Any
 
 from ...gen.wire import StepRecord
 from .cursor import PATCH, base_of
-from .history import IsCodeChanged, is_marker
+from .kept_effects import KeptEffects, how_to_accept
 from .replay import Replay
-from .step import ACTIONS, Step
+from .step import Step
 
 #: The reason of a pause has at most 1,000 characters.
 _ROWS_MAX = 3
@@ -24,30 +24,19 @@ class ClosedPast:
     _closed_turn = 0
     _closing = ""
 
-    def __init__(self, replay: Replay[Any]) -> None:
+    def __init__(self, replay: Replay[Any], effects: KeptEffects) -> None:
         self._replay = replay
         self._history = replay.history
         self._cursor = replay.cursor
-        #: The places of the waits and values that are new since a repair, by name.
-        self._insertions: dict[str, tuple[str, int]] = {}
+        self._effects = effects
 
     def created(self, step: Step) -> None:
         """The code has created a step."""
         recorded = self._history.steps.get(step.name)
         if recorded and step.turn > self._closed_turn and self._history.is_certain(recorded):
             self._closed_turn, self._closing = step.turn, step.name
-        resets = self._history.resets
-        is_new = recorded is None or recorded.first.number >= self._history.last_reset
-        if resets and is_new and step.spec.kind not in ACTIONS and step.name not in resets:
-            self._insertions[step.name] = self._place_of(step)
 
-    def _place_of(self, step: Step) -> tuple[str, int]:
-        """Its `cause` and `after`. What follows an insertion stands in its place."""
-        return self._insertions.get(step.cause, (step.cause, step.after))
-
-    def departure(
-        self, instead: str, is_code_changed: IsCodeChanged, *, has_raised: bool
-    ) -> str | None:
+    def departure(self, instead: str, *, has_raised: bool) -> str | None:
         """Why the run must pause. `instead` is what the code does if it has no new step.
 
         Call it when no record is left to deliver.
@@ -66,9 +55,9 @@ class ClosedPast:
         for step in added:
             if step.turn < self._closed_turn and not self._replaces(step):
                 return _explain([history.of(self._closing).first], [step], may_be_renamed=False)
-        for step in added:
-            if step.spec.kind in ACTIONS and (old := self._displaced_by(step, is_code_changed)):
-                return _explain_displaced(old, step)
+        if dead_end := self._effects.dead_end():
+            effect, step = dead_end
+            return f"{_explain([effect.first], [step])}\n{how_to_accept(effect)}"
         return None
 
     def _replaces(self, step: Step) -> bool:
@@ -77,25 +66,6 @@ class ClosedPast:
         return any(
             one.after == step.after and cursor.is_removed(one.name) for one in cursor.unused()
         )
-
-    def _displaced_by(self, step: Step, is_code_changed: IsCodeChanged) -> StepRecord | None:
-        """After a repair: a step whose effect may stay, and in whose place this one starts."""
-        history, cursor = self._history, self._cursor
-        cause, after = self._place_of(step)
-        has_run_again = cause in history.resets
-        if not has_run_again and after >= history.last_reset:
-            return None
-        kept = (one.first for one in history.steps.values() if one.kind in ACTIONS)
-        for one in (
-            *(reset for reset in history.resets.values() if reset.target == cause),
-            *(first for first in kept if first.after == after),
-        ):
-            if one.name in cursor.reached or cursor.is_removed(one.name) or is_marker(one.name):
-                continue
-            # Other results can lead code that knew it onto another path.
-            if not has_run_again or is_code_changed(one.name):
-                return one
-        return None
 
 
 def _explain_patch(marker: str, is_removed: bool) -> str:
@@ -111,12 +81,6 @@ def _explain_patch(marker: str, is_removed: bool) -> str:
         "Only if the new path is now the only one: "
         f"removed=[{json.dumps(marker, ensure_ascii=False)}]"
     )
-
-
-def _explain_displaced(old: StepRecord, step: Step) -> str:
-    was = json.dumps(re.sub(r"~\d+$", "", old.name), ensure_ascii=False)
-    mend = f"Only if the new path does not repeat its effect: removed=[{was}]"
-    return f"{_explain([old], [step])}\n{mend}"
 
 
 def _explain(

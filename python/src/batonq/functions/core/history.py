@@ -16,6 +16,8 @@ HALT = "(halt)"
 FAILURE = "(failure)"
 #: Before the name of a step that has got its compensation from a later deployment.
 UNDOABLE = "(undoable) "
+#: Before the name of a step: its effect stays, although the function may not come back to it.
+ACCEPTED = "(accepted) "
 
 _FINAL_STATES = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 _RECORD_BYTES = 1024
@@ -86,6 +88,12 @@ class History:
         #: In the order of their first records.
         self.steps: dict[str, Recorded] = {}
         self.resets: dict[str, StepRecord] = {}
+        #: The steps that repairs have discarded, as they last were.
+        self.discarded: dict[str, Recorded] = {}
+        #: By discarded step, the number of its last record before its first reset.
+        self._first_ends: dict[str, int] = {}
+        #: By the numbers of the records since the first repair. See `passed_at`.
+        self._passed: dict[int, int] = {}
         #: Of the code that has made the records. Workers of earlier releases report none.
         self.code_versions: set[str] = set()
         #: Of the code that has last recorded a step. It has fitted all records before.
@@ -136,12 +144,16 @@ class History:
             if not record.is_in_doubt:
                 self.timed_out.discard(name)
             if before:
-                del self.steps[name]
+                self.discarded[name] = self.steps.pop(name)
+                self._first_ends.setdefault(name, before.number)
                 self._first_discarded = min(self._first_discarded, before.number)
             return False
         if before and before.is_final:
             return False
         step = self.steps[name] = Recorded(record, before)
+        if self.last_reset:
+            own = self._first_ends.get(name, 0)
+            self._passed[record.number] = max(own, self.passed_at(step.after))
         if record.error.code == "timed_out":
             # A recovery is another attempt of the step that it recovers.
             owner = step.first.compensates
@@ -199,6 +211,10 @@ class History:
         if reset is not None and reset.HasField("is_in_doubt"):
             return reset.is_in_doubt
         return step.attempts > 0 and step.state != "failed"
+
+    def passed_at(self, number: int) -> int:
+        """How far the branch of this record has come, in numbers from before the repairs."""
+        return self._passed.get(number, number)
 
     def is_certain(self, step: Recorded) -> bool:
         """Whether unchanged code must reach a step. After a repair, it can take another path."""

@@ -12,6 +12,7 @@ from ...marks import read_marked
 from .closed_past import ClosedPast
 from .failure import LEFTOVER_CODES, Failure, failure_of_step, misuse
 from .history import FAILURE, STOP, UNWIND, IsCodeChanged, Recorded
+from .kept_effects import KeptEffects
 from .replay import Own, Replay
 from .scheduler import Intent
 from .signals import Signals
@@ -74,7 +75,8 @@ class Lifecycle(Generic[Own]):
         self._history = replay.history
         self._is_code_changed = is_code_changed
         self._undo = undo
-        self._past = ClosedPast(replay)
+        self._effects = KeptEffects(replay, is_code_changed)
+        self._past = ClosedPast(replay, self._effects)
         self._signals = Signals(replay.history)
         self._undoable: dict[str, Own] = {}
         #: Open steps that the code awaits.
@@ -125,7 +127,6 @@ class Lifecycle(Generic[Own]):
             return self._refused.append(step)
         if step.is_work:
             self._work.add(step)
-        step.cause = self.delivered.name if self.delivered else step.cause
         self._past.created(step)
         replay.enter(step)
 
@@ -199,9 +200,7 @@ class Lifecycle(Generic[Own]):
         instead = "(returns)" if self.ending else "(leaves it out)"
         if failure := self._failure():
             instead = f"(raises: {_text_of(failure)[:150]})"
-        self.departure = self._past.departure(
-            instead, self._is_code_changed, has_raised=failure is not None
-        )
+        self.departure = self._past.departure(instead, has_raised=failure is not None)
         return None if self.departure else self._conclude()
 
     def intent_of(self, step: Step) -> Intent:
@@ -210,6 +209,8 @@ class Lifecycle(Generic[Own]):
             return "start"
         steps = self._history.steps
         if self._undo or FAILURE in steps or self.departure or self.replay.cursor.first_missed():
+            return "hold"
+        if self._effects.must_wait(step):
             return "hold"
         if not step.cancellation:
             return "hold" if self._signals.losing and step.state == "ready" else "start"

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from ..core.cursor import base_of
 from ..core.history import Recorded
+from ..core.kept_effects import KeptEffects, how_to_accept
 from ..core.owners import explain_owner
 from ..core.step import ACTIONS, WAITS
 from .look_ahead import Anything, look_ahead, look_to_end
@@ -68,28 +69,16 @@ def _reaction_to_error(replay: LegacyReplay) -> str | None:
     return None
 
 
-def review_retry(replay: LegacyReplay) -> str | None:
+def review_retry(replay: LegacyReplay, effects: KeptEffects) -> str | None:
     """Objects to a new step in the place of a discarded one whose effect may stay."""
-    history, cursor = replay.history, replay.cursor
-    added = {
-        step.cause: name
-        for name, step in replay.unrecorded.items()
-        if step.spec.kind in ACTIONS
-        and name not in history.resets
-        and history.of(step.cause).state in ("", "succeeded")
-    }
-    if not added:
-        return None
-    missing = [
-        reset
-        for name, reset in history.resets.items()
-        if reset.target in added and name not in cursor.reached and not cursor.is_removed(name)
-    ]
-    if missing:
+    if added := [
+        step for step in replay.unrecorded.values() if not step.cleanup and effects.must_wait(step)
+    ]:
         fork, _ = look_to_end(replay)
-        for reset in missing:
-            if reset.name not in fork.cursor.reached:
-                return _may_repeat(added[reset.target], reset.name)
+        for step in added:
+            for lost in effects.displaced_by(step):
+                if lost.name not in fork.cursor.reached:
+                    return f"{_may_repeat(step.name, lost.name)} {how_to_accept(lost)}"
     return None
 
 

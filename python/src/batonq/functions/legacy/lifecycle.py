@@ -10,6 +10,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from ..core.history import FAILURE, HALT, SECOND_STOP, STOP, UNWIND, History
+from ..core.kept_effects import KeptEffects
 from ..core.lifecycle import HAS_FAILED
 from ..core.scheduler import Intent
 from ..core.step import ACTIONS, Step
@@ -65,6 +66,9 @@ class LegacyProgram(Program):
         self.rules = "strict" if is_strict else "lenient"
         self.options = options
         self._replay = LegacyReplay(history, LegacyBody(body, is_strict, race, options.intercept))
+        self._effects = KeptEffects(
+            self._replay, lambda name="": options.is_code_changed(name) is not False
+        )
         self.loop = self._replay.loop
         of_worker = _late_results.setdefault(owner, WeakKeyDictionary())
         late = of_worker.setdefault(asyncio.get_running_loop(), LateResults())
@@ -227,13 +231,9 @@ class LegacyProgram(Program):
     def _review_steps(self) -> None:
         replay = self.replay
         is_retried = replay.history.resets and not self.is_ending
-        if (
-            is_retried
-            and self.options.is_code_changed() is not False
-            and self._reviewed_version != replay.version
-        ):
+        if is_retried and self._reviewed_version != replay.version:
             self._reviewed_version = replay.version
-            if reason := review_retry(replay):
+            if reason := review_retry(replay, self._effects):
                 replay.reject(reason)
         while replay.reactions:
             # Before the clean-up that a faulty deployment would cause, such as an unlock.

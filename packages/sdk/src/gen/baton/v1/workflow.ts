@@ -498,6 +498,20 @@ export interface SignalRunResponse {
 
 export interface RetryRunRequest {
   runId: string;
+  decisions?: RetryDecisions | undefined;
+}
+
+export interface RetryDecisions {
+  items: RetryDecision[];
+}
+
+export interface RetryDecision {
+  /** As the plan names it, or a prefix and *. */
+  step: string;
+  /** happened, not_happened, again. */
+  answer: string;
+  /** JSON, of a step in doubt that has happened. Empty: none. */
+  result: string;
 }
 
 export interface RetryRunResponse {
@@ -505,6 +519,7 @@ export interface RetryRunResponse {
 
 export interface PlanRetryRequest {
   runId: string;
+  decisions?: RetryDecisions | undefined;
 }
 
 export interface RetryPlan {
@@ -518,13 +533,22 @@ export interface RetryPlan {
 
 export interface PlannedStep {
   step: string;
-  /** run, compensate, redeliver (it gets the signal, decision or value that it had). */
+  /**
+   * run, compensate, redeliver (it gets the signal, decision or value that it had), decide (the retry needs a decision
+   * about it), keep (it has happened).
+   */
   action: string;
   idempotencyKey?:
     | string
     | undefined;
   /** Its effect was undone, so it takes effect again. */
   isNewKey: boolean;
+  /** Why it needs a decision: in_doubt, outdated, numbered, reaction, maybe_reversed. */
+  danger?:
+    | string
+    | undefined;
+  /** Of a step that needs a decision. False: it is in doubt. */
+  hasSucceeded?: boolean | undefined;
 }
 
 export interface UndoStepRequest {
@@ -781,6 +805,8 @@ export interface ChangeRunsRequest {
   /** 1 to 100, default 100. */
   limit?: number | undefined;
   cursor: string;
+  /** Of a retry. Each counts for the runs whose plans ask about its step. */
+  decisions?: RetryDecisions | undefined;
 }
 
 export interface MoveRunsRequest {
@@ -4927,13 +4953,16 @@ export const SignalRunResponse: MessageFns<SignalRunResponse> = {
 };
 
 function createBaseRetryRunRequest(): RetryRunRequest {
-  return { runId: "" };
+  return { runId: "", decisions: undefined };
 }
 
 export const RetryRunRequest: MessageFns<RetryRunRequest> = {
   encode(message: RetryRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.runId !== "") {
       writer.uint32(10).string(message.runId);
+    }
+    if (message.decisions !== undefined) {
+      RetryDecisions.encode(message.decisions, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -4959,6 +4988,14 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
             message.runId = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.decisions = RetryDecisions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4977,6 +5014,143 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
   fromPartial<I extends Exact<DeepPartial<RetryRunRequest>, I>>(object: I): RetryRunRequest {
     const message = createBaseRetryRunRequest();
     message.runId = object.runId ?? "";
+    message.decisions = (object.decisions !== undefined && object.decisions !== null)
+      ? RetryDecisions.fromPartial(object.decisions)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRetryDecisions(): RetryDecisions {
+  return { items: [] };
+}
+
+export const RetryDecisions: MessageFns<RetryDecisions> = {
+  encode(message: RetryDecisions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items ?? []) {
+      RetryDecision.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RetryDecisions {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetryDecisions();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(RetryDecision.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RetryDecisions>, I>>(base?: I): RetryDecisions {
+    return RetryDecisions.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RetryDecisions>, I>>(object: I): RetryDecisions {
+    const message = createBaseRetryDecisions();
+    message.items = object.items?.map((e) => RetryDecision.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRetryDecision(): RetryDecision {
+  return { step: "", answer: "", result: "" };
+}
+
+export const RetryDecision: MessageFns<RetryDecision> = {
+  encode(message: RetryDecision, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.step !== "") {
+      writer.uint32(10).string(message.step);
+    }
+    if (message.answer !== "") {
+      writer.uint32(18).string(message.answer);
+    }
+    if (message.result !== "") {
+      writer.uint32(26).string(message.result);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RetryDecision {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetryDecision();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.answer = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.result = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RetryDecision>, I>>(base?: I): RetryDecision {
+    return RetryDecision.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RetryDecision>, I>>(object: I): RetryDecision {
+    const message = createBaseRetryDecision();
+    message.step = object.step ?? "";
+    message.answer = object.answer ?? "";
+    message.result = object.result ?? "";
     return message;
   },
 };
@@ -5025,13 +5199,16 @@ export const RetryRunResponse: MessageFns<RetryRunResponse> = {
 };
 
 function createBasePlanRetryRequest(): PlanRetryRequest {
-  return { runId: "" };
+  return { runId: "", decisions: undefined };
 }
 
 export const PlanRetryRequest: MessageFns<PlanRetryRequest> = {
   encode(message: PlanRetryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.runId !== "") {
       writer.uint32(10).string(message.runId);
+    }
+    if (message.decisions !== undefined) {
+      RetryDecisions.encode(message.decisions, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -5057,6 +5234,14 @@ export const PlanRetryRequest: MessageFns<PlanRetryRequest> = {
             message.runId = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.decisions = RetryDecisions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5075,6 +5260,9 @@ export const PlanRetryRequest: MessageFns<PlanRetryRequest> = {
   fromPartial<I extends Exact<DeepPartial<PlanRetryRequest>, I>>(object: I): PlanRetryRequest {
     const message = createBasePlanRetryRequest();
     message.runId = object.runId ?? "";
+    message.decisions = (object.decisions !== undefined && object.decisions !== null)
+      ? RetryDecisions.fromPartial(object.decisions)
+      : undefined;
     return message;
   },
 };
@@ -5159,7 +5347,14 @@ export const RetryPlan: MessageFns<RetryPlan> = {
 };
 
 function createBasePlannedStep(): PlannedStep {
-  return { step: "", action: "", idempotencyKey: undefined, isNewKey: false };
+  return {
+    step: "",
+    action: "",
+    idempotencyKey: undefined,
+    isNewKey: false,
+    danger: undefined,
+    hasSucceeded: undefined,
+  };
 }
 
 export const PlannedStep: MessageFns<PlannedStep> = {
@@ -5175,6 +5370,12 @@ export const PlannedStep: MessageFns<PlannedStep> = {
     }
     if (message.isNewKey !== false) {
       writer.uint32(32).bool(message.isNewKey);
+    }
+    if (message.danger !== undefined) {
+      writer.uint32(42).string(message.danger);
+    }
+    if (message.hasSucceeded !== undefined) {
+      writer.uint32(48).bool(message.hasSucceeded);
     }
     return writer;
   },
@@ -5224,6 +5425,22 @@ export const PlannedStep: MessageFns<PlannedStep> = {
             message.isNewKey = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.danger = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.hasSucceeded = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5245,6 +5462,8 @@ export const PlannedStep: MessageFns<PlannedStep> = {
     message.action = object.action ?? "";
     message.idempotencyKey = object.idempotencyKey ?? undefined;
     message.isNewKey = object.isNewKey ?? false;
+    message.danger = object.danger ?? undefined;
+    message.hasSucceeded = object.hasSucceeded ?? undefined;
     return message;
   },
 };
@@ -7592,7 +7811,15 @@ export const RunHistoryEntry: MessageFns<RunHistoryEntry> = {
 };
 
 function createBaseChangeRunsRequest(): ChangeRunsRequest {
-  return { kind: "", filter: undefined, reason: "", isDryRun: false, limit: undefined, cursor: "" };
+  return {
+    kind: "",
+    filter: undefined,
+    reason: "",
+    isDryRun: false,
+    limit: undefined,
+    cursor: "",
+    decisions: undefined,
+  };
 }
 
 export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
@@ -7614,6 +7841,9 @@ export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
     }
     if (message.cursor !== "") {
       writer.uint32(50).string(message.cursor);
+    }
+    if (message.decisions !== undefined) {
+      RetryDecisions.encode(message.decisions, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -7679,6 +7909,14 @@ export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
             message.cursor = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.decisions = RetryDecisions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7704,6 +7942,9 @@ export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
     message.isDryRun = object.isDryRun ?? false;
     message.limit = object.limit ?? undefined;
     message.cursor = object.cursor ?? "";
+    message.decisions = (object.decisions !== undefined && object.decisions !== null)
+      ? RetryDecisions.fromPartial(object.decisions)
+      : undefined;
     return message;
   },
 };
@@ -9515,7 +9756,16 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+    /** Retry with decisions. A server that would ignore them refuses it. */
+    retryDecided: {
+      name: "RetryDecided",
+      requestType: RetryRunRequest as typeof RetryRunRequest,
+      requestStream: false,
+      responseType: RetryRunResponse as typeof RetryRunResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
     planRetry: {
       name: "PlanRetry",
       requestType: PlanRetryRequest as typeof PlanRetryRequest,
@@ -9635,6 +9885,15 @@ export const RunServiceDefinition = {
     /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
     changePinned: {
       name: "ChangePinned",
+      requestType: ChangeRunsRequest as typeof ChangeRunsRequest,
+      requestStream: false,
+      responseType: RunChanges as typeof RunChanges,
+      responseStream: false,
+      options: {},
+    },
+    /** The same for a retry with decisions. */
+    changeDecided: {
+      name: "ChangeDecided",
       requestType: ChangeRunsRequest as typeof ChangeRunsRequest,
       requestStream: false,
       responseType: RunChanges as typeof RunChanges,
@@ -9862,7 +10121,17 @@ export const RunServiceService = {
     responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
   },
-  /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+  /** Retry with decisions. A server that would ignore them refuses it. */
+  retryDecided: {
+    path: "/baton.v1.RunService/RetryDecided" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RetryRunRequest): Buffer => Buffer.from(RetryRunRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RetryRunRequest => RetryRunRequest.decode(value),
+    responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
+  },
+  /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry: {
     path: "/baton.v1.RunService/PlanRetry" as const,
     requestStream: false as const,
@@ -10008,6 +10277,16 @@ export const RunServiceService = {
     responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
     responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
   },
+  /** The same for a retry with decisions. */
+  changeDecided: {
+    path: "/baton.v1.RunService/ChangeDecided" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeRunsRequest): Buffer => Buffer.from(ChangeRunsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeRunsRequest => ChangeRunsRequest.decode(value),
+    responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
+  },
   /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
   moveMany: {
     path: "/baton.v1.RunService/MoveMany" as const,
@@ -10079,7 +10358,9 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   getState: handleUnaryCall<GetStateRequest, PublishedState>;
   /** Runs failed and cancelled steps again, and those behind them. */
   retry: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
-  /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+  /** Retry with decisions. A server that would ignore them refuses it. */
+  retryDecided: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
+  /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry: handleUnaryCall<PlanRetryRequest, RetryPlan>;
   /** Compensates an unresolved step. A run that has ended runs until that is done, and ends again. */
   undo: handleUnaryCall<UndoStepRequest, UndoStepResponse>;
@@ -10107,6 +10388,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   changeMany: handleUnaryCall<ChangeRunsRequest, RunChanges>;
   /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
   changePinned: handleUnaryCall<ChangeRunsRequest, RunChanges>;
+  /** The same for a retry with decisions. */
+  changeDecided: handleUnaryCall<ChangeRunsRequest, RunChanges>;
   /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
   moveMany: handleUnaryCall<MoveRunsRequest, RunChanges>;
   /** The unresolved steps of up to 20 runs that match a filter, newest first. */
@@ -10403,7 +10686,23 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
   ): ClientUnaryCall;
-  /** What Retry would do now. It changes nothing, and is refused when Retry would be. */
+  /** Retry with decisions. A server that would ignore them refuses it. */
+  retryDecided(
+    request: RetryRunRequest,
+    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
+  ): ClientUnaryCall;
+  retryDecided(
+    request: RetryRunRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
+  ): ClientUnaryCall;
+  retryDecided(
+    request: RetryRunRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
+  ): ClientUnaryCall;
+  /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry(
     request: PlanRetryRequest,
     callback: (error: ServiceError | null, response: RetryPlan) => void,
@@ -10622,6 +10921,22 @@ export interface RunServiceClient extends Client {
     callback: (error: ServiceError | null, response: RunChanges) => void,
   ): ClientUnaryCall;
   changePinned(
+    request: ChangeRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  /** The same for a retry with decisions. */
+  changeDecided(
+    request: ChangeRunsRequest,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  changeDecided(
+    request: ChangeRunsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunChanges) => void,
+  ): ClientUnaryCall;
+  changeDecided(
     request: ChangeRunsRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,

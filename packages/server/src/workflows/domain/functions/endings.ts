@@ -141,6 +141,7 @@ export function revive(run: FunctionDraft): void {
     delete state[name];
   Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
   setUnresolved(state, own.carried ?? []);
+  delete own.fromParent;
   delete own.publishError;
   delete own.isStopPaused;
   own.epoch += 1;

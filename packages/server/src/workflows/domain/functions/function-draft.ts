@@ -41,6 +41,10 @@ export interface Closing {
 /** Further calls keep their idempotency keys too, but not the ids of their jobs. */
 const CONTINUED_JOBS_MAX = 1_000;
 
+export function stepKeyOf(runId: string, generation: number, name: string, round = 0): string {
+  return `${runId}:${generation}:${round}:${name}`;
+}
+
 export class FunctionDraft {
   readonly program: Program;
   readonly facts: FunctionFacts;
@@ -92,7 +96,7 @@ export class FunctionDraft {
   }
 
   keyOf(name: string, round = 0): string {
-    return `${this.facts.id}:${this.generation}:${round}:${name}`;
+    return stepKeyOf(this.facts.id, this.generation, name, round);
   }
 
   /** Lets the next call of a step go on with this job or child run. */

@@ -4,7 +4,9 @@ import {
   foldDoubt,
   foldRecord,
   HALT,
+  isActionKind,
   isFinal,
+  isMarker,
   planCompensations,
   SECOND_STOP,
   STOP,
@@ -137,6 +139,11 @@ export interface RecordedStep extends StepRecord {
 
 export function isDone({ state }: Pick<RecordHead, "state">): boolean {
   return state === "succeeded" || state === "skipped";
+}
+
+/** Whether it is a step of the code that can have effects. */
+export function isAction({ name, kind, compensates }: RecordHead): boolean {
+  return isActionKind(kind) && !compensates && !isMarker(name);
 }
 
 /** Whether a step may have had its effect, although it has not succeeded. */

@@ -38,6 +38,7 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const isDurable = records.some(({ rules }) => rules === "durable");
   const unresolved = unresolvedIn(run, records, steps, { isKept: closing.isKept, isDurable });
   if (!isDurable) warnOfLateRequests(run, steps);
+  if (closing.isKept) warnOfBypassed(run, records, steps);
   const unread = (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []);
   if (end === undefined) returnSignals(run, unread);
   if (state.mailbox !== undefined) accountForMessages(run, steps, closing);
@@ -69,6 +70,22 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const isKnown = end.error?.code === COMPENSATION_FAILED;
   const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
   run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message } };
+}
+
+/** Those with a compensation are unresolved instead. */
+function warnOfBypassed(
+  { state }: FunctionDraft,
+  records: readonly StepRecord[],
+  steps: ReadonlyMap<string, RecordedStep>,
+): void {
+  const names = [...resetsOf(records).values()].flatMap((one) =>
+    one.isInDoubt === true && one.isUndoable !== true && !steps.has(one.name) ? one.name : [],
+  );
+  if (names.length > 0)
+    warn(
+      state,
+      `After a repair, the function has not come back to these steps, whose effects may remain: ${names.join(", ")}.`,
+    );
 }
 
 /** In the older form, `byKey` counts as undone without saying whether it has blocked the key. */

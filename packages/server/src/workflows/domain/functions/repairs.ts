@@ -2,13 +2,23 @@
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
+import {
+  decisionFinder,
+  decisionsInChild,
+  decisionsOf,
+  namesOwnStep,
+  undecidedText,
+} from "../repairs/decisions.ts";
+import type { Retry } from "../repairs/retry-plan.ts";
 import { setUnresolved, warn } from "../repairs/unresolved.ts";
+import { carriedSteps, inOrder } from "./affected-steps.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import { FUNCTION_NAME, waitsOf } from "./function-state.ts";
 import {
   compensationOf,
   FAILURE,
+  isAction,
   isDone,
   isFinal,
   isMarker,
@@ -18,7 +28,9 @@ import {
   TOO_LARGE,
   type RecordedStep,
 } from "./history.ts";
-import { reset, resetSteps } from "./reset-steps.ts";
+import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
+import { accept, questionsOf, reset, resetSteps } from "./reset-steps.ts";
+import { holdsForwarded } from "./signals.ts";
 
 /** Only a deployment cures these, and then a retry has nothing to repeat. */
 const CODES_OF_BUGS =
@@ -40,18 +52,26 @@ export function repair(run: FunctionDraft, command: Repair): void {
     if (command.kind === "retried") throw new UnchangedRun();
     throw new RefusedChange("The run has succeeded. Rerun the step instead.");
   }
-  const steps = inOrder(run);
+  const steps = inOrder(run.facts.steps);
   const isUndone = steps.some(({ compensates }) => compensates !== undefined);
   if (command.kind === "redriven" && (isUndone || state.ending?.state === "cancelled"))
     throw new RefusedChange(
       `The run ${isUndone ? "has undone its steps" : "was cancelled"}. Retry it instead.`,
     );
+  if (command.kind === "retried") requireNamedSteps(run, command);
   const { ending } = state;
   const leftovers = leftoversOf(run, steps);
   if (leftovers.length === 0) requireRepairable(run);
   revive(run);
   if (leftovers.length > 0) finishCompensations(run, leftovers, command, named);
-  else resetSteps(run, steps, command.kind === "rerun" ? named : undefined);
+  else if (command.kind === "retried")
+    planAndReset(run, { decisionFor: decisionsOf(command) }, command.isDryRun);
+  else
+    planAndReset(run, {
+      ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
+      hasSucceeded: ending === undefined,
+      decisionFor: () => undefined,
+    });
   if (command.kind === "retried") requireProgress(run, steps, ending?.error?.code);
   if (command.kind !== "skipped" || named === undefined) return;
   const { name, kind, target, after, compensates, isUndoable } = named;
@@ -68,17 +88,19 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
     return stop(run, { state: "failed", error: { code: "change_refused", message } });
   }
   if (isClosed !== true || (ending === undefined && !isAll)) return;
-  const steps = inOrder(run);
+  const steps = inOrder(run.facts.steps);
   const { signals } = run.state;
+  const decisionFor = decisionsInChild(run.facts.id, run.own.fromParent ?? []);
   try {
     const leftovers = leftoversOf(run, steps);
     if (leftovers.length === 0) requireRepairable(run);
     revive(run);
     if (leftovers.length > 0) finishCompensations(run, leftovers, { kind: "retried" }, undefined);
-    else resetSteps(run, steps, undefined);
+    else planAndReset(run, { decisionFor });
   } catch (error) {
     if (!(error instanceof RefusedChange)) throw error;
     [run.records.length, run.state.signals, run.held] = [0, signals, []];
+    warn(run.state, `It has refused the retry of its parent. ${error.message}`);
     abort(
       run,
       ending ?? { state: "failed", error: { code: "change_refused", message: error.message } },
@@ -140,8 +162,27 @@ function undoneByHand({ state, facts }: FunctionDraft, name = ""): string | unde
   return state.unresolved?.find(({ step }) => compensationOf(step) === name)?.step;
 }
 
-function inOrder({ facts }: FunctionDraft): readonly RecordedStep[] {
-  return [...facts.steps.values()].toSorted((a, b) => a.number - b.number);
+/** @throws RefusedChange */
+function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = false): void {
+  const isVoid = (step: RecordedStep): boolean => holdsForwarded(run, step);
+  const plan = new RepairPlan(run.facts, { ...request, isVoid, isAll: run.own.isOutdated });
+  const questions = questionsOf(plan, (name, round) => run.keyOf(name, round));
+  if (questions.length > 0 && !isDryRun) throw new RefusedChange(undecidedText(questions));
+  for (const question of questions) run.plan.push(question);
+  resetSteps(run, plan, request.rerun);
+}
+
+/** @throws AppError step_not_found */
+function requireNamedSteps({ facts }: FunctionDraft, { decisions = [], isBulk }: Retry): void {
+  for (const { step: name } of isBulk === true ? [] : decisions) {
+    const step = facts.steps.get(name);
+    if (step === undefined ? namesOwnStep(name) : !isAction(step))
+      throw new AppError(
+        "step_not_found",
+        `The run has recorded no step or call ${JSON.stringify(name)}.`,
+        { name },
+      );
+  }
 }
 
 function requireRepairable({ facts, state, own }: FunctionDraft): void {
@@ -187,7 +228,10 @@ function namedStep({ facts }: FunctionDraft, command: Repair): RecordedStep | un
 
 /** The function may have reacted to every final record, so only a step that has not ended can change. */
 function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | undefined): void {
-  if (command.kind === "retried" && run.state.ending === undefined) throw new UnchangedRun();
+  // Every repair deletes the timer of the run's timeout.
+  const { timeoutAtMs: dueMs, ending } = run.state;
+  if (dueMs !== undefined) run.timers.push({ step: 0, what: "run_timeout", dueMs });
+  if (command.kind === "retried" && ending === undefined) return acceptUnreached(run, command);
   if (command.kind !== "skipped" || named === undefined || isFinal(named))
     throw new RefusedChange("The function has not ended. Wait for its end, or cancel it first.");
   const [step] = waitsOf(run.own).find(([, { name }]) => name === named.name) ?? [];
@@ -197,10 +241,35 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
   run.settle(step, { state: "skipped", isInDoubt: named.kind === "task" || undefined });
 }
 
+/** Continues a run that has paused because its code does not come back to these effects. */
+function acceptUnreached(run: FunctionDraft, { decisions = [] }: Retry): void {
+  const { steps, resets, isMismatched } = run.facts;
+  if (decisions.length === 0) throw new UnchangedRun();
+  const find = decisionFinder(decisions);
+  const open = resets
+    .values()
+    .filter(({ name, isInDoubt }) => isInDoubt === true && !steps.has(name));
+  const named = [...open, ...carriedSteps(steps)].filter(
+    (one) => isAction(one) && find(one.name)?.answer === "happened",
+  );
+  if (!isMismatched || named.length === 0)
+    throw new RefusedChange("The function has not ended, and waits for none of these decisions.");
+  for (const { name } of named) {
+    accept(run, name);
+    run.plan.push({ step: name, action: "keep", isNewKey: false });
+  }
+  [run.own.probe, run.isResumed] = [undefined, true];
+}
+
 /** The names of the steps whose compensations are due or have begun, and are not complete. */
 function leftoversOf({ facts }: FunctionDraft, steps: readonly RecordedStep[]): readonly string[] {
   const owed = owedCompensations(facts.steps, facts.resets).values();
-  const names = [...steps, ...owed].flatMap((step) => {
+  // The function may have failed before it came back to them, and would do so in every replay.
+  const carried = carriedSteps(facts.steps);
+  const names = [
+    ...steps.filter((one) => one.compensates !== undefined || !carried.has(one)),
+    ...owed,
+  ].flatMap((step) => {
     const { name, state, isUndoable, compensates } = step;
     if (compensates !== undefined)
       return name === compensationOf(compensates) && !isDone(step) ? compensates : [];
@@ -217,6 +286,10 @@ function finishCompensations(
   command: Repair,
   named: RecordedStep | undefined,
 ): void {
+  if (command.kind === "retried" && !command.isBulk && (command.decisions ?? []).length > 0)
+    throw new RefusedChange(
+      "The run's compensations are not complete. Retry it without decisions first.",
+    );
   if (
     named !== undefined &&
     (named.compensates === undefined || (command.kind === "rerun" && isDone(named)))

@@ -1,4 +1,5 @@
 /** What a retry does with the steps of a run. */
+import type { Answer, Danger } from "@baton/sdk/internal";
 
 export const RETRY_ACTIONS = [
   /** The step runs again. */
@@ -7,6 +8,10 @@ export const RETRY_ACTIONS = [
   "compensate",
   /** It gets the signal, decision or value that it had. */
   "redeliver",
+  /** The retry is refused without a decision about it. */
+  "decide",
+  /** An operator has said that it happened. */
+  "keep",
 ] as const;
 
 export interface PlannedStep {
@@ -16,4 +21,24 @@ export interface PlannedStep {
   readonly idempotencyKey?: string | undefined;
   /** Its effect was undone, so it takes effect again. */
   readonly isNewKey: boolean;
+  /** These two are of a step that needs a decision. */
+  readonly danger?: Danger | undefined;
+  readonly hasSucceeded?: boolean | undefined;
+}
+
+export interface RetryDecision {
+  /** A name, or a prefix and `*`. */
+  readonly step: string;
+  readonly answer: Answer;
+  /** JSON text, of a step in doubt that has happened. */
+  readonly result?: string | undefined;
+}
+
+export interface Retry {
+  readonly kind: "retried";
+  readonly decisions?: readonly RetryDecision[] | undefined;
+  /** The decisions are for many runs, so they count only where a plan asks. Otherwise they could mark a declined charge as paid. */
+  readonly isBulk?: boolean | undefined;
+  /** It lists undecided steps in place of a refusal. The caller discards the changes. */
+  readonly isDryRun?: boolean | undefined;
 }

@@ -1,0 +1,25 @@
+/** What an operator has decided about steps in the dialog of a retry. */
+import type { Answer } from "../../../sdk/src/portable/retry-dangers.ts";
+
+/** By step. A result is JSON text, or empty. */
+export type Decisions = ReadonlyMap<string, { readonly answer: Answer; readonly result: string }>;
+
+/** Results stay text, so that their numbers stay exact. @throws Error for one that is not JSON */
+export function bodyWithDecisions(body: object, decisions: Decisions = new Map()): string {
+  const items = [...decisions].map(([step, { answer, result }]) => {
+    if (result.trim() === "") return JSON.stringify({ step, answer });
+    try {
+      JSON.parse(result);
+    } catch (cause) {
+      throw new Error(`The result of ${step} must be JSON. Put text in double quotes.`, { cause });
+    }
+    return withMember({ step, answer }, "result", result);
+  });
+  return items.length === 0
+    ? JSON.stringify(body)
+    : withMember(body, "decisions", `[${items.join()}]`);
+}
+
+function withMember(object: object, name: string, json: string): string {
+  return `${JSON.stringify({ ...object, [name]: 0 }).slice(0, -"0}".length)}${json}}`;
+}

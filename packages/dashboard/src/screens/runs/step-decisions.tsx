@@ -1,0 +1,83 @@
+import { ANSWERS, DANGER_TEXTS } from "../../../../sdk/src/portable/retry-dangers.ts";
+import type { Decisions } from "../../api/decisions.ts";
+import type { RetryPlan } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Field } from "../../parts/dialog.tsx";
+import { Select } from "../../parts/select.tsx";
+import dialog from "../../parts/dialog.module.css";
+import styles from "./step-decisions.module.css";
+
+const CHOICES = [
+  ["", "Choose …"],
+  ["happened", "It happened: keep it"],
+  ["not_happened", "It did not, or was reversed: run it"],
+  ["again", "Run it again in any case"],
+] as const;
+
+interface StepDecisionsProps {
+  readonly steps: RetryPlan["steps"];
+  readonly decisions: Decisions;
+  readonly onChange: (decisions: Decisions) => void;
+}
+
+/** Asks about the steps whose effects a retry could repeat or lose. No answer is preselected. */
+export function StepDecisions({ steps, decisions, onChange }: StepDecisionsProps) {
+  const decide = (names: readonly string[], word: string, result = "") => {
+    const [next, answer] = [new Map(decisions), ANSWERS.find((one) => one === word)];
+    for (const name of names) {
+      if (answer === undefined) next.delete(name);
+      else next.set(name, { answer, result });
+    }
+    onChange(next);
+  };
+  return [...Map.groupBy(steps, ({ danger }) => danger ?? "in_doubt")].map(([danger, own]) => (
+    <fieldset key={danger} className={styles.group}>
+      <legend>{DANGER_TEXTS[danger].fact}</legend>
+      <p>{DANGER_TEXTS[danger].advice}</p>
+      {own.length > 2 && (
+        <label>
+          All {own.length} steps
+          <Select
+            className={dialog.select}
+            options={CHOICES}
+            value=""
+            onChange={(word) =>
+              decide(
+                own.map(({ step }) => step),
+                word,
+              )
+            }
+          />
+        </label>
+      )}
+      {own.map(({ step, idempotencyKey, hasSucceeded }) => {
+        const { answer = "", result = "" } = decisions.get(step) ?? {};
+        return (
+          <div key={step}>
+            <label>
+              <span>
+                <strong>{visibleText(step)}</strong>{" "}
+                {hasSucceeded === true ? "succeeded" : "is in doubt"}{" "}
+                <code>{visibleText(idempotencyKey ?? "")}</code>
+              </span>
+              <Select
+                className={dialog.select}
+                aria-label={`Decision about ${visibleText(step)}`}
+                options={CHOICES}
+                value={answer}
+                onChange={(word) => decide([step], word)}
+              />
+            </label>
+            {answer === "happened" && hasSucceeded !== true && (
+              <Field
+                label={`Result of ${visibleText(step)}, as JSON (optional)`}
+                value={result}
+                onChange={(text) => decide([step], answer, text)}
+              />
+            )}
+          </div>
+        );
+      })}
+    </fieldset>
+  ));
+}

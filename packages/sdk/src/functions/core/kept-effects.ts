@@ -1,0 +1,87 @@
+/**
+ * After a repair, the effects that were not undone lie ahead of the function. A new step that starts before the code has come back to
+ * them may be one of them under another name, and so under another key.
+ */
+import { ACCEPTED, isMarker } from "./fold-record.ts";
+import type { RecordedStep } from "./history.ts";
+import type { Replay } from "./replay.ts";
+import { isAction, type Step } from "./step.ts";
+
+export type Effect = Pick<RecordedStep, "name" | "kind" | "after" | "state">;
+
+export class KeptEffects {
+  readonly #replay: Replay;
+  readonly #isCodeChanged: (discarded: string) => boolean;
+  #ahead = new Set<Effect>();
+  #listedAt = 0;
+
+  constructor(replay: Replay, isCodeChanged: (discarded: string) => boolean) {
+    [this.#replay, this.#isCodeChanged] = [replay, isCodeChanged];
+  }
+
+  /** The effects that a step could repeat. */
+  *displacedBy(step: Step): Generator<Effect, undefined> {
+    if (!this.#isNew(step)) return;
+    const passed = this.#replay.history.passedAt(step.after);
+    // Other results can lead unchanged code past a step. Changed code may have moved it.
+    for (const one of this.#unreached())
+      if (one.after >= passed || (one.state === "succeeded" && this.#isCodeChanged(one.name)))
+        yield one;
+  }
+
+  mustWait(step: Step): boolean {
+    return this.#replay.history.lastReset > 0 && this.displacedBy(step).next().done !== true;
+  }
+
+  /** A step that must wait, when no other branch is on its way to the effect. */
+  deadEnd(): readonly [Effect, Step] | undefined {
+    const { history, open } = this.#replay;
+    if (history.lastReset === 0 || this.#unreached().next().done === true) return undefined;
+    let found: readonly [Effect, Step] | undefined;
+    for (const step of open.values()) {
+      const { state } = history.discarded.get(step.name) ?? {};
+      if (state === "succeeded" || state === "failed") return undefined;
+      const [effect] = found ? [] : this.displacedBy(step);
+      found ??= effect && [effect, step];
+    }
+    return found;
+  }
+
+  #isNew({ name, spec, state, isCleanUp, cancellation }: Step): boolean {
+    const { steps, discarded } = this.#replay.history;
+    if (state !== "ready" || !isAction(spec.kind) || isCleanUp || cancellation !== undefined)
+      return false;
+    return [steps.get(name), discarded.get(name)].every(
+      (one) =>
+        !one || (["due", "cancelled"].includes(one.state) && one.attempts === 0 && !one.isInDoubt),
+    );
+  }
+
+  *#unreached(): Generator<Effect, undefined> {
+    const { history, cursor } = this.#replay;
+    if (this.#listedAt !== history.lastReset) {
+      this.#listedAt = history.lastReset;
+      const open = [...history.discarded.values()].filter(
+        ({ name }) => history.resets.get(name)?.isInDoubt,
+      );
+      const kept = [...history.steps.values()].filter(
+        (one) => one.state === "succeeded" && !history.isCertain(one),
+      );
+      this.#ahead = new Set(
+        [...open, ...kept].filter(
+          ({ name, kind, compensates }) => isAction(kind) && !compensates && !isMarker(name),
+        ),
+      );
+    }
+    for (const one of this.#ahead) {
+      const { name } = one;
+      if (cursor.hasReached(name) || cursor.isRemoved(name) || history.steps.has(ACCEPTED + name))
+        this.#ahead.delete(one);
+      else yield one;
+    }
+  }
+}
+
+export function howToAccept({ name }: Effect): string {
+  return `Only if the new path does not repeat its effect: baton runs retry RUN --happened ${JSON.stringify(name)}`;
+}

@@ -1,0 +1,35 @@
+/** Why a retry asks about a step, and what an operator can answer. The server, the CLI and the dashboard use the same words. */
+
+export const ANSWERS = ["happened", "not_happened", "again"] as const;
+export type Answer = (typeof ANSWERS)[number];
+
+export const DANGERS = ["in_doubt", "outdated", "numbered", "reaction", "maybe_reversed"] as const;
+export type Danger = (typeof DANGERS)[number];
+
+export const DANGER_TEXTS: Readonly<
+  Record<Danger, { readonly fact: string; readonly advice: string }>
+> = {
+  in_doubt: {
+    fact: "It may have taken effect, and is not idempotent.",
+    advice: "Look it up at its service. If it happened, give its result.",
+  },
+  outdated: {
+    fact: "It was not undone, but an earlier step runs again.",
+    advice:
+      "If its effect and result still hold, it happened. Running it again repeats its effect.",
+  },
+  numbered: {
+    fact: "Only its position identifies it, and an earlier step runs again.",
+    advice:
+      "Say that it happened only if the function will do the same work in the same order. Otherwise restart the run.",
+  },
+  reaction: {
+    fact: "It has reacted to the failure, as a cleanup or a refund does.",
+    advice:
+      "If it must run whenever the function comes to it, as an unlock must, run it again. If you say that it happened, it never runs again.",
+  },
+  maybe_reversed: {
+    fact: "A reaction to the failure may have reversed it.",
+    advice: "If its effect still holds, it happened. If it was released or refunded, it did not.",
+  },
+};

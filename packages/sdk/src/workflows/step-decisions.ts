@@ -1,0 +1,50 @@
+/** What an operator decides about steps in a retry. */
+import { refuse } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
+import { checkOptionNames } from "../base/option-names.ts";
+import { shown } from "../base/shown.ts";
+import type * as wire from "../gen/baton/v1/workflow.ts";
+import { ANSWERS } from "../portable/retry-dangers.ts";
+import type { ClientValues } from "../values/client-values.ts";
+
+export interface RetryDecision {
+  /** As `planRetry` names it. A name that ends with `*` stands for all undecided steps that begin so. */
+  readonly step: string;
+  /** `happened`: its effect holds, and it does not run. `not_happened`: it has none, or no longer. `again`: it runs in any case. */
+  readonly answer: "happened" | "not_happened" | "again";
+  /** What a step in doubt that has happened returns, also to its compensation. */
+  readonly result?: unknown;
+}
+
+export interface RetryOptions {
+  /** About the steps whose effects the retry could repeat or lose. Without them, it is refused. */
+  readonly decisions?: readonly RetryDecision[] | undefined;
+}
+
+/** Their results are sealed as other payloads are. @throws BatonError invalid_argument */
+export async function toWireDecisions(
+  values: Pick<ClientValues, "send">,
+  options: RetryOptions = {},
+): Promise<wire.RetryDecisions | undefined> {
+  // `ids.map(runs.retry)` passes an index.
+  if (typeof options !== "object") return undefined;
+  checkOptionNames(options, ["decisions"]);
+  const { decisions = [] } = options;
+  if (!Array.isArray(decisions)) refuse(`decisions must be a list, got ${shown(decisions)}`);
+  const items = await Promise.all(
+    decisions.map(async (one: RetryDecision) => {
+      checkOptionNames(one, ["step", "answer", "result"]);
+      const { step, answer, result } = one;
+      if (typeof step !== "string" || !ANSWERS.includes(answer))
+        refuse(
+          `a decision needs a step and an answer (${ANSWERS.join(", ")}), got ${shown({ step, answer })}`,
+        );
+      if (result === undefined) return { step, answer, result: "" };
+      const [sealed] = await values.send([{ payload: jsonText("result", result) }], (all) =>
+        Promise.resolve(all),
+      );
+      return { step, answer, result: sealed?.payload ?? "" };
+    }),
+  );
+  return items.length === 0 ? undefined : { items };
+}

@@ -1,0 +1,39 @@
+/** The decisions in the body of a retry. */
+import { ANSWERS } from "@baton/sdk/internal";
+import { Type, type Static } from "@fastify/type-provider-typebox";
+
+import { exactJson } from "../../../base/json/exact-json.ts";
+import type { GivenDecision } from "../../../workflows/domain/repairs/decisions.ts";
+import { memberOf } from "../../http/json-body.ts";
+import { payloadText, type WithPayloads } from "../../values/body-payloads.ts";
+import { closed } from "../route.ts";
+
+const Decision = closed({
+  step: Type.String({ description: "As the plan names it, or a prefix and *." }),
+  answer: Type.Enum(ANSWERS, { type: "string" }),
+  result: Type.Optional(Type.Unknown({ description: "Of a step in doubt that has happened." })),
+});
+
+export const decisions = Type.Optional(
+  Type.Array(Decision, {
+    description: "About the steps whose action in the plan of a retry is decide.",
+  }),
+);
+
+/** Their results keep their exact numbers. */
+export function decisionsOf(
+  request: WithPayloads & {
+    readonly body: { readonly decisions?: readonly Static<typeof Decision>[] };
+  },
+): readonly GivenDecision[] {
+  const { body, bodyText } = request;
+  const exact = body.decisions && memberOf(exactJson(body, bodyText), "decisions");
+  return (body.decisions ?? []).map(({ step, answer }, index) => {
+    const result = memberOf(Array.isArray(exact) ? exact[index] : undefined, "result");
+    return {
+      step,
+      answer,
+      result: result === undefined ? undefined : payloadText(request, result),
+    };
+  });
+}

@@ -1,0 +1,160 @@
+/** Which records of a durable function no longer hold when it is repaired, whatever their effects. */
+import { ACCEPTED } from "@baton/sdk/internal";
+
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { RefusedChange } from "../decision.ts";
+import {
+  FAILURE,
+  isFinal,
+  isMarker,
+  MARKERS_OF_ENDS,
+  STOP,
+  UNWIND,
+  type RecordedStep,
+} from "./history.ts";
+
+type Steps = ReadonlyMap<string, RecordedStep>;
+
+export interface Affected {
+  /** They have ended the function, or its end has cut them off. */
+  readonly unfinished: Set<RecordedStep>;
+  /** They have started because of that, as in `catch` and `finally`. */
+  readonly reactions: Set<RecordedStep>;
+  /** They have started after a step that runs again. */
+  readonly outdated: Set<RecordedStep>;
+  /** These three, compensations, and the markers of the end. */
+  readonly all: Set<RecordedStep>;
+}
+
+/** By the numbers of their last records. */
+export function inOrder(steps: Steps): readonly RecordedStep[] {
+  return [...steps.values()].toSorted((a, b) => a.number - b.number);
+}
+
+/** The steps whose failures have ended the function. */
+export function causesOf(steps: Steps): ReadonlySet<string> {
+  const { target = "", output = "null" } = steps.get(FAILURE) ?? {};
+  const summary = readJson(output);
+  const causes: unknown = isJsonObject(summary) && summary["causes"];
+  return new Set([target, ...(Array.isArray(causes) ? causes.map(String) : [])]);
+}
+
+/**
+ * The steps that an earlier repair has kept behind one that ran again, and their followers. Their `after` can be lower than the numbers
+ * of steps that precede them in the code.
+ */
+export function carriedSteps(steps: Steps): ReadonlySet<RecordedStep> {
+  const placed = new Set([0]);
+  const carried = new Set<RecordedStep>();
+  for (const step of inOrder(steps)) {
+    if (isMarker(step.name) || step.state === "skipped" || placed.has(step.after ?? 0))
+      placed.add(step.number);
+    else carried.add(step);
+  }
+  return carried;
+}
+
+/** @param repeatedFrom the number of the first step that takes effect again @param isVoid its record cannot stay @throws RefusedChange */
+export function affectedSteps(
+  byName: Steps,
+  repeatedFrom: number,
+  isVoid: (step: RecordedStep) => boolean,
+): Affected {
+  const [steps, causes, carried] = [inOrder(byName), causesOf(byName), carriedSteps(byName)];
+  const numberOf = (name: string): number => byName.get(name)?.number ?? Infinity;
+  const stoppedAt = Math.min(numberOf(STOP), numberOf(UNWIND));
+  const failedAt = Math.min(stoppedAt, ...[...causes].map(numberOf));
+  const reactedTo = new Set(
+    steps.flatMap(({ name, after, compensates }) => (isMarker(name) || compensates ? [] : after)),
+  );
+  const lostAt = new Map(
+    steps.flatMap(({ losers = [], after = 0 }) => losers.map((loser) => [loser, after])),
+  );
+  const found: Affected = {
+    unfinished: new Set(),
+    reactions: new Set(),
+    outdated: new Set(),
+    all: new Set(),
+  };
+  const numbers = new Set<number>();
+  const reacting = new Set<number>();
+  // A reaction that is kept gives its result at once, so the next one names that old record.
+  const accepted = new Set(
+    steps.flatMap(({ name, number }) =>
+      byName.get(ACCEPTED + name)?.target === FAILURE ? number : [],
+    ),
+  );
+  let latestStart = -1;
+  for (const step of steps) {
+    const { name, number, after = 0, state } = step;
+    const isLapsed = name.startsWith(ACCEPTED) && step.target !== FAILURE;
+    if (isMarker(name) && !MARKERS_OF_ENDS.has(name) && !isLapsed) continue;
+    // Promise.all hides the failures that follow its first one, and a stop hides all.
+    const isHiddenFailure =
+      state === "failed" && (number > stoppedAt || (number > failedAt && !reactedTo.has(number)));
+    // The loser of a race runs again with its winner.
+    const isCutOff =
+      (state === "cancelled" && (number > stoppedAt || after <= latestStart)) ||
+      (state !== "succeeded" && numbers.has(lostAt.get(name) ?? -1));
+    const isUnfinished =
+      causes.has(name) || isHiddenFailure || isCutOff || step.isAborted === true || !isFinal(step);
+    const isReaction =
+      after >= stoppedAt || reacting.has(after) || (accepted.has(after) && number > failedAt);
+    const isOutdated =
+      after >= repeatedFrom ||
+      (numbers.has(after) && !isReaction) ||
+      (repeatedFrom < Infinity && carried.has(step) && !accepted.has(number));
+    if (
+      !isUnfinished &&
+      !isReaction &&
+      !isOutdated &&
+      !isMarker(name) &&
+      !step.compensates &&
+      !isVoid(step)
+    )
+      continue;
+    found.all.add(step);
+    numbers.add(number);
+    if (isUnfinished) found.unfinished.add(step);
+    if (isOutdated) found.outdated.add(step);
+    // The work that a cleanup has followed may run again without its lock.
+    if (isReaction || (isOutdated && step.isCleanUp === true)) found.reactions.add(step);
+    // An error without a cause can stem from any failure that the function has caught.
+    const mayBeCause = state === "failed" && failedAt === Infinity && byName.has(FAILURE);
+    if (isReaction || mayBeCause || (isUnfinished && number >= failedAt)) reacting.add(number);
+    if (isFinal(step)) latestStart = Math.max(latestStart, after);
+  }
+  requireSameNumbers(steps, numbers);
+  return found;
+}
+
+/** The name in the code, without the number of its use. */
+export function baseOf({ name }: Pick<RecordedStep, "name">): string {
+  return name.replace(/~\d+$/, "");
+}
+
+/**
+ * Concurrent branches can use one name in turn. If a repair delays an earlier one of those steps, a later one that is kept would get
+ * its number and run again, and its result would go to the other branch.
+ */
+function requireSameNumbers(steps: readonly RecordedStep[], discarded: ReadonlySet<number>): void {
+  const numbered = steps.map((step) => {
+    const [, base = step.name, count = 1] = /^(.*)~(\d+)$/.exec(step.name) ?? [];
+    return { step, base, count: Number(count) };
+  });
+  for (const [base, alike] of Map.groupBy(numbered, (one) => one.base)) {
+    const keptMax = alike.reduce(
+      (most, { step, count }) => (discarded.has(step.number) ? most : Math.max(most, count)),
+      0,
+    );
+    if (
+      alike.some(
+        ({ step, count }) =>
+          count < keptMax && discarded.has(step.number) && discarded.has(step.after ?? 0),
+      )
+    )
+      throw new RefusedChange(
+        `Concurrent branches have steps named ${base}, which this would mix up. Restart the run instead.`,
+      );
+  }
+}

@@ -1,0 +1,220 @@
+/**
+ * The one rule of repairs: none silently discards or repeats an effect that was not undone, or gives its key to other work. Such a step
+ * runs again under its key only where declarations make that harmless. Otherwise an operator decides.
+ */
+import type { Danger } from "@baton/sdk/internal";
+
+import { RefusedChange } from "../decision.ts";
+import type { DecisionFor } from "../repairs/decisions.ts";
+import type { RetryDecision } from "../repairs/retry-plan.ts";
+import { affectedSteps, baseOf, carriedSteps, inOrder, type Affected } from "./affected-steps.ts";
+import type { FunctionFacts } from "./function-draft.ts";
+import { compensationOf, isAction, isDone, isInDoubt, type RecordedStep } from "./history.ts";
+
+export interface RepairRequest {
+  /** It and its followers repeat their effects, without a question. */
+  readonly rerun?: RecordedStep | undefined;
+  readonly skipped?: RecordedStep | undefined;
+  /** The run has another input. */
+  readonly isAll?: boolean | undefined;
+  readonly hasSucceeded?: boolean;
+  /** Whether a wait has lost what it had received. */
+  readonly isVoid?: (step: RecordedStep) => boolean;
+  readonly decisionFor: DecisionFor;
+}
+
+export class RepairPlan {
+  /** By the numbers of their last records. */
+  readonly steps: readonly RecordedStep[];
+  readonly undone: ReadonlySet<RecordedStep>;
+  readonly dangers = new Map<RecordedStep, Danger>();
+  readonly decisions = new Map<RecordedStep, RetryDecision>();
+  /** Their records go, and they run if the function comes to them. */
+  readonly discarded: ReadonlySet<RecordedStep>;
+  readonly #history: Pick<FunctionFacts, "steps" | "resets">;
+  readonly #request: RepairRequest;
+  readonly #carried: ReadonlySet<RecordedStep>;
+  /** The names in the code of the steps that have succeeded, and take effect again by a decision. */
+  readonly #renewedNames = new Set<string>();
+  readonly #affected: Affected;
+
+  /** @throws RefusedChange */
+  constructor(history: Pick<FunctionFacts, "steps" | "resets">, request: RepairRequest) {
+    [this.#history, this.#request] = [history, request];
+    [this.steps, this.#carried] = [inOrder(history.steps), carriedSteps(history.steps)];
+    this.undone = new Set(
+      this.steps.filter(({ name }) => {
+        const undo = history.steps.get(compensationOf(name));
+        return undo !== undefined && isDone(undo) && undo.isDismissed !== true;
+      }),
+    );
+    // A step that runs again by a decision outdates its followers, which can be cleanups, which put earlier steps in question.
+    let decidedCount: number;
+    do {
+      decidedCount = this.decisions.size;
+      this.#affected = this.#findAffected();
+      this.#ask();
+    } while (this.decisions.size > decidedCount);
+    this.discarded = this.#affected.all.difference(this.#kept());
+    if (this.undecided.length === 0) this.#requireConsistent();
+  }
+
+  get undecided(): readonly RecordedStep[] {
+    return this.steps.filter((step) => this.dangers.has(step) && !this.decisions.has(step));
+  }
+
+  /** A reaction that a rerun discards, and a kept step that it may have reversed. */
+  get overruled(): readonly [reaction: RecordedStep, earlier: RecordedStep] | undefined {
+    const effects = this.steps.filter((step) => this.#hasEffect(step));
+    const reaction = effects.find((one) => this.#affected.reactions.has(one) && this.isRerun(one));
+    const earlier = effects.findLast((one) => !this.isRerun(one));
+    return reaction && earlier && [reaction, earlier];
+  }
+
+  isRerun(step: RecordedStep): boolean {
+    const { rerun } = this.#request;
+    if (rerun === undefined) return false;
+    const isKeptBehind = this.#carried.has(step) && !this.#carried.has(rerun);
+    return step === rerun || (step.after ?? 0) >= rerun.number || isKeptBehind;
+  }
+
+  /** Whether a discarded step takes effect again. A provider would answer its old key as before. */
+  hasNewKey(step: RecordedStep): boolean {
+    const { answer } = this.decisions.get(step) ?? {};
+    if (this.undone.has(step) || step === this.#request.rerun) return true;
+    if (isDone(step)) return this.isRerun(step) || (answer !== undefined && answer !== "happened");
+    if (answer === "happened") return false;
+    const danger = this.dangers.get(step);
+    if (danger === "reaction" || this.#renewedNames.has(baseOf(step)))
+      return answer !== undefined || !isInDoubt(step);
+    return danger === "maybe_reversed" && answer === "not_happened";
+  }
+
+  #hasEffect(step: RecordedStep): boolean {
+    return isAction(step) && !this.undone.has(step) && (isDone(step) || isInDoubt(step));
+  }
+
+  /** Whether the function is expected to come back to its effect. */
+  #stays(step: RecordedStep): boolean {
+    const isGone = this.hasNewKey(step) || this.decisions.get(step)?.answer === "not_happened";
+    return this.#hasEffect(step) && !isGone;
+  }
+
+  #findAffected(): Affected {
+    const { rerun, isAll, hasSucceeded, isVoid } = this.#request;
+    const isRepeated = (step: RecordedStep): boolean =>
+      step === rerun ||
+      (this.undone.has(step) && hasSucceeded !== true) ||
+      (this.decisions.get(step)?.answer ?? "happened") !== "happened";
+    // What follows an unfinished step has reacted to it. Other branches do not depend on it.
+    const first = this.steps.find(
+      (one) => isRepeated(one) && (isDone(one) || !this.decisions.has(one)),
+    );
+    return affectedSteps(
+      this.#history.steps,
+      isAll === true ? 0 : (first?.number ?? Infinity),
+      (step) =>
+        isRepeated(step) || (this.decisions.has(step) && !isDone(step)) || isVoid?.(step) === true,
+    );
+  }
+
+  #ask(): void {
+    const { all, reactions, outdated } = this.#affected;
+    const { skipped, decisionFor } = this.#request;
+    const effects = this.steps.filter(
+      (one) => this.#hasEffect(one) && !this.isRerun(one) && one !== skipped,
+    );
+    const hasReaction = effects.some((one) => reactions.has(one));
+    const laterEffect = this.#followerAmong(effects);
+    const dangerOf = (step: RecordedStep): Danger | undefined => {
+      if (reactions.has(step)) return "reaction";
+      if (hasReaction) return "maybe_reversed";
+      if (!all.has(step)) return undefined;
+      if (outdated.has(step) && this.#isNumbered(step)) return "numbered";
+      // The server itself recognises a message by its key, and continues a child run.
+      if (step.kind !== "step" && step.kind !== "task") return undefined;
+      if (!isDone(step)) return step.isIdempotent === false ? "in_doubt" : undefined;
+      // Another result, such as a shorter list, would give the keys of later steps to other work.
+      const isHarmless = step.isIdempotent === true && !(hasResult(step) && laterEffect(step));
+      return isHarmless ? undefined : "outdated";
+    };
+    for (const step of effects) {
+      const danger = this.dangers.get(step) ?? dangerOf(step);
+      if (danger !== undefined) this.dangers.set(step, danger);
+    }
+    for (const step of this.steps.filter(isAction)) {
+      const decision = decisionFor(step.name, this.dangers.has(step));
+      if (decision === undefined) continue;
+      this.decisions.set(step, decision);
+      if (isDone(step) && decision.answer !== "happened") this.#renewedNames.add(baseOf(step));
+    }
+  }
+
+  #isNumbered(step: RecordedStep): boolean {
+    const { steps, resets } = this.#history;
+    return steps.has(`${baseOf(step)}~2`) || resets.has(`${baseOf(step)}~2`);
+  }
+
+  /** Gives the name of one of these effects that may depend on a step's result. Those that an earlier repair has left open count too. */
+  #followerAmong(effects: readonly RecordedStep[]): (step: RecordedStep) => string | undefined {
+    const { steps, resets } = this.#history;
+    const open = resets.values().find((one) => one.isInDoubt === true && !steps.has(one.name));
+    const last = effects.toSorted((a, b) => (a.after ?? 0) - (b.after ?? 0)).at(-1);
+    const carried = effects.findLast((one) => this.#carried.has(one));
+    return (step) => {
+      if (last !== undefined && (last.after ?? 0) >= step.number) return last.name;
+      return ((carried === step ? undefined : carried) ?? open)?.name;
+    };
+  }
+
+  /** The results that an operator keeps, and the caught failures that have led to an effect: a card must not pay beside its fallback. */
+  #kept(): ReadonlySet<RecordedStep> {
+    const { all, unfinished, reactions } = this.#affected;
+    const kept = new Set<RecordedStep>();
+    const leading = new Set<number | undefined>();
+    for (const step of this.steps.toReversed()) {
+      const { answer } = this.decisions.get(step) ?? {};
+      if (answer === "happened" && isDone(step)) kept.add(step);
+      if (this.#stays(step) || leading.has(step.number)) leading.add(step.after);
+      const isCaught = step.state === "failed" && !unfinished.has(step) && !reactions.has(step);
+      const isWanted = this.isRerun(step) || answer === "again" || answer === "happened";
+      if (isCaught && leading.has(step.number) && !isWanted) kept.add(step);
+    }
+    for (const undo of this.steps) {
+      const step = this.#history.steps.get(undo.compensates ?? "");
+      if (step && this.undone.has(step) && (kept.has(step) || !all.has(step))) kept.add(undo);
+    }
+    return kept;
+  }
+
+  #requireConsistent(): void {
+    const laterEffect = this.#followerAmong(
+      this.steps.filter((one) => this.#stays(one) && this.dangers.get(one) !== "reaction"),
+    );
+    const withDanger = (danger: Danger) =>
+      this.steps.filter((one) => this.dangers.get(one) === danger);
+    for (const [step, { answer, result }] of this.decisions) {
+      const { name } = step;
+      if (answer === "happened" && this.undone.has(step))
+        throw new RefusedChange(`Step ${name} was undone, so its effect cannot be kept.`);
+      if (result !== undefined && isDone(step))
+        throw new RefusedChange(`Step ${name} has a result already. Leave out the new one.`);
+      const isRead = answer === "again" && hasResult(step) && !this.undone.has(step);
+      const later = isRead && this.dangers.get(step) !== "reaction" ? laterEffect(step) : undefined;
+      if (later !== undefined)
+        throw new RefusedChange(
+          `Another result of ${name} could give the key or result of ${later} to other work. Say that ${name} happened, or that it did not if its effect is gone.`,
+        );
+    }
+    const reversed = withDanger("maybe_reversed").find((one) => isDone(one) && this.hasNewKey(one));
+    const reactions = withDanger("reaction");
+    if (reversed && reactions.length > 0 && reactions.every((one) => this.#stays(one)))
+      throw new RefusedChange(
+        `Step ${reversed.name} takes effect again, but ${reactions[0]?.name} could never reverse it again. Run that step again too.`,
+      );
+  }
+}
+
+function hasResult({ output = "null", outputBytes }: RecordedStep): boolean {
+  return output !== "null" || outputBytes !== undefined;
+}

@@ -1,0 +1,85 @@
+/** What an operator decides about the steps that a repair cannot settle alone. docs/function-repairs.md has the rule. */
+import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
+
+import { refuse } from "../../../base/pages.ts";
+import type { PlannedStep, Retry, RetryDecision } from "./retry-plan.ts";
+
+/** A child run keeps them in its state until its parent comes back to it. */
+const DECISIONS_MAX = 1_000;
+const CHARACTERS_MAX = 256 * 1024;
+const NAMED_MAX = 5;
+
+/** A decision as it was sent. */
+export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
+
+export function undecidedText(steps: readonly PlannedStep[]): string {
+  const reasons = [...Map.groupBy(steps, ({ danger = "in_doubt" }) => danger)].map(
+    ([danger, own]) => {
+      const names = own.slice(0, NAMED_MAX).map(({ step }) => step);
+      const rest = own.length > NAMED_MAX ? ` and ${own.length - NAMED_MAX} more` : "";
+      return `${names.join(", ")}${rest}: ${DANGER_TEXTS[danger].fact}`;
+    },
+  );
+  return `This could repeat or lose an effect. ${reasons.join(" ")} Retry with a decision about each of these steps; a dry run of the retry explains them.`;
+}
+
+/** @throws AppError invalid_argument */
+export function readDecisions(given: readonly GivenDecision[]): readonly RetryDecision[] {
+  const require = (isRight: boolean, message: string): void =>
+    refuse(isRight ? undefined : { field: "decisions", message });
+  require(given.length <= DECISIONS_MAX &&
+    JSON.stringify(given).length <=
+      CHARACTERS_MAX, `decisions must be at most ${DECISIONS_MAX}, with ${CHARACTERS_MAX} characters together. A name that ends with * stands for many steps.`);
+  return given.flatMap(({ step, answer: word, result }, index) => {
+    const answer = ANSWERS.find((one: Answer) => one === word);
+    const name = JSON.stringify(step.slice(0, 200));
+    require(answer !== undefined, `The answer for ${name} must be one of ${ANSWERS.join(", ")}.`);
+    require(given.findIndex((one) => one.step === step) ===
+      index, `Step ${name} has two decisions.`);
+    require(result === undefined ||
+      answer === "happened", `Step ${name} can have a result only if it has happened.`);
+    return answer === undefined ? [] : { step, answer, result };
+  });
+}
+
+/** Finds the decision with a step's name, or else with its longest prefix before a `*`. */
+export function decisionFinder(
+  decisions: readonly RetryDecision[],
+): (name: string) => RetryDecision | undefined {
+  const named = new Map(decisions.map((one) => [one.step, one]));
+  const patterns = decisions
+    .filter(({ step }) => step.endsWith("*"))
+    .toSorted((a, b) => b.step.length - a.step.length);
+  return (name) =>
+    named.get(name) ?? patterns.find(({ step }) => name.startsWith(step.slice(0, -1)));
+}
+
+/** @param isAsked false: only a decision that names this step of this run counts */
+export type DecisionFor = (name: string, isAsked: boolean) => RetryDecision | undefined;
+
+export function decisionsOf({ decisions = [], isBulk }: Retry): DecisionFor {
+  const find = decisionFinder(decisions);
+  return (name, isAsked) =>
+    isAsked || (!isBulk && find(name)?.step === name) ? find(name) : undefined;
+}
+
+/** For a run below the one that is retried. */
+export function decisionsInChild(runId: string, decisions: readonly RetryDecision[]): DecisionFor {
+  const find = decisionFinder(decisions);
+  return (name, isAsked) => (isAsked ? find(nameInChild(name, runId)) : undefined);
+}
+
+/** Whether it is neither a prefix nor a name in a child run. */
+export function namesOwnStep(name: string): boolean {
+  return !/\*$|@[\da-f-]{36}$/.test(name);
+}
+
+/** How the plan of a run names a step of a run below it. */
+export function nameInChild(step: string, runId: string): string {
+  return `${step}@${runId}`;
+}
+
+/** For the history of a run. Results are payloads, and stay out of it. */
+export function decisionsText(decisions: readonly RetryDecision[]): string {
+  return decisions.map(({ step, answer }) => `${step}: ${answer}`).join(", ");
+}
