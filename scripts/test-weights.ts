@@ -87,6 +87,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/upgrade/from-5405dd86.ci.test.ts": 45,
   "test/upgrade/programs-0139/python.ci.test.ts": 45,
   "test/deploy/backup.ci.test.ts": 45,
+  "test/repairs/shops.ci.test.ts": 120,
   "test/embed/embed.ci.test.ts": 45,
 };
 

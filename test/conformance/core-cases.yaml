@@ -203,33 +203,41 @@
     - create: other
     - expect: [pause]
 
-- name: after a retry, the code that knew the discarded step can react to a new failure
+- name: after a retry, an unchanged code version does not show that a new step is no renamed one
   codeVersion: v1
-  history:
-    - a succeeded code=v1
-    - b succeeded after=1
-    - a reset
-    - b reset doubt target=a
-    - a failed code=v2
+  history: [a succeeded code=v1, b succeeded after=1, a reset, b reset doubt target=a, a failed]
   script:
     - expect: [start]
     - create: a
     - expect: [reject a]
     - create: other
-    - expect: [run other, wait]
+    - expect: [pause]
 
-- name: after a retry, the code that knew the discarded step can react to a new result
+- name: after a retry, a new step waits while another branch returns to its effect
+  history: [a succeeded, b succeeded after=1, a reset, b reset doubt target=a]
+  script:
+    - expect: [start]
+    - create: a
+    - create: other
+    - expect: [run a, wait]
+
+- name: after a retry, the code that knew a discarded step can go on behind it
   codeVersion: v1
   history:
     - a succeeded code=v1
     - b succeeded after=1
+    - c failed after=2
     - a reset
     - b reset doubt target=a
-    - a succeeded code=v2
+    - c reset
+    - a succeeded
+    - c succeeded after=7
   script:
     - expect: [start]
     - create: a
     - expect: [resolve a]
+    - create: c
+    - expect: [resolve c]
     - create: other
     - expect: [run other, wait]
 
@@ -239,14 +247,17 @@
     - a succeeded code=v1
     - b succeeded after=1
     - c failed after=2 code=v2
-    - c reset
     - a reset
     - b reset doubt target=a
-    - a failed
+    - c reset
+    - a succeeded
+    - c succeeded after=7
   script:
     - expect: [start]
     - create: a
-    - expect: [reject a]
+    - expect: [resolve a]
+    - create: c
+    - expect: [resolve c]
     - create: other
     - expect: [run other, wait]
 
@@ -255,14 +266,19 @@
   history:
     - a succeeded code=v1
     - b succeeded after=1
+    - c failed after=2
     - (renamed)_x succeeded code=v2
     - a reset
     - b reset doubt target=a
-    - a failed code=v2
+    - c reset
+    - a succeeded
+    - c succeeded after=8
   script:
     - expect: [start]
     - create: a
-    - expect: [reject a]
+    - expect: [resolve a]
+    - create: c
+    - expect: [resolve c]
     - create: other
     - expect: [pause]
 
@@ -271,13 +287,18 @@
   history:
     - a succeeded code=v1
     - b succeeded after=1 code=v2
+    - c failed after=2
     - a reset
     - b reset doubt target=a
-    - a failed code=v2
+    - c reset
+    - a succeeded
+    - c succeeded after=7
   script:
     - expect: [start]
     - create: a
-    - expect: [reject a]
+    - expect: [resolve a]
+    - create: c
+    - expect: [resolve c]
     - create: other
     - expect: [pause]
 

@@ -165,4 +165,39 @@ describe("on call", { skip: whyNoBrowser() }, () => {
 
     await page.getByText("This graph is out of date").waitFor();
   });
+
+  it("asks about a charge in doubt before it retries one run, or many", async (test) => {
+    let chargeCount = 0;
+    const charge = () => Promise.reject(new Error(`Response ${(chargeCount += 1)} was lost.`));
+    const pay = workflow({
+      name: "pay",
+      run: (_: unknown, ctx) => ctx.step("charge", charge, { idempotent: false }),
+    });
+    const payer = createWorker({ address: site.address, apiKey: site.apiKey, workflows: [pay] });
+    test.after(() => payer.stop());
+    await payer.start();
+    const { runs } = site.client;
+    const [one, other] = [await runs.start(pay, 1), await runs.start(pay, 2)];
+    await Promise.all([runs.wait(one.id), runs.wait(other.id)]);
+
+    const page = await site.visit(test, `runs/${one.id}`);
+    await page.getByRole("button", { name: "Retry failed steps" }).click();
+    await page.getByText("It may have taken effect").waitFor();
+    assert.equal(await page.getByRole("button", { name: "Retry the run" }).isDisabled(), true);
+    await page.getByLabel("Decision about charge").selectOption("happened");
+    await page.getByLabel("Result of charge").fill('{"id": "ch_1"}');
+    await assertAccessible(page);
+    await page.screenshot({ path: "/tmp/s1.png" });
+    await page.getByRole("button", { name: "Retry the run" }).click();
+    await untilState(page, "succeeded");
+    await page.goto(new URL("../runs?workflow=pay&state=failed", page.url()).href);
+    await page.getByRole("button", { name: /^Retry/ }).click();
+    await page.getByLabel("Decision about charge").selectOption("happened");
+    await page.screenshot({ path: "/tmp/s2.png" });
+    await page.getByRole("button", { name: "Retry them" }).click();
+    await page.getByText("1 changed, 0 refused.").waitFor();
+
+    assert.deepEqual((await runs.get(one.id)).output, { id: "ch_1" });
+    assert.deepEqual([(await runs.wait(other.id)).state, chargeCount], ["succeeded", 2]);
+  });
 });

@@ -110,3 +110,4 @@ export {
   type Answer,
   type Danger,
 } from "./portable/retry-dangers.ts";
+export { baseOf } from "./functions/core/cursor.ts";

@@ -1,4 +1,4 @@
-/** Generated uses of app events, batches, order, pins and chats, each around a deployment. No result depends on timing. */
+/** Generated uses of app events, batches, order, pins, chats and retries, each around a deployment. No result depends on timing. */
 import assert from "node:assert/strict";
 
 import type * as Sdk from "@baton/sdk";
@@ -43,7 +43,45 @@ interface Plot {
 
 const RETRY = { strategy: "fixed", baseMs: 1, jitter: "none" } as const;
 
-export const STORIES = { events, batches, order, pins, chats };
+export const STORIES = { events, batches, order, pins, chats, retries };
+
+/** Retries that repeat and lose no effect need no decision. */
+function retries({ name, draw, numbers }: Plot): Story {
+  const orders = numbers.map((id) => ({ id, isSaga: draw(2) === 0, isLost: draw(2) === 0 }));
+  const [calls, runIds] = [numbers.map(() => new Array<string>()), new Array<string>()];
+  let isDown = true;
+  return {
+    code: ({ sdk }) => ({
+      workflows: [
+        sdk.durable({
+          name,
+          async run({ id, isSaga, isLost }: (typeof orders)[number], ctx) {
+            const call = (step: Sdk.StepContext) =>
+              void calls[id]?.push(step.idempotencyKey.replace(ctx.run.id, ""));
+            const compensate = isSaga
+              ? (_: unknown, step: Sdk.StepContext) => call(step)
+              : undefined;
+            await ctx.step("charge", call, { idempotent: true, compensate });
+            await ctx.step("mail", call, { idempotent: isSaga });
+            const ship = (step: Sdk.StepContext) => {
+              call(step);
+              if (isDown) throw isLost ? new Error("lost") : new sdk.Fatal("down");
+            };
+            await ctx.step("ship", ship, { maxAttempts: 1 });
+          },
+        }),
+      ],
+    }),
+    async begin({ runs }) {
+      for (const one of orders) runIds.push((await runs.wait((await runs.start(name, one)).id)).id);
+    },
+    async finish({ runs }) {
+      isDown = false;
+      const ends = await Promise.all(runIds.map((id) => runs.retry(id).then(() => runs.wait(id))));
+      return { calls, ends: ends.map(({ state, warnings }) => ({ state, warnings })) };
+    },
+  };
+}
 
 function events({ name, draw, numbers }: Plot): Story {
   const orders = numbers.map((id) => ({ id, total: draw(3), isLate: draw(2) === 0 }));

@@ -1,6 +1,6 @@
 /** The replay cursor, which tells how far a replay has come in its history: the names that it has given, the markers that it has set, and what it has not reached. */
 import { isMarker } from "./fold-record.ts";
-import type { History, RecordedStep } from "./history.ts";
+import { hasBegun, type History, type RecordedStep } from "./history.ts";
 
 /** What a function declares about its earlier versions. A name that ends with `*` is a prefix. */
 export interface Changes {
@@ -136,7 +136,7 @@ export class Cursor {
   isPatched(name: string, after: number, isPast = false): boolean {
     const wasHere = (): boolean =>
       isPast ||
-      this.unused.some((step) => step.after >= after) ||
+      this.unused.some((step) => step.after >= after || this.#history.isKeptAhead(step)) ||
       [...this.#history.resets.values()].some((one) => one.isInDoubt && !this.hasReached(one.name));
     this.#unasked.delete(PATCH + name);
     return this.marker(PATCH + name) ?? this.mark(PATCH + name, !wasHere());
@@ -159,8 +159,13 @@ export class Cursor {
     return this.#unsent.length === 0 ? NO_MARKERS : this.#unsent.splice(0);
   }
 
+  /** A cancel records the step at which a run has paused. That must not keep `renamed` from mending the run after a retry. */
   #isKnown(name: string): boolean {
-    return this.#history.steps.has(name) || this.#history.resets.has(name);
+    const { steps, resets, discarded } = this.#history;
+    const reset = resets.get(name);
+    if (steps.has(name) || reset === undefined) return steps.has(name);
+    const isUnused = reset.kind === "step" && reset.round === 0 && reset.isInDoubt !== true;
+    return !isUnused || hasBegun(discarded.get(name));
   }
 
   #oldName(given: string): string | undefined {

@@ -1,6 +1,6 @@
 /** A function's history as its worker knows it: always a prefix of what the server has. */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
-import { FAILURE, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
+import { ACCEPTED, FAILURE, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
 
 /** A step as its records leave it: what it is comes from the first, and the rest from the last. */
 export interface RecordedStep extends StepRecord {
@@ -18,7 +18,7 @@ export class History {
   readonly steps = new Map<string, RecordedStep>();
   /** The latest reset of each step that a repair has discarded. */
   readonly resets = new Map<string, StepRecord>();
-  /** Those steps as they last were, without their outputs. */
+  /** Those steps as they last ran, without their outputs. */
   readonly discarded = new Map<string, RecordedStep>();
   /** Of the code that has made the records. Workers of earlier releases report none. */
   readonly codeVersions = new Set<string>();
@@ -60,7 +60,8 @@ export class History {
       if (record.isInDoubt !== true) this.timedOut.delete(name);
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
       this.#repaired.to = record.number;
-      if (before !== undefined) this.discarded.set(name, { ...before, output: undefined });
+      if (before !== undefined && (hasBegun(before) || !this.discarded.has(name)))
+        this.discarded.set(name, { ...before, output: undefined });
       if (before !== undefined && !this.#firstEnds.has(name))
         this.#firstEnds.set(name, before.number);
       return;
@@ -123,6 +124,13 @@ export class History {
     return after < from || (firstNumber > to && state !== "skipped");
   }
 
+  /** Whether a repair has kept its result behind a step that runs again. */
+  isKeptAhead(step: RecordedStep): boolean {
+    return (
+      step.state === "succeeded" && !this.isCertain(step) && !this.steps.has(ACCEPTED + step.name)
+    );
+  }
+
   #noteVersion(record: StepRecord, before: RecordedStep | undefined): void {
     const { name, number, state, compensates, codeVersion } = record;
     if (codeVersion !== undefined) {
@@ -138,6 +146,12 @@ export class History {
       fitting.map(([version]) => version),
     );
   }
+}
+
+/** Whether its code or its job may have run. */
+export function hasBegun(step: RecordedStep | undefined): boolean {
+  if (step === undefined) return false;
+  return !["due", "cancelled"].includes(step.state) || step.attempts > 0 || step.isInDoubt === true;
 }
 
 /** A recovery is another attempt of the step that it recovers. */

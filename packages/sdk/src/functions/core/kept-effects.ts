@@ -3,11 +3,11 @@
  * them may be one of them under another name, and so under another key.
  */
 import { ACCEPTED, isMarker } from "./fold-record.ts";
-import type { RecordedStep } from "./history.ts";
+import { hasBegun, type RecordedStep } from "./history.ts";
 import type { Replay } from "./replay.ts";
 import { isAction, type Step } from "./step.ts";
 
-export type Effect = Pick<RecordedStep, "name" | "kind" | "after" | "state">;
+type Effect = Pick<RecordedStep, "name" | "kind" | "after" | "state">;
 
 export class KeptEffects {
   readonly #replay: Replay;
@@ -51,10 +51,7 @@ export class KeptEffects {
     const { steps, discarded } = this.#replay.history;
     if (state !== "ready" || !isAction(spec.kind) || isCleanUp || cancellation !== undefined)
       return false;
-    return [steps.get(name), discarded.get(name)].every(
-      (one) =>
-        !one || (["due", "cancelled"].includes(one.state) && one.attempts === 0 && !one.isInDoubt),
-    );
+    return !hasBegun(steps.get(name)) && !hasBegun(discarded.get(name));
   }
 
   *#unreached(): Generator<Effect, undefined> {
@@ -64,9 +61,7 @@ export class KeptEffects {
       const open = [...history.discarded.values()].filter(
         ({ name }) => history.resets.get(name)?.isInDoubt,
       );
-      const kept = [...history.steps.values()].filter(
-        (one) => one.state === "succeeded" && !history.isCertain(one),
-      );
+      const kept = [...history.steps.values()].filter((one) => history.isKeptAhead(one));
       this.#ahead = new Set(
         [...open, ...kept].filter(
           ({ name, kind, compensates }) => isAction(kind) && !compensates && !isMarker(name),

@@ -28,6 +28,11 @@ const order = durable({
     });
   },
 });
+const pay = durable({
+  name: "pay",
+  run: (_: unknown, ctx) =>
+    ctx.step("charge", () => Promise.reject(new Error("lost")), { idempotent: false }),
+});
 const chatty = task({
   name: "chatty",
   run: (_input, { log }) => {
@@ -105,7 +110,7 @@ describe("baton mcp", () => {
       address,
       apiKey: ADMIN_KEY,
       tasks: [chatty],
-      workflows: [order],
+      workflows: [order, pay],
     });
     cleanup.after(() => worker.stop());
     await worker.start();
@@ -209,6 +214,17 @@ describe("baton mcp", () => {
     await admin.runs.retry(runId);
     await admin.runs.wait(runId);
     assert.match(await operator.text("apply_change", stale), /"changed":\[\].*run again since/);
+
+    const { id } = await admin.runs.wait((await admin.runs.start(pay, null)).id);
+    const retry = { action: "retry_runs", ids: [id] };
+    assert.match(await operator.text("plan_change", retry), /in_doubt.*user's decision/);
+    const decisions = [{ runId: id, step: "charge", answer: "happened", result: 7 }];
+    const { planId } = await operator.data<{ planId: string }>("plan_change", {
+      ...retry,
+      decisions,
+    });
+    await operator.text("apply_change", { planId });
+    assert.equal((await admin.runs.wait(id)).output, 7);
   });
 
   it("cuts large payloads and logs, says so, and keeps their text inside the data", async () => {

@@ -83,7 +83,7 @@ export const READ_TOOLS: readonly ClientTool[] = [
   clientTool({
     name: "plan_retry",
     description:
-      "Shows which steps a retry of a run would repeat, and under which idempotency keys. Changes nothing.",
+      "Shows which steps a retry of a run would repeat, under which idempotency keys, and about which the user must decide. Changes nothing.",
     input: { runId: text },
     run: (client, { runId }) => client.runs.planRetry(runId),
   }),

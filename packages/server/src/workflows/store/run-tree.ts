@@ -158,6 +158,8 @@ interface FunctionBelow {
   /** The nearest function above it, or else the run that was asked for; and that run's child on the way here. */
   readonly caller_id: string;
   readonly call_id: string;
+  /** Of the run that was asked for, see `packStep`. */
+  readonly top_step: number;
 }
 
 /** The functions below a run that have not succeeded, nor have the runs between. Parents come first. */
@@ -168,14 +170,14 @@ export function runFunctionsBelow(
 ): Promise<readonly FunctionBelow[]> {
   return db.query(sql`
     with recursive below as (
-      select ${id}::uuid as id, null::uuid as caller_id, null::uuid as call_id, true as is_caller, 0 as depth
+      select ${id}::uuid as id, null::uuid as caller_id, null::uuid as call_id, true as is_caller, 0 as depth, null::integer as top_step
       union all
       select child.id, case when is_caller then below.id else caller_id end, case when is_caller then child.id else call_id end,
-             exists (select from baton.function_record where run_id = child.id offset 0), depth + 1
+             exists (select from baton.function_record where run_id = child.id offset 0), depth + 1, coalesce(top_step, child.parent_step)
         from below
-       cross join lateral (select id from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
+       cross join lateral (select id, parent_step from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
     )
-    select id, caller_id, call_id from below where is_caller and depth > 0 order by depth, id limit ${limit}`);
+    select id, caller_id, call_id, top_step from below where is_caller and depth > 0 order by depth, id limit ${limit}`);
 }
 
 export async function runFinishedStateSet(tx: Db, id: string, state: string): Promise<void> {

@@ -11,6 +11,8 @@ import { questionsOf } from "../domain/functions/reset-steps.ts";
 import { stepKeyOf } from "../domain/functions/function-draft.ts";
 import { decisionsInChild, decisionsOf, nameInChild } from "../domain/repairs/decisions.ts";
 import type { PlannedStep, Retry } from "../domain/repairs/retry-plan.ts";
+import { unpackStep } from "../domain/program.ts";
+import { StepStates } from "../domain/run-state.ts";
 import { recordListForDecider } from "../store/function-record.ts";
 import { runIsSuperseded } from "../store/run-command.ts";
 import { runFull } from "../store/run-read.ts";
@@ -31,10 +33,10 @@ export async function planChildren(
   retry: Retry,
 ): Promise<readonly PlannedStep[]> {
   const [{ id: runId, namespace_id: namespaceId }, { decisions = [] }] = [top, retry];
-  if (top.state.ending === undefined && top.state.isClosed === true) return [];
+  const states = new StepStates(top.state.steps ?? "");
   const functions = await runFunctionsBelow(tx, runId, CHILDREN_MAX);
   const isGraph = top.state.function === undefined;
-  if (functions.length === 0 || (!isGraph && top.state.isClosed !== true)) return [];
+  if (functions.length === 0 || (!isGraph && !(top.state.isClosed && top.state.ending))) return [];
   const reached = new Set<string | undefined>();
   const planOf = async (
     { id, state: { function: own } }: Pick<RunRow, "id" | "state">,
@@ -51,8 +53,10 @@ export async function planChildren(
   };
   if (!isGraph) await planOf(top, decisionsOf(retry));
   const questions: (readonly PlannedStep[])[] = [];
-  for (const { id, caller_id: callerId, call_id: callId } of functions) {
-    if (!reached.has(callId) && !(isGraph && callerId === runId)) continue;
+  for (const { id, caller_id: callerId, call_id: callId, top_step: step } of functions) {
+    const isRetried =
+      isGraph && ["failed", "cancelled"].includes(states.get(unpackStep(step).step));
+    if (!reached.has(callId) && !(isRetried && callerId === runId)) continue;
     const row = await runFull(tx, namespaceId, id);
     const own = row?.state.function;
     if (row === undefined || own === undefined) continue;

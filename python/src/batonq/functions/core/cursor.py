@@ -118,7 +118,9 @@ class Cursor:
         self._asked.add(marker)
         self._unasked.pop(marker, None)
         if self.marker(marker) is None:
-            was_here = any(step.after >= after for step in self.unused()) or any(
+            was_here = any(
+                step.after >= after or self._history.is_kept_ahead(step) for step in self.unused()
+            ) or any(
                 reset.is_in_doubt and reset.name not in self.reached
                 for reset in self._history.resets.values()
             )
@@ -143,7 +145,13 @@ class Cursor:
         return self._history.is_certain(step) and not self.is_removed(name)
 
     def _is_known(self, name: str) -> bool:
-        return name in self._history.steps or name in self._history.resets
+        """A cancel records the step at which a run has paused. `renamed` must still mend that."""
+        history = self._history
+        reset, earlier = history.resets.get(name), history.discarded.get(name)
+        if name in history.steps or reset is None:
+            return name in history.steps
+        is_unused = reset.kind == "step" and not reset.round and not reset.is_in_doubt
+        return not is_unused or bool(earlier and earlier.has_begun)
 
     def _old_name(self, given: str) -> str:
         for old, new in self._renamed.items():

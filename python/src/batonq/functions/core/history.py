@@ -69,6 +69,11 @@ class Recorded:
                 self.is_in_doubt = before.is_in_doubt
 
     @property
+    def has_begun(self) -> bool:
+        """Whether its code or its job may have run."""
+        return self.state not in ("due", "cancelled") or self.attempts > 0 or bool(self.is_in_doubt)
+
+    @property
     def arrival(self) -> int | None:
         """The place of its signal among those of the run."""
         return self.last.arrival if self.last.HasField("arrival") else None
@@ -88,7 +93,7 @@ class History:
         #: In the order of their first records.
         self.steps: dict[str, Recorded] = {}
         self.resets: dict[str, StepRecord] = {}
-        #: The steps that repairs have discarded, as they last were.
+        #: The steps that repairs have discarded, as they last ran.
         self.discarded: dict[str, Recorded] = {}
         #: By discarded step, the number of its last record before its first reset.
         self._first_ends: dict[str, int] = {}
@@ -144,7 +149,9 @@ class History:
             if not record.is_in_doubt:
                 self.timed_out.discard(name)
             if before:
-                self.discarded[name] = self.steps.pop(name)
+                del self.steps[name]
+                if before.has_begun or name not in self.discarded:
+                    self.discarded[name] = before
                 self._first_ends.setdefault(name, before.number)
                 self._first_discarded = min(self._first_discarded, before.number)
             return False
@@ -215,6 +222,14 @@ class History:
     def passed_at(self, number: int) -> int:
         """How far the branch of this record has come, in numbers from before the repairs."""
         return self._passed.get(number, number)
+
+    def is_kept_ahead(self, step: Recorded) -> bool:
+        """Whether a repair has kept its result behind a step that runs again."""
+        return (
+            step.state == "succeeded"
+            and not self.is_certain(step)
+            and ACCEPTED + step.name not in self.steps
+        )
 
     def is_certain(self, step: Recorded) -> bool:
         """Whether unchanged code must reach a step. After a repair, it can take another path."""

@@ -56,9 +56,8 @@ class KeptEffects:
             or step.cancellation
         ):
             return False
-        return all(
-            not one
-            or (one.state in ("due", "cancelled") and not one.attempts and not one.is_in_doubt)
+        return not any(
+            one and one.has_begun
             for one in (self._history.steps.get(step.name), self._history.discarded.get(step.name))
         )
 
@@ -69,11 +68,7 @@ class KeptEffects:
             effects = [
                 one for name, one in history.discarded.items() if history.resets[name].is_in_doubt
             ]
-            effects += (
-                one
-                for one in history.steps.values()
-                if one.state == "succeeded" and not history.is_certain(one)
-            )
+            effects += (one for one in history.steps.values() if history.is_kept_ahead(one))
             self._ahead = [
                 one
                 for one in reversed(effects)

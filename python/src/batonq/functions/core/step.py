@@ -13,20 +13,55 @@ from ..results import UNTYPED, ResultType
 from .history import Recorded
 
 State = Literal["ready", "queued", "recording", "waiting", "running", "ended", "settled"]
-Event = Literal["queue", "record", "run", "wait", "send", "resume", "abandon", "end", "deliver", "drop"]
+Event = Literal[
+    "queue", "record", "run", "wait", "send", "resume", "abandon", "end", "deliver", "drop"
+]
 
 #: The state that each event leads to. Any other event is a bug in Baton.
 TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
     # It must be started or cancelled.
-    "ready": {"queue": "queued", "record": "recording", "run": "running", "wait": "waiting", "resume": "ready", "end": "ended", "drop": "settled"},
+    "ready": {
+        "queue": "queued",
+        "record": "recording",
+        "run": "running",
+        "wait": "waiting",
+        "resume": "ready",
+        "end": "ended",
+        "drop": "settled",
+    },
     # Its request needs room among the waits of the run.
-    "queued": {"record": "recording", "wait": "waiting", "resume": "queued", "end": "ended", "drop": "settled"},
+    "queued": {
+        "record": "recording",
+        "wait": "waiting",
+        "resume": "queued",
+        "end": "ended",
+        "drop": "settled",
+    },
     # Its next record waits for a checkpoint. Earlier ones can arrive meanwhile.
-    "recording": {"send": "waiting", "wait": "recording", "resume": "recording", "end": "ended", "drop": "settled"},
+    "recording": {
+        "send": "waiting",
+        "wait": "recording",
+        "resume": "recording",
+        "end": "ended",
+        "drop": "settled",
+    },
     # The server adds its next record.
-    "waiting": {"record": "recording", "wait": "waiting", "resume": "ready", "end": "ended", "drop": "settled"},
+    "waiting": {
+        "record": "recording",
+        "wait": "waiting",
+        "resume": "ready",
+        "end": "ended",
+        "drop": "settled",
+    },
     # Its code runs in this worker, which can note that in the history.
-    "running": {"queue": "queued", "record": "recording", "abandon": "ready", "resume": "running", "end": "ended", "drop": "settled"},
+    "running": {
+        "queue": "queued",
+        "record": "recording",
+        "abandon": "ready",
+        "resume": "running",
+        "end": "ended",
+        "drop": "settled",
+    },
     # Its final record waits for its turn, and may have overtaken one that is still to be sent.
     "ended": {"send": "ended", "deliver": "settled", "drop": "settled"},
     # The code has its outcome. After `drop`, no record has given that.
@@ -124,8 +159,6 @@ class Step:
     cancellation: str | None = None
     #: A stop does not cancel it.
     is_cleanup = False
-    #: The step whose end has made the function create it.
-    cause = "(start)"
     #: Fields of `NewStepRecord` that are sent with its records.
     attached: Mapping[str, Any] = {}
 

@@ -128,11 +128,6 @@ export function affectedSteps(
   return found;
 }
 
-/** The name in the code, without the number of its use. */
-export function baseOf({ name }: Pick<RecordedStep, "name">): string {
-  return name.replace(/~\d+$/, "");
-}
-
 /**
  * Concurrent branches can use one name in turn. If a repair delays an earlier one of those steps, a later one that is kept would get
  * its number and run again, and its result would go to the other branch.

@@ -2,12 +2,12 @@
  * The one rule of repairs: none silently discards or repeats an effect that was not undone, or gives its key to other work. Such a step
  * runs again under its key only where declarations make that harmless. Otherwise an operator decides.
  */
-import type { Danger } from "@baton/sdk/internal";
+import { baseOf, type Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../decision.ts";
 import type { DecisionFor } from "../repairs/decisions.ts";
 import type { RetryDecision } from "../repairs/retry-plan.ts";
-import { affectedSteps, baseOf, carriedSteps, inOrder, type Affected } from "./affected-steps.ts";
+import { affectedSteps, carriedSteps, inOrder, type Affected } from "./affected-steps.ts";
 import type { FunctionFacts } from "./function-draft.ts";
 import { compensationOf, isAction, isDone, isInDoubt, type RecordedStep } from "./history.ts";
 
@@ -85,7 +85,7 @@ export class RepairPlan {
     if (isDone(step)) return this.isRerun(step) || (answer !== undefined && answer !== "happened");
     if (answer === "happened") return false;
     const danger = this.dangers.get(step);
-    if (danger === "reaction" || this.#renewedNames.has(baseOf(step)))
+    if (danger === "reaction" || this.#renewedNames.has(baseOf(step.name)))
       return answer !== undefined || !isInDoubt(step);
     return danger === "maybe_reversed" && answer === "not_happened";
   }
@@ -146,13 +146,13 @@ export class RepairPlan {
       const decision = decisionFor(step.name, this.dangers.has(step));
       if (decision === undefined) continue;
       this.decisions.set(step, decision);
-      if (isDone(step) && decision.answer !== "happened") this.#renewedNames.add(baseOf(step));
+      if (isDone(step) && decision.answer !== "happened") this.#renewedNames.add(baseOf(step.name));
     }
   }
 
   #isNumbered(step: RecordedStep): boolean {
     const { steps, resets } = this.#history;
-    return steps.has(`${baseOf(step)}~2`) || resets.has(`${baseOf(step)}~2`);
+    return steps.has(`${baseOf(step.name)}~2`) || resets.has(`${baseOf(step.name)}~2`);
   }
 
   /** Gives the name of one of these effects that may depend on a step's result. Those that an earlier repair has left open count too. */
