@@ -1468,6 +1468,7 @@ create table baton.server (
   has_pins boolean default false not null,
   keeps_order boolean default false not null,
   has_app_events boolean default false not null,
+  has_at_most_once boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
@@ -1736,6 +1737,7 @@ create table baton.worker (
   caller text,
   credential_id text,
   sources jsonb,
+  at_most_once_tasks text[],
   constraint worker_pkey PRIMARY KEY (id),
   constraint worker_instance_key UNIQUE (namespace_id, instance)
 );

@@ -198,7 +198,7 @@ export type BulkChangeWithJobs = {
   /** The first 1000 skipped jobs. */
   readonly skipped: readonly ({
     readonly jobId: string;
-    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside";
+    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt";
   })[];
 };
 
@@ -518,6 +518,8 @@ export type JobBody = {
   readonly prefers?: Readonly<Record<string, string>> | null;
   /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
   readonly slots?: number | null;
+  /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
+  readonly idempotent?: boolean | null;
 };
 
 export type JobCounts = {
@@ -1237,6 +1239,8 @@ export type Schedule = {
     readonly prefers?: Readonly<Record<string, string>> | null;
     /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
     readonly slots?: number | null;
+    /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
+    readonly idempotent?: boolean | null;
   };
 };
 
@@ -1341,6 +1345,8 @@ export type ScheduleBody = {
     readonly prefers?: Readonly<Record<string, string>> | null;
     /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
     readonly slots?: number | null;
+    /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
+    readonly idempotent?: boolean | null;
   };
 };
 
@@ -1555,6 +1561,8 @@ export type Task = {
   readonly prefers: Readonly<Record<string, string>> | null;
   /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
   readonly slots: number | null;
+  /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
+  readonly idempotent: boolean | null;
   /** Channels to notify of dead jobs, or notification rules to apply. */
   readonly notify: readonly (string)[];
   /** Limits of its jobs. Their names must differ within the task. */

@@ -85,6 +85,8 @@ export interface JobOptions {
   readonly prefers?: WantedLabels | undefined;
   /** Slots of its worker that the job takes while it runs. Takes 1 to 10000. Default: 1. */
   readonly slots?: number | undefined;
+  /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
+  readonly idempotent?: boolean | undefined;
 }
 
 export interface RunOptions {

@@ -76,6 +76,8 @@ class JobOptions(TypedDict, total=False):
     """Workers with these labels get the job first, if they have a free slot."""
     slots: Annotated[int, 1, 10000]
     """Slots of its worker that the job takes while it runs."""
+    idempotent: bool
+    """If false, here or in the task, an attempt that may have had its effect is the last."""
 
 
 class RunOptions(TypedDict, total=False):
@@ -124,6 +126,8 @@ class TaskJobOptions(TypedDict, total=False):
     """Workers with these labels get the job first, if they have a free slot."""
     slots: Annotated[int, 1, 10000]
     """Slots of its worker that the job takes while it runs."""
+    idempotent: bool
+    """If false, here or in the task, an attempt that may have had its effect is the last."""
 
 
 class ScheduleJobOptions(TypedDict, total=False):
@@ -153,6 +157,8 @@ class ScheduleJobOptions(TypedDict, total=False):
     """Workers with these labels get the job first, if they have a free slot."""
     slots: Annotated[int, 1, 10000]
     """Slots of its worker that the job takes while it runs."""
+    idempotent: bool
+    """If false, here or in the task, an attempt that may have had its effect is the last."""
 
 
 class CallOptions(TypedDict, total=False):

@@ -83,7 +83,7 @@ export interface BulkChange {
 
 export interface SkippedJob {
   jobId: string;
-  /** changed_meanwhile, step_of_run, unique_key_in_use or set_aside. */
+  /** changed_meanwhile, step_of_run, unique_key_in_use, in_doubt or set_aside. */
   reason: string;
 }
 

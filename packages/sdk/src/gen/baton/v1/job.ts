@@ -94,7 +94,11 @@ export interface JobSpec {
     | Debounce
     | undefined;
   /** With waited_ms: the outbox has no earlier job left. Without it, the job of an ordered limit gets order_required. */
-  isInOrder?: boolean | undefined;
+  isInOrder?:
+    | boolean
+    | undefined;
+  /** If false, here or in the task, an attempt that may have had its effect is the last. */
+  idempotent?: boolean | undefined;
 }
 
 /** Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job. */
@@ -534,6 +538,8 @@ export interface RedriveRequest {
 export interface RedriveResponse {
   redrivenCount: number;
   hasMore: boolean;
+  /** Matching jobs that stay dead because they are in doubt. Absent: none, or has_more is set. */
+  inDoubtCount?: number | undefined;
 }
 
 export interface WatchRequest {
@@ -610,6 +616,7 @@ function createBaseJobSpec(): JobSpec {
     waitedMs: undefined,
     debounce: undefined,
     isInOrder: undefined,
+    idempotent: undefined,
   };
 }
 
@@ -683,6 +690,9 @@ export const JobSpec: MessageFns<JobSpec> = {
     }
     if (message.isInOrder !== undefined) {
       writer.uint32(184).bool(message.isInOrder);
+    }
+    if (message.idempotent !== undefined) {
+      writer.uint32(192).bool(message.idempotent);
     }
     return writer;
   },
@@ -884,6 +894,14 @@ export const JobSpec: MessageFns<JobSpec> = {
             message.isInOrder = reader.bool();
             continue;
           }
+          case 24: {
+            if (tag !== 192) {
+              break;
+            }
+
+            message.idempotent = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -928,6 +946,7 @@ export const JobSpec: MessageFns<JobSpec> = {
       ? Debounce.fromPartial(object.debounce)
       : undefined;
     message.isInOrder = object.isInOrder ?? undefined;
+    message.idempotent = object.idempotent ?? undefined;
     return message;
   },
 };
@@ -4548,7 +4567,7 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
 };
 
 function createBaseRedriveResponse(): RedriveResponse {
-  return { redrivenCount: 0, hasMore: false };
+  return { redrivenCount: 0, hasMore: false, inDoubtCount: undefined };
 }
 
 export const RedriveResponse: MessageFns<RedriveResponse> = {
@@ -4558,6 +4577,9 @@ export const RedriveResponse: MessageFns<RedriveResponse> = {
     }
     if (message.hasMore !== false) {
       writer.uint32(16).bool(message.hasMore);
+    }
+    if (message.inDoubtCount !== undefined) {
+      writer.uint32(24).int32(message.inDoubtCount);
     }
     return writer;
   },
@@ -4591,6 +4613,14 @@ export const RedriveResponse: MessageFns<RedriveResponse> = {
             message.hasMore = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.inDoubtCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4610,6 +4640,7 @@ export const RedriveResponse: MessageFns<RedriveResponse> = {
     const message = createBaseRedriveResponse();
     message.redrivenCount = object.redrivenCount ?? 0;
     message.hasMore = object.hasMore ?? false;
+    message.inDoubtCount = object.inDoubtCount ?? undefined;
     return message;
   },
 };

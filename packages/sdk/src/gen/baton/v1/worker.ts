@@ -175,7 +175,11 @@ export interface TaskDefinition {
     | Wants
     | undefined;
   /** In a Hello: this worker gets the jobs of the task in batches. */
-  batch?: TaskBatch | undefined;
+  batch?:
+    | TaskBatch
+    | undefined;
+  /** If false, its jobs run at most once. The worker must stop unless Welcome.features has at-most-once. */
+  idempotent?: boolean | undefined;
 }
 
 export interface TaskBatch {
@@ -270,7 +274,11 @@ export interface LeasedJob {
     | string
     | undefined;
   /** It runs alone, because the key of its task's batches has no value that the server can read. */
-  lacksBatchKey?: boolean | undefined;
+  lacksBatchKey?:
+    | boolean
+    | undefined;
+  /** A failure or loss of this attempt ends the job, unless the handler asks for another attempt. */
+  isAtMostOnce?: boolean | undefined;
 }
 
 export interface JobSecrets {
@@ -1647,6 +1655,7 @@ function createBaseTaskDefinition(): TaskDefinition {
     notify: [],
     wants: undefined,
     batch: undefined,
+    idempotent: undefined,
   };
 }
 
@@ -1699,6 +1708,9 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
     }
     if (message.batch !== undefined) {
       TaskBatch.encode(message.batch, writer.uint32(130).fork()).join();
+    }
+    if (message.idempotent !== undefined) {
+      writer.uint32(136).bool(message.idempotent);
     }
     return writer;
   },
@@ -1844,6 +1856,14 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
             message.batch = TaskBatch.decode(reader, reader.uint32());
             continue;
           }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.idempotent = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1881,6 +1901,7 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
     message.batch = (object.batch !== undefined && object.batch !== null)
       ? TaskBatch.fromPartial(object.batch)
       : undefined;
+    message.idempotent = object.idempotent ?? undefined;
     return message;
   },
 };
@@ -2376,6 +2397,7 @@ function createBaseLeasedJob(): LeasedJob {
     hasStreams: undefined,
     batchId: undefined,
     lacksBatchKey: undefined,
+    isAtMostOnce: undefined,
   };
 }
 
@@ -2440,6 +2462,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.lacksBatchKey !== undefined) {
       writer.uint32(160).bool(message.lacksBatchKey);
+    }
+    if (message.isAtMostOnce !== undefined) {
+      writer.uint32(168).bool(message.isAtMostOnce);
     }
     return writer;
   },
@@ -2617,6 +2642,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.lacksBatchKey = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.isAtMostOnce = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2656,6 +2689,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.hasStreams = object.hasStreams ?? undefined;
     message.batchId = object.batchId ?? undefined;
     message.lacksBatchKey = object.lacksBatchKey ?? undefined;
+    message.isAtMostOnce = object.isAtMostOnce ?? undefined;
     return message;
   },
 };
