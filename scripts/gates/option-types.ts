@@ -50,6 +50,8 @@ function typeOf(option: Option): string {
       return "readonly string[]";
     case "labels":
       return "WantedLabels";
+    case "boolean":
+      return "boolean";
     case "choice":
       return option.choices.map((choice) => JSON.stringify(choice)).join(" | ");
     case "group":

@@ -12,6 +12,9 @@ from typing_extensions import Required, TypedDict
 from ..duration import Duration
 `;
 
+/** `ctx.call` has `idempotent` as a parameter of its own, which its keywords must not repeat. */
+const { idempotent: _idempotent, ...CALL_ROWS } = optionsAt("call");
+
 const TABLES: Readonly<Record<string, OptionTable>> = {
   RetryPolicy: JOB_OPTIONS.retry.fields,
   Debounce: JOB_OPTIONS.debounce.fields,
@@ -20,7 +23,7 @@ const TABLES: Readonly<Record<string, OptionTable>> = {
   RunOptions: RUN_OPTIONS,
   TaskJobOptions: optionsAt("task"),
   ScheduleJobOptions: optionsAt("schedule"),
-  CallOptions: optionsAt("call"),
+  CallOptions: CALL_ROWS,
   FunctionJobOptions: optionsAt("function"),
 };
 
@@ -53,6 +56,8 @@ function typeOf(option: Option): string {
       return `Annotated[Sequence[str], 0, ${option.max}]`;
     case "labels":
       return `Annotated[Mapping[str, str], 0, ${option.max}]`;
+    case "boolean":
+      return "bool";
     case "choice":
       return `Literal[${option.choices.map((choice) => JSON.stringify(choice)).join(", ")}]`;
     case "group":

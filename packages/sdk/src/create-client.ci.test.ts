@@ -219,6 +219,7 @@ describe("client.enqueue", () => {
       wants: undefined,
       waitedMs: undefined,
       isInOrder: undefined,
+      idempotent: undefined,
       debounce: undefined,
     });
   });
@@ -973,6 +974,7 @@ function aDefinition(name: string): TaskDefinition {
     queueTimeoutMs: undefined,
     deadlineMs: undefined,
     heartbeatTimeoutMs: undefined,
+    idempotent: undefined,
     cancelGraceMs: undefined,
     inputSchema: Buffer.alloc(0),
     updatedAt: undefined,

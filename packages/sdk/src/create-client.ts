@@ -471,7 +471,12 @@ export class BatonClient implements Client {
 
   async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {
     const request = { jobId: "", filter: toChangeFilter(filter), limit: options.limit };
-    return this.#call(this.#services.jobs.redrive, request, this.#once);
+    const { inDoubtCount, ...result } = await this.#call(
+      this.#services.jobs.redrive,
+      request,
+      this.#once,
+    );
+    return inDoubtCount === undefined ? result : { ...result, inDoubtCount };
   }
 
   async workers(): Promise<readonly WorkerView[]> {

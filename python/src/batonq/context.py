@@ -29,6 +29,8 @@ class JobInfo:
     failure_count: int
     """Failed attempts before this one."""
     run_id: str | None
+    is_at_most_once: bool = False
+    """It was submitted with `idempotent=False`, of its own or of its task."""
 
 
 class JobContext(Protocol):

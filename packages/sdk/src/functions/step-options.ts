@@ -50,7 +50,6 @@ const STEP_OPTIONS = optionNames<FunctionStepOptions<never>>({
 const CALL_OPTIONS = optionNames<FunctionCallOptions<never>>({
   ...optionsAt("call"),
   compensate: true,
-  idempotent: true,
   fillSecrets: true,
 });
 const LIMIT_OPTIONS = optionNames<StepLimit>({
@@ -87,10 +86,15 @@ export function callStep(
   isDurable: boolean,
 ): Unnamed {
   const { compensate, idempotent, ...rest } = readOptions(options, CALL_OPTIONS);
+  const isIdempotent = idempotentOf(idempotent, isDurable && compensate !== undefined);
+  // The false that `compensate` implies leaves a task its retries.
+  const isAtMostOnce = isTask(target)
+    ? idempotent === false || target.idempotent === false
+    : idempotent === false && typeof target === "string";
   return {
-    ...callOf(target, input, rest),
+    ...callOf(target, input, isAtMostOnce ? { ...rest, idempotent: false } : rest),
     undo: undoOf(compensate, CODE_DEFAULTS),
-    isIdempotent: idempotentOf(idempotent, isDurable && compensate !== undefined),
+    isIdempotent: isAtMostOnce ? false : isIdempotent,
   };
 }
 

@@ -235,6 +235,7 @@ export interface Undoable<Result, UndoInput> {
   /**
    * It has its effect once for each idempotency key, so it may run again when its outcome is unknown: after an error, a timeout or
    * a lost worker, and to get the result that its compensation needs. Without `compensate`, a step runs again unless this is false.
+   * The job of a call runs at most once if this is false, whatever its task says.
    */
   readonly idempotent?: boolean | undefined;
   /**

@@ -154,6 +154,12 @@ export const JOB_OPTIONS = {
     places: EVERYWHERE,
     about: "Slots of its worker that the job takes while it runs.",
   },
+  idempotent: {
+    kind: "boolean",
+    isStored: true,
+    places: TASKS_AND_TARGETS,
+    about: "If false, here or in the task, an attempt that may have had its effect is the last.",
+  },
 } as const satisfies OptionTable;
 
 /** Of the tags of a run together, and of its correlation id: every list and event of the run has them. */

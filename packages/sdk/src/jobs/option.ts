@@ -13,7 +13,7 @@ type OptionType =
   | { readonly kind: "key" | "text"; readonly max: number }
   /** At most `max` entries. */
   | { readonly kind: "tags" | "labels"; readonly max: number }
-  | { readonly kind: "name" | "instant" }
+  | { readonly kind: "name" | "instant" | "boolean" }
   | { readonly kind: "choice"; readonly choices: readonly string[] }
   | { readonly kind: "group"; readonly fields: OptionTable; readonly typeName?: string };
 
@@ -59,6 +59,7 @@ type Value<Row> = Row extends { readonly fields: infer Fields }
       : string;
 
 interface ValueByKind {
+  readonly boolean: boolean;
   readonly integer: number;
   readonly duration: number;
   readonly instant: Date;

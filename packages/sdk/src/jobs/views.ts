@@ -189,4 +189,7 @@ export interface Quota extends View<wire.Quota> {}
 export interface CancelManyResult extends View<wire.CancelResponse> {}
 
 /** What a redrive by filter did. */
-export interface RedriveManyResult extends View<wire.RedriveResponse> {}
+export interface RedriveManyResult extends Omit<View<wire.RedriveResponse>, "inDoubtCount"> {
+  /** Matching jobs that stay dead because they are in doubt. Absent: none, or `hasMore` is true. */
+  readonly inDoubtCount?: number;
+}

@@ -60,6 +60,7 @@ const OBJECT: Kind = {
 };
 
 export const OPTION_KINDS: Readonly<Record<Option["kind"], Kind>> = {
+  boolean: { expected: "true or false", accepts: (value) => typeof value === "boolean" },
   integer: INT64,
   duration: INT64,
   key: TEXT,

@@ -187,8 +187,12 @@ export class Attempts {
       const attempt = this.#byJob.get(order.jobId);
       if (attempt === undefined || attempt.job.attempt !== order.attempt) continue;
       const stopReason = toStopReason(order.reason);
-      if (stopReason === undefined) this.#abandon(attempt, order.message);
-      else this.#stop(attempt, stopReason, order);
+      if (stopReason !== undefined) this.#stop(attempt, stopReason, order);
+      else if (attempt.phase === "running" && attempt.job.isAtMostOnce === true) {
+        // If the server dies before it has stored the end, the next one sends a forgotten attempt again.
+        attempt.stop("lease_lost", order.message);
+        this.#giveUp(attempt, order.message);
+      } else this.#abandon(attempt, order.message);
     }
     this.pump();
   }

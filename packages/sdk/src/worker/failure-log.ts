@@ -99,6 +99,7 @@ function isLast(
   batchSize: number,
 ): boolean {
   if (ending.kind === "failed" || ending.error.code === "deadline_exceeded") return true;
+  if (job.isAtMostOnce === true && !("delayMs" in ending)) return true;
   if ("isShared" in ending || (ending.kind === "timed_out" && batchSize > 1)) return false;
   return job.failureCount + 1 >= job.maxAttempts;
 }

@@ -36,6 +36,20 @@ export function helloOf(
   };
 }
 
+/** Names a guarantee that a server with these features would silently break. */
+export function unenforced(
+  { tasks }: WorkerSettings,
+  features: readonly string[],
+): string | undefined {
+  for (const { name, limits, idempotent } of tasks.values()) {
+    if (limits?.some((limit) => limit.ordered) && !features.includes("ordered"))
+      return `task "${name}" has an ordered limit, but the server is too old to keep the order; upgrade it`;
+    if (idempotent === false && !features.includes("at-most-once"))
+      return `task "${name}" has idempotent: false, but the server is too old to run it at most once; upgrade it`;
+  }
+  return undefined;
+}
+
 /** Answers that another try would get again. */
 export function isRefusal(error: unknown): boolean {
   return (

@@ -128,6 +128,30 @@ describe("a worker that is told to stop an attempt", () => {
     assert.deepEqual([connection.waiting("logs"), connection.waiting("progress")], [0, 0]);
   });
 
+  it("reports a stale attempt that runs at most once as lost", async (t) => {
+    const manual = new ManualTask();
+    const { server, worker } = await aWorker(t, { tasks: [manual.task] });
+    void worker.start();
+    const connection = await server.connection();
+    await connection.welcome();
+    connection.jobs({ ...aLeasedJob({ jobId: jobId(1), task: "manual" }), isAtMostOnce: true });
+    await manual.runs.take();
+
+    connection.stop({ ...aStop("stale_lease"), jobId: jobId(1) });
+
+    assert.equal((await connection.next("outcomes")).outcomes[0]?.kind, "lost");
+  });
+
+  it("refuses a server that cannot run a task at most once", async (t) => {
+    const pay = task({ name: "pay", idempotent: false, run: () => undefined });
+    const { server, worker } = await aWorker(t, { tasks: [pay] });
+    const refused = assert.rejects(worker.start(), /"pay" has idempotent: false.* too old/);
+
+    await (await server.connection()).welcome();
+
+    await refused;
+  });
+
   it("abandons without an outcome when the lease is stale", async (t) => {
     const manual = new ManualTask();
     const { server, worker } = await aWorker(t, { tasks: [manual.task], slots: 1, prefetch: 1 });

@@ -31,7 +31,7 @@ import type { Activation } from "./checkpoints.ts";
 import type { Clock } from "./clock.ts";
 import { enqueueNext } from "./enqueue-next.ts";
 import { FailureLog } from "./failure-log.ts";
-import { helloOf, isRefusal } from "./hello.ts";
+import { helloOf, isRefusal, unenforced } from "./hello.ts";
 import { Lease } from "./lease.ts";
 import {
   checkSlots,
@@ -307,11 +307,8 @@ class StreamWorker implements Worker {
 
   #onWelcome(welcome: Welcome): void {
     this.#features = welcome.features?.split(" ") ?? [];
-    const ordered = [...this.#settings.tasks.values()].find(({ limits }) =>
-      limits?.some((limit) => limit.ordered),
-    );
-    if (ordered && !this.#features.includes("ordered")) {
-      const message = `task "${ordered.name}" has an ordered limit, but the server is too old to keep the order; upgrade it`;
+    const message = unenforced(this.#settings, this.#features);
+    if (message !== undefined) {
       this.#settings.logger.error(message);
       return this.#refuse(new BatonError("invalid_argument", message));
     }

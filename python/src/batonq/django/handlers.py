@@ -14,7 +14,7 @@ from typing_extensions import TypedDict
 
 from ..client.remote import OUTBOX_PREFIX
 from ..context import current_job
-from ..errors import Cancelled, Fatal, LeaseLost, RateLimited, Snooze, WorkerStopped
+from ..errors import Cancelled, Fatal, LeaseLost, RateLimited, RetryAfter, Snooze, WorkerStopped
 from .connections import like_a_request
 from .results import new_result, update
 from .tasks_api import (
@@ -96,7 +96,9 @@ class _Attempt:
         # An interrupted handler gets an error that does not say why.
         error = error if isinstance(error, Exception) else self._job.stop_reason or error
         is_counted = not isinstance(error, Snooze | RateLimited | LeaseLost | WorkerStopped)
-        if isinstance(error, Fatal | Cancelled) or (is_counted and self._is_last):
+        is_asked = isinstance(error, RetryAfter | Snooze | RateLimited)
+        is_in_doubt = self._job.info.is_at_most_once and not is_asked
+        if isinstance(error, Fatal | Cancelled) or is_in_doubt or (is_counted and self._is_last):
             path = f"{type(error).__module__}.{type(error).__qualname__}"
             told = TaskError(exception_class_path=path, traceback="".join(format_exception(error)))
             self._finish(status=TaskResultStatus.FAILED, errors=[told])

@@ -199,11 +199,16 @@ class WorkflowContext:
             target, input = target.task if isinstance(target, Call) else target.workflow, target
         text = self._encode(lambda: specs.input_of(target, input))
         spec = specs.call_of(
-            target, text, options, fills_secrets=fill_secrets, is_durable=self._steps.is_durable
+            target,
+            text,
+            options,
+            fills_secrets=fill_secrets,
+            is_durable=self._steps.is_durable,
+            idempotent=idempotent,
         )
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
         spec.undo = None if compensate is None else specs.undo_of(compensate)
-        return self._act(name, spec, idempotent)
+        return self._act(name, spec, specs.declared_for(target, idempotent))
 
     def sleep(self, name: str, until: Duration | datetime) -> StepFuture[None]:
         """Waits without a worker, for a duration or until an instant with a time zone."""

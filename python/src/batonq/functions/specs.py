@@ -158,6 +158,14 @@ def idempotent_of(given: object, *, can_be_in_doubt: bool) -> bool | None:
     return given
 
 
+def declared_for(target: object, idempotent: bool | None) -> bool | None:
+    """What a call declares, unless its task says False. `compensate` leaves a task its retries."""
+    if not isinstance(target, Task):
+        return idempotent
+    of_task = target.options.get("idempotent"), target._settings.get("idempotent")
+    return False if False in of_task else idempotent
+
+
 def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | UndoCall:
     """Checks a compensation now, while nothing has to be undone."""
     if isinstance(given, UndoByCall) and callable(given.input):
@@ -197,13 +205,17 @@ def call_of(
     *,
     fills_secrets: bool = False,
     is_durable: bool = False,
+    idempotent: bool | None = None,
 ) -> Spec:
     """The call of a task or workflow with this input."""
     if isinstance(target, Task | Workflow):
         options = {**target.options, **options}
     if isinstance(target, Task | str):
         kind, name = "task", target if isinstance(target, str) else target.name
-        request = read_options(CallOptions, options)
+        rest = {option: value for option, value in options.items() if option != "idempotent"}
+        request = read_options(CallOptions, rest)
+        if declared_for(target, idempotent) is False:
+            request["idempotent"] = False
         if isinstance(target, Task) and target.signature.result.is_composed:
             ask_for_exact_result(request, *() if is_durable else (DECLARED_TAG,))
         elif isinstance(target, Task) and _keeps_untyped(target):

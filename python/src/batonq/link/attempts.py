@@ -207,7 +207,11 @@ class Attempts:
         if held is None or held.phase not in ("waiting", "running"):
             return
         if order.reason != "cancelled" and order.reason not in TIMEOUTS:
-            self._disown(held, order.message)
+            if held.phase == "running" and held.job.is_at_most_once:
+                # If the server dies before its commit, the next one resends a forgotten attempt.
+                self.give_up(held, "lease_lost", order.message)
+            else:
+                self._disown(held, order.message)
         elif held.phase == "waiting":
             self.report(held, outcome_of_stop(order.reason, order.message))
         elif held.is_overdue or held.is_lingering:

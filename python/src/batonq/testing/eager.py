@@ -127,13 +127,14 @@ class _EagerServer:
                 outcome = copy_context().run(_attempt, task, context)
             else:
                 outcome = await asyncio.create_task(_async_attempt(task, context))
-            error = _error_of(outcome)
+            is_in_doubt = job.is_at_most_once and _leaves_doubt(outcome)
+            error = _doubt_of(outcome.error) if is_in_doubt else _error_of(outcome)
             job.failure_count += outcome.kind in ("retry", "failed")
             attempts.append({"attempt": job.attempt, "outcome": outcome.kind, "error": error})
             if outcome.kind == "snoozed" and job.attempt > _SNOOZES_MAX:
                 refuse(f"in eager mode, {task.name} has snoozed {_SNOOZES_MAX} times")
             is_retried = outcome.kind == "retry" and job.failure_count < job.max_attempts
-            if not is_retried and outcome.kind != "snoozed":
+            if is_in_doubt or (not is_retried and outcome.kind != "snoozed"):
                 break
         stored |= {
             "finishedAt": datetime.now(timezone.utc),
@@ -174,6 +175,7 @@ def _leased(task: Task[..., Any], spec: dict[str, Any]) -> wire.LeasedJob:
         max_attempts=spec.get("maxAttempts") or task.definition().get("maxAttempts", 3),
         created_at=wire.Timestamp(seconds=int(datetime.now(timezone.utc).timestamp())),
         tags=spec.get("tags"),
+        is_at_most_once=False in (spec.get("idempotent"), task.definition().get("idempotent")),
     )
 
 
@@ -223,6 +225,18 @@ def _failed(task: Task[..., Any], context: EagerJob, error: BaseException) -> wi
     if outcome.kind in ("retry", "failed"):
         context.log.error("%s #%d failed", task.name, context.attempt, exc_info=error)
     return outcome
+
+
+def _leaves_doubt(outcome: wire.Outcome) -> bool:
+    if outcome.kind == "failed":
+        return outcome.is_in_doubt or outcome.error.code in ("invalid_result", "payload_too_large")
+    return outcome.kind != "succeeded" and not outcome.HasField("delay_ms")
+
+
+def _doubt_of(cause: wire.JobError) -> dict[str, str]:
+    last = f"The last error was {cause.code}: {cause.message}"
+    message = f"The job may have had its effect, and is not idempotent. {last}"
+    return {"code": "in_doubt", "message": message, "stack": cause.stack}
 
 
 def _error_of(outcome: wire.Outcome) -> dict[str, str] | None:

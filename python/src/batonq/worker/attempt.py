@@ -227,4 +227,5 @@ def info_of(job: wire.LeasedJob, namespace: str) -> JobInfo:
         max_attempts=job.max_attempts,
         failure_count=job.failure_count,
         run_id=job.run_id or None,
+        is_at_most_once=job.is_at_most_once,
     )

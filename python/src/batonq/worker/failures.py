@@ -101,6 +101,7 @@ class FailureLog:
         tracing.record_failure(reported.code, reported.message, reported.stack)
         is_last = outcome.kind == "failed" or reported.code == "deadline_exceeded"
         is_last |= job.failure_count + 1 >= job.max_attempts and not outcome.is_shared
+        is_last |= job.is_at_most_once and not outcome.HasField("delay_ms")
         if attempt.is_reported or not (is_last or self._has_room()):
             return
         error = _exception_of(None if attempt.redactor else attempt, reported)

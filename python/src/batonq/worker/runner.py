@@ -139,9 +139,7 @@ class Runner(ConnectedHost):
             await warn_of_leftovers(self, settings.subscriptions, self.features)
 
         welcome = wire.Welcome.FromString(data)
-        is_ordered = any(one.ordered for task in self.settings.hello.tasks for one in task.limits)
-        if is_ordered and "ordered" not in welcome.features.split():
-            message = "the server is too old for ordered limits; upgrade it"
+        if message := _unenforced(self.settings.hello, welcome.features.split()):
             self._refusal = BatonError("invalid_argument", message)
             return self.pipe.send("shut_down")
         refusal = judge_namesakes(self.settings, welcome.namesakes.namesakes)
@@ -311,3 +309,13 @@ class Runner(ConnectedHost):
                 self.pipe.send("credential", await self.threads.run(token))
             except Exception as error:
                 _logger.warning("cannot renew the token: %s", error)
+
+
+def _unenforced(hello: wire.Hello, features: list[str]) -> str | None:
+    """Names a guarantee that a server with these features would silently break."""
+    for task in hello.tasks:
+        if any(one.ordered for one in task.limits) and "ordered" not in features:
+            return "the server is too old for ordered limits; upgrade it"
+        if task.HasField("idempotent") and not task.idempotent and "at-most-once" not in features:
+            return f"the server is too old for idempotent=False of {task.name}; upgrade it"
+    return None

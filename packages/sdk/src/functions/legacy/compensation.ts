@@ -78,7 +78,10 @@ async function recover(
 ): Promise<Omit<StepSpec, "name"> | undefined> {
   const { replay, late, keyOf } = undoing;
   const { name, spec } = step;
-  const isRequested = undoing.isRequested === true || spec.isIdempotent === true;
+  // Only the record knows what a task that is called by name declares.
+  const isAtMostOnce =
+    spec.kind === "task" && replay.history.steps.get(name)?.isIdempotent === false;
+  const isRequested = undoing.isRequested === true || (spec.isIdempotent === true && !isAtMostOnce);
   const { kind, target, work } = spec;
   const idempotencyKey = keyOf(name);
   const known = await late.resultOf(idempotencyKey);

@@ -82,7 +82,10 @@ def _unfinished_compensation(undoing: Undoing, step: LegacyStep) -> Spec | None:
 
 def _may_repeat(undoing: Undoing, step: LegacyStep) -> bool:
     """Only an operator or `idempotent` permits a step in doubt to run again."""
-    return bool(undoing.options.undo or step.spec.is_idempotent)
+    # Only the record knows what a task that is called by name declares.
+    recorded = undoing.replay.history.of(step.name)
+    is_at_most_once = step.spec.kind == "task" and recorded.is_idempotent is False
+    return bool(undoing.options.undo or (step.spec.is_idempotent and not is_at_most_once))
 
 
 def _may_recover(undoing: Undoing, step: LegacyStep) -> bool:
