@@ -37,6 +37,8 @@ export function valuesText(option: Option): string | undefined {
       return `up to ${option.max} tags of 1 to ${TAG_CHARACTERS_MAX} characters`;
     case "labels":
       return `up to ${option.max} labels`;
+    case "boolean":
+      return "true or false";
     case "choice":
       return alternatives(option.choices);
     case "group":

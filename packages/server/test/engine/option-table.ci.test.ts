@@ -42,6 +42,8 @@ function edgesOf(option: Option): Record<"good" | "bad", readonly unknown[]> {
       return { good: [texts(option.max)], bad: [texts(option.max + 1)] };
     case "labels":
       return { good: [labels(option.max), { priority: "high" }], bad: [labels(option.max + 1)] };
+    case "boolean":
+      return { good: [true, false], bad: ["no"] };
     case "choice":
       return { good: option.choices, bad: ["other"] };
     case "group":

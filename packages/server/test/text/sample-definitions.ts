@@ -5,6 +5,7 @@ const placement = { requires: { gpu: "a" }, prefers: { zone: "b" }, slots: 2 };
 const options = {
   ...{ queue: "q", priority: 1, maxAttempts: 2, retry, attemptTimeoutMs: 1, queueTimeoutMs: 2 },
   ...{ deadlineMs: 3, heartbeatTimeoutMs: 4, cancelGraceMs: 5, tags: ["t"], ...placement },
+  idempotent: false,
 };
 const inner = { inner: { pass: null } };
 

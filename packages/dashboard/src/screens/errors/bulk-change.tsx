@@ -115,6 +115,7 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   changed_meanwhile: "It had changed meanwhile",
   step_of_run: "It is a step of a run: retry the run",
   unique_key_in_use: "Another unfinished job has its unique key",
+  in_doubt: "It may have had its effect. If it had none, redrive it from its own page",
   set_aside: "Changing it failed: baton doctor shows the error",
 };
 

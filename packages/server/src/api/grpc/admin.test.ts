@@ -100,6 +100,7 @@ describe("TaskService", () => {
     deadlineMs: 3,
     heartbeatTimeoutMs: 0,
     cancelGraceMs: 5,
+    idempotent: false,
     notify: ["ops"],
     inputSchema: '{"type":"object"}',
     limits: [

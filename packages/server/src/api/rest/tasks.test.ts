@@ -15,6 +15,7 @@ const TASK_JSON = {
   deadlineMs: null,
   heartbeatTimeoutMs: null,
   cancelGraceMs: null,
+  idempotent: null,
   notify: [],
   limits: [],
   requires: null,

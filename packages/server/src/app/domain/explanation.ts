@@ -113,8 +113,9 @@ function allHolds(job: JobView, lane: LaneFacts): readonly Hold[] {
   return [...now, ...then.filter(({ kind }) => kind !== "slots_busy")];
 }
 
-/** By error code: deaths that a redrive alone would repeat. */
+/** By error code: deaths that a redrive alone would repeat, or make worse. */
 const DEATHS: ReadonlyMap<string, string> = new Map([
+  ["in_doubt", "it may have had its effect, and is not idempotent. First check that it had none."],
   [
     "lost_too_often",
     "its worker crashed whenever it ran. Fix the handler, or give its task the option isolate.",

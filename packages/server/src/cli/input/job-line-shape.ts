@@ -50,6 +50,8 @@ function shapeOf(option: Option): z.ZodType {
       return z.array(wellFormed);
     case "labels":
       return z.record(wellFormed, wellFormed);
+    case "boolean":
+      return z.boolean();
     case "choice":
       return z.enum(option.choices);
     case "group":

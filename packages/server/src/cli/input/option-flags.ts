@@ -5,6 +5,7 @@ import { Option as Flag, type Command } from "commander";
 import { optionText } from "../../base/option-text.ts";
 import { usageError } from "../failure.ts";
 import {
+  parseBoolean,
   parseDuration,
   parseInstant,
   parseInteger,
@@ -72,6 +73,8 @@ function flagOf(prefix: string, name: string, option: Option): Flag | readonly F
       return option.flag === undefined ? flag("tag,tag").argParser(parseList) : flag("tag");
     case "labels":
       return flag("label=value", `${text} Repeatable.`).argParser(parseWantedLabel);
+    case "boolean":
+      return flag("boolean").argParser(parseBoolean);
     case "choice":
       return flag("name", `${option.about} Default: ${option.default}.`).choices(option.choices);
     case "group":

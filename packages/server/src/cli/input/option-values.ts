@@ -145,3 +145,8 @@ export function parseWantedLabel(
   const [, name = "", least = "", value = ""] = match;
   return { ...before, [name]: least + value };
 }
+
+export function parseBoolean(text: string): boolean {
+  if (text === "true" || text === "false") return text === "true";
+  throw new InvalidArgumentError(`Expected true or false, got ${show(text)}.`);
+}

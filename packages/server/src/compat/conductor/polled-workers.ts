@@ -93,7 +93,11 @@ export class PolledWorkers {
 
   /** Fails the attempt of a job that its client will not get. */
   fail({ id: jobId, attempt }: JobDelivery, error: JobError): void {
-    this.#holderOf({ jobId, attempt })?.giveBack([{ jobId, attempt }], { kind: "retry", error });
+    this.#holderOf({ jobId, attempt })?.giveBack([{ jobId, attempt }], {
+      kind: "retry",
+      error,
+      isUnstarted: true,
+    });
   }
 
   /** Ends the attempt of a job whose time is up before its client gets it. */

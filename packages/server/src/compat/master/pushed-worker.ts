@@ -182,17 +182,17 @@ export class PushedWorker {
       traceParent,
     ).catch(this.#warn);
     if (answer?.accepted === true) return;
-    await this.#giveBack(ref);
+    await this.#giveBack(ref, { mayHaveBegun: answer === undefined });
     if (answer !== undefined || this.#isClosed) return;
     const message = `Cannot call it at ${registration.address}. Check that it listens there, without TLS.`;
     await keeper.workerRefuse({ name: workerId, code: "unavailable", message });
   }
 
-  async #giveBack(ref: AttemptRef): Promise<void> {
+  async #giveBack(ref: AttemptRef, { mayHaveBegun = false } = {}): Promise<void> {
     this.#isRefusing = true;
     // Counts its free slots anew: none.
     (await this.connected).relieved();
-    if (this.runs(ref)) await this.finish({ ...ref, ...GIVEN_BACK });
+    if (this.runs(ref)) await this.finish({ ...ref, ...GIVEN_BACK, mayHaveBegun });
   }
 
   /** Ends the attempt first: the worker reports a job that it stops as a failure. */

@@ -9,6 +9,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import { ANYWHERE } from "../domain/wants.ts";
 import * as store from "../store/lane.ts";
+import { hasServerWithoutAtMostOnce } from "../store/old-server.ts";
 import {
   laneKey,
   laneRefusals,
@@ -38,6 +39,8 @@ interface KnownNames {
 
 export class Lanes {
   readonly limits: JobLimits;
+  /** Whether {@link requireAtMostOnce} has passed since the last load. */
+  hasAtMostOnce = false;
   readonly #db: Database;
   /** Makes lanes: transactions wait for these, and may hold all connections of the other one meanwhile. */
   readonly #dbToMake: Database;
@@ -69,6 +72,7 @@ export class Lanes {
    * Reads lanes, tasks and limits; again later to learn what other servers changed. What does not fit is read when it is first used.
    */
   async load(): Promise<void> {
+    this.hasAtMostOnce = false;
     const [lanes, held, tasks] = await Promise.all([
       store.laneList(this.#db, LANES_MAX),
       store.laneHeld(this.#db),
@@ -78,6 +82,16 @@ export class Lanes {
     for (const row of lanes) this.#know(row);
     this.#setHeld(held);
     for (const { namespaceId, task } of tasks) this.#names(namespaceId).tasks.set(task.name, task);
+  }
+
+  /** @throws AppError unavailable while a server runs that would repeat jobs with `idempotent: false` */
+  async requireAtMostOnce(): Promise<void> {
+    this.hasAtMostOnce = !(await withRetry(this.#db, () => hasServerWithoutAtMostOnce(this.#db)));
+    if (this.hasAtMostOnce) return;
+    throw new AppError(
+      "unavailable",
+      "Cannot use idempotent: false while a server of an older release is running. Finish the upgrade.",
+    );
   }
 
   /** Reads which lanes are held. Jobs of those that no longer are can be leased from now on. */

@@ -17,6 +17,7 @@ export const SKIP_REASONS = [
   "step_of_run",
   "unique_key_in_use",
   "set_aside",
+  "in_doubt",
 ] as const;
 export type SkipReason = (typeof SKIP_REASONS)[number];
 

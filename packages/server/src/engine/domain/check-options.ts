@@ -81,6 +81,10 @@ export function checkOption(
       return checkTagList(field, Object.values(value ?? []), option.max);
     case "labels":
       return checkLabels(field, Object.entries(value ?? {}), option.max);
+    case "boolean":
+      return typeof value === "boolean"
+        ? undefined
+        : problemAt(field, `must be true or false, got ${show(String(value))}`);
     case "choice":
       return option.choices.includes(String(value))
         ? undefined

@@ -3,6 +3,7 @@ import { hasOpaque } from "@baton/sdk/internal";
 
 import { fingerprintsOf, type Fingerprints } from "../../base/json/fingerprints.ts";
 import type { SpecProblem } from "../../base/names.ts";
+import { isAtMostOnce } from "./at-most-once.ts";
 import { jobOptions, STATUS_TASK, SYSTEM_QUEUE, type JobOptions } from "./check-spec.ts";
 import type { Share } from "./fair-share.ts";
 import type { Permits, PermitsOfJob } from "./job-limit.ts";
@@ -130,7 +131,8 @@ export function newJobExtra(
   const needsPolicy = queueTimeoutMs !== undefined && task.retry?.isTimeoutFatal === true;
   const retry =
     needsPolicy || task.retry === undefined ? (task.retry ?? spec.fallback?.retry) : undefined;
-  const options = jobOptions(retry === undefined ? spec : { ...spec, retry: spec.retry ?? retry });
+  const own = jobOptions(retry === undefined ? spec : { ...spec, retry: spec.retry ?? retry });
+  const options = isAtMostOnce(task) ? { ...own, idempotent: false } : own;
   const isPlain =
     (delayMs ?? runAt ?? queueTimeoutMs ?? deadlineMs ?? inputContentType) === undefined &&
     (uniqueKey ?? tags ?? options ?? permits) === undefined;

@@ -36,6 +36,8 @@ function schemaOf(option: Option): TSchema {
       return Type.Array(Type.String(), { description });
     case "labels":
       return Type.Record(Type.String(), Type.String(), { description });
+    case "boolean":
+      return Type.Boolean({ description });
     case "choice":
       return Type.Enum([...option.choices], { type: "string", description });
     case "group":

@@ -39,6 +39,8 @@ function shapeOf(option: Option): z.ZodType {
       return shape
         .record(shape.text, { blank: "?" })
         .check(shape.passing((field, labels) => checkOption(option, field, labels)));
+    case "boolean":
+      return shape.flag;
     case "choice":
       return shape.oneOf(option.choices);
     case "group":

@@ -1,5 +1,6 @@
 /** What follows from the outcome of an attempt. Pure: the caller brings the policy and the random number. */
 import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
+import { doubtOf, isRefusal } from "./at-most-once.ts";
 import { jitterOf, type Membership } from "./batches/membership.ts";
 import type { FinalState, JobError, Outcome } from "./job.ts";
 import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "./retry.ts";
@@ -20,6 +21,7 @@ export interface EndedAttempt {
   /** The error of an earlier attempt whose handler blocked its worker. Another loss ends the job with it. */
   readonly blockedError?: JobError | undefined;
   readonly batch?: Membership | undefined;
+  readonly isAtMostOnce?: boolean | undefined;
 }
 
 /** What the worker, or the server in its place, says of the attempt. */
@@ -30,12 +32,18 @@ export interface ReportedOutcome {
   readonly delayMs?: number | undefined;
   /** retry: the whole batch has failed. */
   readonly isShared?: boolean | undefined;
+  /** snoozed, retry: no handler has seen the job. */
+  readonly isUnstarted?: boolean | undefined;
+  /** snoozed: the server takes the job back without knowing whether a handler has seen it. */
+  readonly mayHaveBegun?: boolean | undefined;
 }
 
 export type Decision =
   | {
       readonly kind: "finish";
       readonly state: FinalState;
+      /** Of a job in doubt: the error of its attempt. */
+      readonly cause?: JobError | undefined;
       readonly outcome: Outcome;
       readonly failureCount: number;
       readonly lostCount: number;
@@ -65,6 +73,7 @@ export function decideOutcome(
   reported: ReportedOutcome,
   random: number,
 ): Decision {
+  if (ended.isAtMostOnce === true && leavesDoubt(reported)) return endInDoubt(ended, reported);
   const { failureCount, lostCount } = ended;
   const { error } = reported;
   const finish = (state: FinalState, counts: Partial<Counts> = {}, cause = error): Decision => ({
@@ -137,6 +146,37 @@ export function decideOutcome(
       );
     }
   }
+}
+
+function leavesDoubt(reported: ReportedOutcome): boolean {
+  switch (reported.kind) {
+    case "succeeded":
+      return false;
+    case "snoozed":
+      return reported.mayHaveBegun === true;
+    case "retry":
+      // Only `RetryAfter` brings a delay: the handler itself asks for the next attempt.
+      return reported.delayMs === undefined && reported.isUnstarted !== true;
+    case "failed":
+      return !isRefusal(reported.error);
+    case "cancelled":
+    case "timed_out":
+    case "lost":
+      return true;
+  }
+}
+
+function endInDoubt(ended: EndedAttempt, { kind, error }: ReportedOutcome): Decision {
+  const outcome = kind === "snoozed" ? "lost" : kind;
+  return {
+    kind: "finish",
+    state: ended.isCancelRequested || outcome === "cancelled" ? "cancelled" : "dead",
+    outcome,
+    failureCount: ended.failureCount + Number(outcome !== "lost" && outcome !== "cancelled"),
+    lostCount: ended.lostCount + Number(outcome === "lost"),
+    error: doubtOf(error),
+    cause: error,
+  };
 }
 
 /** Whether another item of the batch can have caused it. Then the batch is halved, and nothing is counted. */

@@ -188,12 +188,12 @@ export const JOB_CHANGES = {
       limit: number | undefined,
     ) => {
       refuse(checkFilter(filter));
-      const { laneIds, hasMore } = await withConflictRetry(db, () =>
+      const { laneIds, ...left } = await withConflictRetry(db, () =>
         redriveJobs(db, limitRedrivenBy(lanes), namespaceId, filter, limit),
       );
       watchers.hintEvents();
       announce({ queuedLaneIds: [...new Set(laneIds)] });
-      return { redrivenCount: laneIds.length, hasMore };
+      return { redrivenCount: laneIds.length, ...left };
     },
   }),
 };

@@ -8,6 +8,7 @@ import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
+import { isAtMostOnce } from "../domain/at-most-once.ts";
 import { checkDefinition } from "../domain/check-spec.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import * as laneStore from "../store/lane.ts";
@@ -47,6 +48,7 @@ export const TASKS = {
     ): Promise<TaskDefinition> => {
       const { name } = given;
       const known = await withRetry(db, () => checkTask(db, namespaceId, given));
+      if (isAtMostOnce(given)) await lanes.requireAtMostOnce();
       const definition = {
         ...given,
         ...(options?.keepsLimits && { limits: known?.limits }),

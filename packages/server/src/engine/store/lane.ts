@@ -1,6 +1,7 @@
 /** Statements about queues, tasks and lanes. */
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
+import { isAtMostOnce } from "../domain/at-most-once.ts";
 import type { QueueView } from "../domain/views/queue-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import { ANYWHERE } from "../domain/wants.ts";
@@ -211,7 +212,13 @@ interface TaskRow {
   readonly name: string;
   readonly definition: Omit<TaskDefinition, "name" | "updatedAt">;
   readonly updated_at: Date;
+  readonly is_at_most_once: boolean;
 }
+
+const taskColumns = sql`task.namespace_id, task.name, task.definition, task.updated_at,
+           (task.namespace_id, task.name) in (select worker.namespace_id, unnest(at_most_once_tasks)
+                                                from baton.worker
+                                               where gone_at is null) as is_at_most_once`;
 
 /** Creates or replaces definitions; those that are the same stay as they are. */
 export async function taskPut(
@@ -242,7 +249,7 @@ export async function taskList(
   names?: readonly string[],
 ): Promise<readonly TaskDefinition[]> {
   const rows = await db.query<TaskRow>(sql`
-    select namespace_id, name, definition, updated_at
+    select ${taskColumns}
       from baton.task
      where namespace_id = ${namespaceId}
        and (${names ?? null}::text[] is null or name = any(${names ?? null}::text[]))
@@ -254,11 +261,27 @@ export async function taskList(
 /** The definitions of all namespaces that changed last. */
 export async function taskRecent(db: Db, limit: number): Promise<readonly TaskOfNamespace[]> {
   const rows = await db.query<TaskRow>(sql`
-    select namespace_id, name, definition, updated_at
+    select ${taskColumns}
       from baton.task
      order by updated_at desc
      limit ${limit}`);
   return rows.map((row) => ({ namespaceId: row.namespace_id, task: toTask(row) }));
+}
+
+/** Those of these lanes whose task is not idempotent, or was not for a worker that has gone. */
+export async function lanesAtMostOnce(
+  db: Db,
+  laneIds: readonly number[],
+  workerId: number,
+): Promise<ReadonlySet<number>> {
+  const rows = await db.query<TaskRow & { id: number; is_own: boolean | null }>(sql`
+    select lane.id, ${taskColumns},
+           (select task.name = any(at_most_once_tasks) from baton.worker where id = ${workerId}) as is_own
+      from baton.lane
+      join baton.task on task.namespace_id = lane.namespace_id and task.name = lane.task
+     where lane.id = any(${laneIds}::integer[])`);
+  const found = rows.filter((row) => row.is_own === true || isAtMostOnce(toTask(row)));
+  return new Set(found.map(({ id }) => id));
 }
 
 export interface TaskOfNamespace {
@@ -267,5 +290,6 @@ export interface TaskOfNamespace {
 }
 
 function toTask(row: TaskRow): TaskDefinition {
-  return { name: row.name, ...row.definition, updatedAt: row.updated_at };
+  const declared = row.is_at_most_once && { idempotent: false };
+  return { name: row.name, ...row.definition, ...declared, updatedAt: row.updated_at };
 }

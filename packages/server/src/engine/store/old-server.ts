@@ -28,6 +28,12 @@ export async function hasServerWithoutOrder(db: Db): Promise<boolean> {
   return (await db.query(old)).length > 0;
 }
 
+/** They retry jobs with `idempotent: false`. */
+export async function hasServerWithoutAtMostOnce(db: Db): Promise<boolean> {
+  const old = sql`select from baton.server where stopped_at is null and not has_at_most_once`;
+  return (await db.query(old)).length > 0;
+}
+
 /** They subscribe no runs, and delete the stored values of app events. @param what continues "Cannot" @throws AppError unavailable */
 export async function requireAppEvents(db: Db, what: string): Promise<void> {
   const old = await db.query(

@@ -87,8 +87,8 @@ export async function serverStart(
   formerId?: number,
 ): Promise<number> {
   const rows = await db.query<{ id: number }>(sql`
-    insert into baton.server (name, version, writes_receipts, has_messages, has_pins, has_app_events, keeps_order, is_draining)
-    values (${name}, ${version}, true, true, true, true, true, exists (select from baton.server where id = ${formerId ?? null} and is_draining))
+    insert into baton.server (name, version, writes_receipts, has_messages, has_pins, has_app_events, keeps_order, has_at_most_once, is_draining)
+    values (${name}, ${version}, true, true, true, true, true, true, exists (select from baton.server where id = ${formerId ?? null} and is_draining))
     returning id`);
   const id = rows[0]?.id;
   if (id === undefined) throw new Error("insert … returning gave no row");

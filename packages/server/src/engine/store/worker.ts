@@ -20,6 +20,7 @@ export interface NewWorker extends Pick<WorkerHello, HelloField | "sources"> {
   readonly namespaceId: number;
   readonly serverId: number;
   readonly tasks: readonly string[];
+  readonly atMostOnceTasks?: readonly string[] | undefined;
   readonly queues: readonly string[];
   readonly leaseMs: number;
   /** Kept as `is_polling` by its first connection: see {@link workerDetachedPolling}. */
@@ -65,16 +66,17 @@ export async function workerAttach(
   const [key] = await db.query<WorkerKey>(
     sql`
     insert into baton.worker (namespace_id, instance, connection, server_id, name, host, pid, sdk, slots, tasks, queues,
-                              labels, lease_ms, is_polling, caller, credential_id, sources)
+                              labels, lease_ms, is_polling, caller, credential_id, sources, at_most_once_tasks)
     values (${worker.namespaceId}, ${worker.instance}, ${worker.connection}, ${worker.serverId}, ${worker.name}, ${worker.host}, ${worker.pid},
             ${worker.sdk}, ${worker.slots}, ${worker.tasks}, ${worker.queues}, ${JSON.stringify(worker.labels)},
             ${worker.leaseMs}, ${worker.outlivesServer === true}, ${worker.caller?.name ?? null}, ${worker.caller?.credentialId ?? null},
-            ${worker.sources === undefined ? null : JSON.stringify(worker.sources)})
+            ${worker.sources === undefined ? null : JSON.stringify(worker.sources)}, ${worker.atMostOnceTasks ?? null})
     on conflict (namespace_id, instance) do update
        set server_id = excluded.server_id, name = excluded.name, host = excluded.host, pid = excluded.pid,
            sdk = excluded.sdk, slots = excluded.slots, tasks = excluded.tasks, queues = excluded.queues,
            labels = excluded.labels, lease_ms = excluded.lease_ms, is_draining = false,
            caller = excluded.caller, credential_id = excluded.credential_id, sources = excluded.sources,
+           at_most_once_tasks = excluded.at_most_once_tasks,
            connection = coalesce(nullif(excluded.connection, 0), worker.connection + 1),
            connected_at = baton.clock(), detached_at = null, gone_at = null
      where not ${isOfOther(worker)}
@@ -301,6 +303,13 @@ export function workerGoneHolding(
        for update of worker skip locked`,
     "worker_gone_holding",
   );
+}
+
+/** Whether a worker has gone without saying good-bye. */
+export async function workerWasLost(db: Db, workerId: number): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.worker where id = ${workerId} and detached_at is not null`);
+  return rows.length > 0;
 }
 
 /** Forgets workers that are gone for longer than attempts are kept. */

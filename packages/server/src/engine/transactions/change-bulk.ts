@@ -92,6 +92,7 @@ async function redriveStep(
     const queuedLaneIds = [...new Set(moved.map((job) => job.lane_id))];
     return stepOf(jobs, changedJobIds, { queuedLaneIds, changedJobIds }, (job) => {
       if (job.run_id) return "step_of_run";
+      if (job.is_in_doubt) return "in_doubt";
       return job.unique_key ? "unique_key_in_use" : "changed_meanwhile";
     });
   });

@@ -134,7 +134,7 @@ export function redriveJob(
 }
 
 /**
- * The same for up to `limit` dead jobs that match, oldest first. Jobs whose unique key another live job holds stay dead.
+ * The same for up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are in doubt, or a live job holds their unique key.
  *
  * @returns their lanes, one for each job
  * @throws AppError invalid_argument
@@ -145,12 +145,19 @@ export function redriveJobs(
   namespaceId: number,
   filter: JobFilter,
   limit: number | undefined,
-): Promise<{ readonly laneIds: readonly number[]; readonly hasMore: boolean }> {
+): Promise<{
+  readonly laneIds: readonly number[];
+  readonly hasMore: boolean;
+  readonly inDoubtCount?: number;
+}> {
   const most = checkLimit(limit);
   statesWithin(filter, ["dead"], "redrive");
   return database.transaction(async (tx) => {
     const { moved, hasMore } = await redriveFound(tx, limitRedriven, namespaceId, filter, most);
-    return { laneIds: moved.map((row) => row.lane_id), hasMore };
+    // Only the last call counts: before it, that would read all dead jobs each time.
+    const inDoubtCount = hasMore ? 0 : await store.deadCountInDoubt(tx, namespaceId, filter);
+    const laneIds = moved.map((row) => row.lane_id);
+    return { laneIds, hasMore, ...(inDoubtCount > 0 && { inDoubtCount }) };
   });
 }
 

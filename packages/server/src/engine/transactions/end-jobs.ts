@@ -37,7 +37,7 @@ import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "./permits
 import { passTurns } from "./turns.ts";
 
 /** How an attempt ends, as it was decided. */
-export type AttemptEnd = {
+export type AttemptEnd = Pick<EndedJob, "isAtMostOnce" | "cause"> & {
   readonly owner?: Owner | undefined;
   /** What it takes of limits. Where that is missing, the table tells it. */
   readonly permits?: Permits | undefined;
@@ -48,9 +48,9 @@ export type AttemptEnd = {
   /** Of its job. */
   readonly laneId: number;
 } & (
-  | ({ readonly kind: "finish" } & FinishedAttempt)
-  | ({ readonly kind: "reschedule" } & RescheduledAttempt)
-);
+    | ({ readonly kind: "finish" } & FinishedAttempt)
+    | ({ readonly kind: "reschedule" } & RescheduledAttempt)
+  );
 
 type Finish = Extract<AttemptEnd, { readonly kind: "finish" }>;
 type OwnedFinish = Finish & { readonly owner: Owner };
@@ -139,7 +139,10 @@ export async function endIdleJobs(
     const owner = ownerOf(row);
     const error = row.error ?? undefined;
     if (owner === undefined) return [];
-    return [{ jobId: row.id, attempt: row.attempt, state, owner, result: undefined, error }];
+    const once = row.is_at_most_once === true && { isAtMostOnce: true };
+    return [
+      { jobId: row.id, attempt: row.attempt, state, owner, result: undefined, error, ...once },
+    ];
   });
   const endedIds = rows.map((row) => row.id);
   const ordered = rows.filter((row) => row.has_turn).map(({ id }) => ({ jobId: id, state }));

@@ -57,6 +57,9 @@ export interface EndedJob extends AttemptRef {
   /** JSON text; only of succeeded jobs. */
   readonly result?: string | undefined;
   readonly error: JobError | undefined;
+  readonly isAtMostOnce?: boolean | undefined;
+  /** Of such a job in doubt: the error of its attempt. */
+  readonly cause?: JobError | undefined;
 }
 
 /** See {@link JobOwner.react}. */

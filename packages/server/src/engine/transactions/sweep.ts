@@ -1,13 +1,15 @@
 /** What the clock brings about: due jobs, expired jobs, lost workers. Safe to run on every server at the same time. */
 import { ALL, type Among } from "../../db/among.ts";
 import { isolate } from "../../db/isolate.ts";
+import { isAtMostOnce } from "../domain/at-most-once.ts";
+import { lanesAtMostOnce } from "../store/lane.ts";
 import { setAsideNote } from "../store/set-aside.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { decideOutcome, GIVEN_BACK, type ReportedOutcome } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../domain/retry.ts";
 import { jobExpired, jobLockExpired } from "../store/jobs/job-change.ts";
-import { jobHeldAmong, type HeldJob } from "../store/jobs/job-lease.ts";
+import { jobHeldAmong } from "../store/jobs/job-lease.ts";
 import { leaseBatchRestore, leaseBatchTake } from "../store/jobs/lease-batch.ts";
 import { ownerOf } from "../store/jobs/owner.ts";
 import {
@@ -15,10 +17,11 @@ import {
   workerGoneHolding,
   workerLeave,
   workerTakeLost,
+  workerWasLost,
   type WorkerKey,
 } from "../store/worker.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { endAttemptsIn, endedAttempt, endIdleJobs } from "./end-jobs.ts";
+import { endAttemptsIn, endedAttempt, endIdleJobs, type AttemptEnd } from "./end-jobs.ts";
 import { lockOwners, type JobOwners } from "./job-owner.ts";
 
 /** An attempt that ended without a word of its handler. */
@@ -76,16 +79,19 @@ export function reapWorker(
 
 /**
  * Takes back the jobs of one worker that is gone and was leased some all the same, by a statement that was under way
- * when it went. Nobody can have started them. They may be over by now: then only what is left of their leases goes.
+ * when it went. They may be over by now: then only what is left of their leases goes.
  */
 export function reapGoneWorker(
   database: Database,
   owners: JobOwners,
   among: Among = ALL,
 ): Promise<ReapReport> {
-  return database.transaction(async (tx) =>
-    takeBack(tx, owners, await workerGoneHolding(tx, 1, among), GIVEN_BACK),
-  );
+  return database.transaction(async (tx) => {
+    const gone = await workerGoneHolding(tx, 1, among);
+    // A lost worker also keeps the jobs that `takeBack` has set aside, and those it did start.
+    const mayHaveBegun = gone[0] && (await workerWasLost(tx, gone[0].id));
+    return takeBack(tx, owners, gone, { ...GIVEN_BACK, mayHaveBegun });
+  });
 }
 
 /**
@@ -123,19 +129,8 @@ async function takeBack(
   workers: ReapReport["workers"],
   outcome: ReportedOutcome,
 ): Promise<ReapReport> {
-  const rows: HeldJob[] = [];
-  for (const { id } of workers) {
-    rows.push(...(await jobHeldAmong(tx, id, await leaseBatchTake(tx, id))));
-  }
-  const ends = rows.map((row) => ({
-    jobId: row.id,
-    attempt: row.attempt,
-    laneId: row.lane_id,
-    owner: ownerOf(row.owner),
-    permits: row.permits ?? undefined,
-    durationMs: undefined,
-    ...decideOutcome(endedAttempt(row, AT_ONCE), outcome, 0),
-  }));
+  const ends: AttemptEnd[] = [];
+  for (const { id } of workers) ends.push(...(await endsOf(tx, id, outcome)));
   await lockOwners(
     tx,
     owners,
@@ -159,10 +154,33 @@ async function takeBack(
   const { queuedLaneIds: requeuedLaneIds, ...others } = mergeEffects(effects);
   return {
     workers,
-    jobIds: rows.map((row) => row.id),
+    jobIds: ends.map((end) => end.jobId),
     // They keep their places, which may lie before those where this server leases.
     effects: { ...others, requeuedLaneIds },
   };
+}
+
+async function endsOf(
+  tx: Transaction,
+  workerId: number,
+  outcome: ReportedOutcome,
+): Promise<readonly AttemptEnd[]> {
+  const rows = await jobHeldAmong(tx, workerId, await leaseBatchTake(tx, workerId));
+  if (rows.length === 0) return [];
+  const lanes = await lanesAtMostOnce(tx, [...new Set(rows.map((row) => row.lane_id))], workerId);
+  return rows.map((row) => {
+    const once = { isAtMostOnce: isAtMostOnce(row.options) || lanes.has(row.lane_id) };
+    return {
+      jobId: row.id,
+      attempt: row.attempt,
+      laneId: row.lane_id,
+      owner: ownerOf(row.owner),
+      permits: row.permits ?? undefined,
+      durationMs: undefined,
+      ...once,
+      ...decideOutcome({ ...endedAttempt(row, AT_ONCE), ...once }, outcome, 0),
+    };
+  });
 }
 
 const AT_ONCE: RetryPolicy = { strategy: "fixed", baseMs: 0, jitter: "none" };

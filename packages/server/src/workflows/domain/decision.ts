@@ -28,6 +28,10 @@ export type Happening =
       readonly isInDoubt?: boolean | undefined;
       /** The handler of a job has stated in its last attempt that it had no effect, and no earlier attempt has timed out. */
       readonly isRefused?: boolean | undefined;
+      /** The job or its task has `idempotent: false`. */
+      readonly isAtMostOnce?: boolean | undefined;
+      /** Of such a job in doubt: the error of its attempt. */
+      readonly cause?: JobError | undefined;
       /** The child run has unresolved steps, but no unfinished compensations: it can be retried. */
       readonly hasOnlyDoubts?: boolean | undefined;
       /** Absent: it was a job. */
@@ -132,6 +136,8 @@ export interface RunFacts {
   readonly budget: Budget;
   /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
   readonly isOutOfTime?: (() => boolean) | undefined;
+  /** Whether a task has `idempotent: false`, as far as this server knows. */
+  readonly isAtMostOnce?: ((task: string) => boolean) | undefined;
   /** Told of untidy input. @returns false when it must be refused */
   readonly accepts?: ((problem: SpecProblem) => boolean) | undefined;
   /** The placeholder of the link by which people decide about an approval step. */
@@ -182,6 +188,8 @@ export interface StartedJob {
    * the same key under a new id: recognise its end by `step`, not by `jobId`.
    */
   readonly isAgain?: boolean | undefined;
+  /** Called if the job is withdrawn within its decision. */
+  readonly onWithdrawn?: (() => void) | undefined;
   /** For its handler. @default its id */
   readonly idempotencyKey?: string | undefined;
   readonly step: number;

@@ -151,6 +151,8 @@ export interface UndoLog {
   count: number;
   /** Entries whose compensation failed, by its step. */
   failed: Record<number, number[]>;
+  /** Those of them that are in doubt and not idempotent, with their executions: see `packStep`. */
+  doubted?: Record<number, number>;
   /** Entries that are tried again, before all others and from the last. */
   again: number[];
   running?: { readonly entry: number; readonly step: number };
@@ -288,6 +290,8 @@ export interface RunState extends Inherited, RunNotices {
   readonly placeId?: string | undefined;
   /** Absent: no step was reset or undone, so each runs for the first time. */
   keys?: Keys;
+  /** See decider/spent-keys.ts. */
+  spent?: Renewals;
   /** By key, jobs that ended in doubt. They continue under their ids, which handlers may use as keys. */
   jobIds?: Record<string, string>;
   /** By key. */

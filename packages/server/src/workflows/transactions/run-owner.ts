@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import type { Transaction } from "../../db/transaction.ts";
-import type { JobError } from "../../engine/domain/job.ts";
+import { isRefusal } from "../../engine/domain/at-most-once.ts";
 import { attemptsFailed } from "../../engine/store/jobs/job-change.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";
@@ -75,10 +75,15 @@ async function doubtsOf(tx: Transaction, ended: readonly EndedJob[]): Promise<Do
 }
 
 function toHappening(job: EndedJob, { doubted, refused }: Doubts) {
-  const { owner, jobId, attempt, state, result, error } = job;
+  const { owner, jobId, attempt, state, result, error, isAtMostOnce, cause } = job;
   if (owner.kind !== "run") return [];
   const { step, branch } = owner;
-  const doubt = { isInDoubt: doubted.has(jobId), isRefused: refused.has(jobId) };
+  const doubt = {
+    isInDoubt: doubted.has(jobId),
+    isRefused: refused.has(jobId),
+    isAtMostOnce,
+    cause,
+  };
   return [{ kind: "ended", step, branch, jobId, attempt, state, result, error, ...doubt } as const];
 }
 
@@ -106,11 +111,4 @@ async function jobsInDoubt(
     (job) => job.attempt > refusedLast(job) + (refused.get(job.jobId)?.length ?? 0),
   );
   return new Set(doubted.map(({ jobId }) => jobId));
-}
-
-/** Fatal errors of handlers that have done their work. */
-const LOST_RESULTS = new Set(["invalid_result", "result_undeliverable", "payload_too_large"]);
-
-function isRefusal(fatal: JobError | null | undefined): boolean {
-  return fatal?.isInDoubt !== true && !LOST_RESULTS.has(fatal?.code ?? "");
 }

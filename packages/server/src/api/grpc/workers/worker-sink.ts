@@ -17,6 +17,7 @@ import type {
   StoppedAttempt,
   WorkerSink,
 } from "../../../engine/dispatch/workers/worker-session.ts";
+import { isAtMostOnce } from "../../../engine/domain/at-most-once.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import { inputToBytes } from "../jobs/input-bytes.ts";
 
@@ -180,6 +181,7 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     hasStreams: job.options?.hasStreams,
     batchId: batch?.id,
     lacksBatchKey: batch?.lacksKey,
+    isAtMostOnce: isAtMostOnce(job.options) || undefined,
     runId: job.owner?.kind === "run" ? job.owner.id : undefined,
   };
 }

@@ -148,7 +148,8 @@ describe("WorkerService.Connect", () => {
       idleHeartbeatIntervalMs: 8_000,
       defaultLeaseMs: undefined,
       namesakes: undefined,
-      features: "streams messages ordered step-limits code-versions durable batches app-events",
+      features:
+        "streams messages ordered step-limits code-versions durable batches app-events at-most-once",
       valueBytesMax: 0,
       stale: [presented],
       messageBytesMax: MESSAGE_BYTES_MAX,

@@ -88,7 +88,7 @@ async function serve(
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
             features:
-              "streams messages ordered step-limits code-versions durable batches app-events",
+              "streams messages ordered step-limits code-versions durable batches app-events at-most-once",
             valueBytesMax: options.valueBytesMax ?? 0,
           },
         },

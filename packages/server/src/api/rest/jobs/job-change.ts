@@ -106,7 +106,18 @@ export function jobChangeRoutes(app: HttpApp): void {
     calls: ["redriveMany"],
     body: closed({ filter: FilterBody, limit }),
     response: {
-      200: viewOf(Type.Object({ redrivenCount: Type.Integer(), hasMore })),
+      200: viewOf(
+        Type.Object({
+          redrivenCount: Type.Integer(),
+          hasMore,
+          inDoubtCount: Type.Optional(
+            Type.Integer({
+              description:
+                "Matching jobs that stay dead because they are in doubt. Absent: none, or hasMore is true.",
+            }),
+          ),
+        }),
+      ),
       ...refusals(400, 415),
     },
     handler: ({ body, operations }) =>

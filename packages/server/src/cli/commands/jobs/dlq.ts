@@ -99,6 +99,7 @@ async function redriveOne(client: Client, id: string, flags: RedriveFlags): Prom
 
 async function redriveMany(client: Client, flags: RedriveFlags): Promise<void> {
   const filter = { ...filterOf(flags), states: ["dead"] } as const;
+  let inDoubtCount = 0;
   const result = await changeMany(client, flags, {
     verb: "redrive",
     kind: "dead",
@@ -106,14 +107,21 @@ async function redriveMany(client: Client, flags: RedriveFlags): Promise<void> {
     filter,
     step: async (jobsMax) => {
       const limit = Math.min(STEP_JOBS, jobsMax);
-      const { redrivenCount, hasMore } = await client.redriveMany(filter, { limit });
-      return { changedCount: redrivenCount, hasMore };
+      const step = await client.redriveMany(filter, { limit });
+      inDoubtCount = step.inDoubtCount ?? 0;
+      return { changedCount: step.redrivenCount, hasMore: step.hasMore };
     },
   });
   if (result === undefined) return;
   const { changedCount: redrivenCount, hasMore } = result;
-  if (flags.json) return writeJson({ redrivenCount, hasMore });
+  if (flags.json)
+    return writeJson({ redrivenCount, hasMore, ...(inDoubtCount > 0 && { inDoubtCount }) });
   await writeLine(`Redriven: ${countText(redrivenCount, "job")}.`);
-  if (redrivenCount === 0) note(`For steps of runs, use "${commandName()} runs change retry".`);
+  if (inDoubtCount > 0)
+    note(
+      `Left out: ${countText(inDoubtCount, "job")} in doubt. If one had no effect, redrive it by its id.`,
+    );
+  else if (redrivenCount === 0)
+    note(`For steps of runs, use "${commandName()} runs change retry".`);
   if (hasMore) note("There are more that match: repeat the command, or set a higher --limit.");
 }

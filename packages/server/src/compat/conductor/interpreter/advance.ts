@@ -137,6 +137,7 @@ async function retry(execution: Execution, task: Task, schedule: Schedule): Prom
   if (
     !isRetriable ||
     policy === NATIVE ||
+    (await execution.isInDoubt(task)) ||
     task.retryCount >= (definition.retryCount ?? retriesOf(policy))
   ) {
     if (task.isOptional) execution.change(task, { status: "COMPLETED_WITH_ERRORS" });

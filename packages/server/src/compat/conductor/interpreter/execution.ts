@@ -4,6 +4,7 @@ import { z } from "zod";
 import { cutText } from "../../../base/cut-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
+import { isAtMostOnce } from "../../../engine/domain/at-most-once.ts";
 import { isWithoutDefinition } from "../../../engine/domain/new-job.ts";
 import type { RunHost, WorkPlace } from "../../../workflows/domain/interpreter.ts";
 import type { Side } from "../../../workflows/domain/journal.ts";
@@ -225,6 +226,13 @@ export class Execution {
     if (polled === NATIVE || (polled !== undefined && (fork ?? this.memo.isLegacy))) return polled;
     if (type !== "SIMPLE") return none;
     return fork === undefined ? { name: none.name } : { name: none.name, retryCount: 0 };
+  }
+
+  /** Whether another attempt of a task that has failed could repeat an effect that must happen at most once. */
+  async isInDoubt({ isInDoubt, isPolled, jobId, name }: Task): Promise<boolean> {
+    if (isPolled !== true || jobId === undefined) return false;
+    // A timeout or a termination ends the task without waiting for its job.
+    return isInDoubt ?? isAtMostOnce(await this.host.taskDefinition(name));
   }
 
   async #registered(name: string): Promise<ConductorTaskDef | undefined> {

@@ -128,7 +128,7 @@ async function take(execution: Execution, happening: Happening): Promise<void> {
       const task = tasks.numbered(unpackStep(happening.step).execution);
       if (task !== undefined && task.child?.id === happening.childId) {
         if (task.child !== undefined) return childReopened(execution, task, happening.failure);
-        if (hasFailed(task) && task.isRetried !== true) return retry(execution);
+        if (hasFailed(task) && task.isRetried !== true) return retry(execution, task);
       }
       throw new RefusedChange("The execution has gone on without this attempt.");
     }

@@ -27,8 +27,8 @@ const NOT_AWAITED = "The parent does not wait for this execution any more.";
 const NOTHING_TO_RETRY =
   "There are no retryable tasks! Use restart if you want to attempt entire workflow execution again.";
 
-/** Gives each task that has failed or was cancelled another attempt. A SUB_WORKFLOW starts a new child. */
-export async function retry(execution: Execution): Promise<void> {
+/** Gives each task that has failed or was cancelled another attempt. A SUB_WORKFLOW starts a new child. @param named by the operator */
+export async function retry(execution: Execution, named?: Task): Promise<void> {
   const { tasks, memo } = execution;
   if (memo.status === undefined) await catchUp(execution);
   const failed = failedTasks(execution);
@@ -36,6 +36,7 @@ export async function retry(execution: Execution): Promise<void> {
   if (isHopeless && memo.status !== undefined && memo.status !== "TIMED_OUT" && memo.count > 0) {
     throw new RefusedChange(NOTHING_TO_RETRY);
   }
+  await refuseDoubts(execution, failed, named);
   await reopen(execution);
   Object.assign(memo, { retriedMs: execution.host.nowMs, follower: undefined });
   const schedule = new Schedule(execution);
@@ -56,6 +57,20 @@ export async function retry(execution: Execution): Promise<void> {
   schedule.commit();
   tasks.reindex();
   await announce(execution, "RETRIED");
+}
+
+/** @param repeated get another attempt @param named by the operator, who so decides about it */
+async function refuseDoubts(
+  execution: Execution,
+  repeated: readonly Task[],
+  named?: Task,
+): Promise<void> {
+  for (const task of repeated) {
+    if (task === named || !(await execution.isInDoubt(task))) continue;
+    throw new RefusedChange(
+      `Task ${task.reference} may have had its effect, and is not idempotent. To repeat it, rerun from that task or an earlier one.`,
+    );
+  }
 }
 
 /** A run that Baton has given up without its interpreter has not heard how its work ended. */
@@ -92,6 +107,10 @@ export async function childReopened(
 export async function expectChild(execution: Execution, task: Task): Promise<void> {
   if (task.isRetried === true) throw new RefusedChange(NOT_AWAITED);
   const failed = failedTasks(execution).filter((other) => other !== task);
+  await refuseDoubts(
+    execution,
+    failed.filter(({ status }) => status === "CANCELED"),
+  );
   await recallFollower(execution);
   await reopen(execution);
   forgetFailures(execution);
@@ -161,6 +180,7 @@ export async function rerun(
     const isJoin = other.type === "JOIN" && isInside(task.path, beside(other.path, -1));
     if (isLoop || isJoin) resume(execution, other, { endMs: undefined });
   }
+  await refuseDoubts(execution, failedTasks(execution), task);
   for (const other of failedTasks(execution))
     if (other !== task)
       resume(execution, other, { startMs: execution.host.nowMs, endMs: undefined });

@@ -44,6 +44,8 @@ export interface Task extends EntryHead {
   readonly retryOfEpoch?: number | undefined;
   /** It has timed out, and the execution with it. */
   isFatal?: boolean | undefined;
+  /** Set when its job, which runs at most once, has ended. */
+  isInDoubt?: boolean | undefined;
   /** A later attempt has taken its place. */
   isRetried?: boolean | undefined;
   /** It has ended, and what follows it is scheduled. */

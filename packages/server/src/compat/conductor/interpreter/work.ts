@@ -1,6 +1,7 @@
 /** Starts the work of scheduled tasks, and takes its results. */
 import { checkName, checkWorkName } from "../../../base/names.ts";
 import { mayNameSecrets } from "../../../base/secret-text.ts";
+import { isDoubt } from "../../../engine/domain/at-most-once.ts";
 import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/domain/new-job.ts";
 import type { JobTarget } from "../../../engine/domain/job-target.ts";
 import { handed } from "../../../workflows/domain/decider/wait.ts";
@@ -88,6 +89,7 @@ async function startPolled(
   const jobId = host.startJob(execution.placeOf(task), { ...job, tags }, delayMs);
   execution.change(task, {
     jobId,
+    isInDoubt: undefined,
     responseSeconds,
     hasSecrets: mayNameSecrets(input) || undefined,
     domain: domain === DEFAULT_QUEUE ? undefined : domain,
@@ -220,6 +222,7 @@ function mock(execution: Execution, task: Task): boolean {
 export async function workEnded(execution: Execution, ended: Ended): Promise<void> {
   const task = execution.tasks.ofWork(ended.jobId ?? ended.childId ?? "");
   if (task === undefined) return void scriptEnded(execution, ended);
+  if (ended.isAtMostOnce === true) execution.change(task, { isInDoubt: isDoubt(ended.error) });
   if (
     ended.error?.code === "heartbeat_timed_out" &&
     task.checkMs !== undefined &&

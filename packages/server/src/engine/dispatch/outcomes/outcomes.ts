@@ -2,6 +2,7 @@
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
+import { isAtMostOnce } from "../../domain/at-most-once.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import {
@@ -33,8 +34,6 @@ export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   readonly closesLimits?: boolean | undefined;
   /** Of snoozed ones: the limit of its task, by its name there, in which the job keeps its place meanwhile. */
   readonly keptLimit?: string | undefined;
-  /** Of snoozed ones: the worker returns a job that no handler has seen. */
-  readonly isUnstarted?: boolean | undefined;
   /** From the handler's start to its end; absent when it never started. */
   readonly durationMs?: number | undefined;
 }
@@ -109,7 +108,7 @@ export class Outcomes {
         continue;
       }
       ended.push(held);
-      ends.push(this.#decide(held, outcome, held.lane.id));
+      ends.push(this.#decide(session, held, outcome, held.lane.id));
     }
     let stale;
     try {
@@ -153,7 +152,9 @@ export class Outcomes {
       if (isDatabaseTrouble(error)) throw asUnavailable(error);
       // This way isolates a bad job.
       await this.#writer.write(
-        attempts.map((held) => this.#decide(held, { ...refOf(held), ...GIVEN_BACK }, held.lane.id)),
+        attempts.map((held) =>
+          this.#decide(session, held, { ...refOf(held), ...GIVEN_BACK }, held.lane.id),
+        ),
       );
     }
     session.ending.deleteAll(attempts);
@@ -164,7 +165,7 @@ export class Outcomes {
     this.#options.workers.letGo(session, held, this.#options.now());
     const { jobId, attempt } = held;
     this.#writer
-      .write([this.#decide(held, { jobId, attempt, ...reported }, held.lane.id)])
+      .write([this.#decide(session, held, { jobId, attempt, ...reported }, held.lane.id)])
       .finally(() => session.ending.deleteAll([held]))
       .catch(this.#options.onError);
   }
@@ -208,7 +209,13 @@ export class Outcomes {
         const known = endedAttempt(row, retryOf(row.options, lanes.byId(row.lane_id), lanes));
         ends.push(
           this.#decide(
-            { ...known, owner: ownerOf(row.owner), permits: row.permits ?? undefined },
+            session,
+            {
+              ...known,
+              options: row.options ?? undefined,
+              owner: ownerOf(row.owner),
+              permits: row.permits ?? undefined,
+            },
             outcome,
             row.lane_id,
           ),
@@ -234,7 +241,8 @@ export class Outcomes {
 
   /** What follows from an outcome. @param known of the attempt, as its session holds it or as its row says */
   #decide(
-    known: HeldAttempt | (EndedAttempt & Pick<HeldAttempt, "owner" | "permits">),
+    session: WorkerSession,
+    known: HeldAttempt | (EndedAttempt & Pick<HeldAttempt, "options" | "owner" | "permits">),
     outcome: AttemptOutcome,
     laneId: number,
   ): AttemptEnd {
@@ -256,10 +264,12 @@ export class Outcomes {
         failureCount,
         lostCount,
         error: undefined,
+        isAtMostOnce: owner && this.#isAtMostOnce(session, known.options, laneId),
       };
     }
     const ended = "heardAtMs" in known ? endedOf(known, this.#options) : known;
-    const decision = decideOutcome(ended, outcome, this.#options.random());
+    const once = { isAtMostOnce: this.#isAtMostOnce(session, known.options, laneId) };
+    const decision = decideOutcome({ ...ended, ...once }, outcome, this.#options.random());
     const closesLimitsMs = outcome.closesLimits === true ? outcome.delayMs : undefined;
     const { keptLimit } = outcome;
     return {
@@ -271,8 +281,19 @@ export class Outcomes {
       jobId,
       attempt,
       durationMs,
+      ...once,
       ...decision,
     };
+  }
+
+  #isAtMostOnce(session: WorkerSession, options: JobOptions | undefined, laneId: number): boolean {
+    const { lanes } = this.#options;
+    const task = lanes.byId(laneId)?.task ?? "";
+    return (
+      isAtMostOnce(options) ||
+      session.atMostOnceTasks.includes(task) ||
+      isAtMostOnce(lanes.task(session.namespaceId, task))
+    );
   }
 }
 

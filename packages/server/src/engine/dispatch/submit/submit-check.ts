@@ -3,6 +3,7 @@ import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
 import { newJobId, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
+import { isAtMostOnce } from "../../domain/at-most-once.ts";
 import { checkSpec, maxAttemptsOf } from "../../domain/check-spec.ts";
 import type { PermitsOfJob } from "../../domain/job-limit.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
@@ -101,6 +102,7 @@ export class SubmitCheck {
     const jobs: CheckedJob[] = [];
     let hasSchema = false;
     for (const spec of specs) {
+      if (isAtMostOnce(spec) && !lanes.hasAtMostOnce) return undefined;
       const task = lanes.task(namespaceId, spec.task);
       const queue = queueOf(spec, task);
       const limits = this.#permitsOf(namespaceId, spec, queue);
@@ -124,6 +126,7 @@ export class SubmitCheck {
     unread: readonly BadJob[],
   ): Promise<CheckedJob[]> {
     const { lanes } = this.#options;
+    if (!lanes.hasAtMostOnce && specs.some(isAtMostOnce)) await lanes.requireAtMostOnce();
     const problems: BadJob[] = [...unread];
     const keys = new Map<string, number>();
     const sound = numberedSpecs(specs, unread).filter(({ spec, index }) => {

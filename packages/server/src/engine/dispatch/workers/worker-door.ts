@@ -9,6 +9,7 @@ import {
 import { LOCAL_ADMINISTRATOR, type Caller, type Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
+import { isAtMostOnce } from "../../domain/at-most-once.ts";
 import { declarationsOf } from "../../domain/batches/declaration.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";
@@ -157,6 +158,9 @@ export class WorkerDoor {
         `This server has reached its limit of ${WORKERS_PER_SERVER_MAX} workers. Connect to another one.`,
       );
     }
+    const atMostOnceTasks = hello.tasks.filter(isAtMostOnce).map(({ name }) => name);
+    // A refusal would cost a worker the jobs that it holds.
+    if (atMostOnceTasks.length > 0 && hello.held.length === 0) await lanes.requireAtMostOnce();
     const findNamesakes = () => withRetry(db, () => namesakesOf(db, namespaceId, hello));
     const disputed = hello.isTentative === true ? await findNamesakes() : [];
     await this.#registerTasks(
@@ -184,7 +188,7 @@ export class WorkerDoor {
     refuseOver(sink);
     const worker = {
       ...hello,
-      ...{ labels, namespaceId, tasks, queues, serverId: bookedAt, leaseMs },
+      ...{ labels, namespaceId, tasks, queues, serverId: bookedAt, leaseMs, atMostOnceTasks },
       caller: caller === LOCAL_ADMINISTRATOR ? undefined : caller,
     };
     const key = await withRetry(db, (isRepeat) => workerAttach(db, worker, isRepeat));
@@ -202,7 +206,8 @@ export class WorkerDoor {
       admits: (job) => admits(this.#options, session, job),
       onFailed: ({ jobId, attempt }, error) => {
         const held = session.find(jobId, attempt);
-        if (held !== undefined) this.#options.outcomes.end(session, held, { kind: "retry", error });
+        if (held !== undefined)
+          this.#options.outcomes.end(session, held, { kind: "retry", error, isUnstarted: true });
       },
     });
     const session: WorkerSession = new WorkerSession({
@@ -214,6 +219,7 @@ export class WorkerDoor {
       slots: hello.slots,
       prefetch: hello.prefetch,
       batches: declarationsOf(hello.tasks),
+      atMostOnceTasks,
       prefetched: hello.isPrefetchAutomatic === true ? new PrefetchBuffer(now) : undefined,
       leaseMs,
       isPolling: hello.isPolling,
@@ -228,6 +234,11 @@ export class WorkerDoor {
     try {
       // The stream may have ended during the statement; then the row is detached below.
       refuseOver(sink);
+      if (atMostOnceTasks.length > 0) {
+        // Only its row makes its declarations outlast the definitions of other workers.
+        await withRetry(db, () => lanes.refreshTasks(namespaceId, atMostOnceTasks));
+        this.#options.announce({ changedTasks: [{ namespaceId, names: atMostOnceTasks }] });
+      }
       if (hello.held.length > 0) {
         await secrets.resume(await withRetry(db, () => secretInputs(db, namespaceId, hello.held)));
       }

@@ -141,6 +141,7 @@ export interface WorkerSessionOptions {
   readonly slots: number;
   readonly prefetch: number;
   readonly batches?: Declarations | undefined;
+  readonly atMostOnceTasks?: readonly string[] | undefined;
   /** Absent: its prefetch is not automatic. */
   readonly prefetched?: PrefetchBuffer<JobDelivery> | undefined;
   readonly leaseMs: number;
@@ -160,6 +161,7 @@ export class WorkerSession {
   readonly name: string;
   readonly labels: Labels;
   readonly batches: Declarations;
+  readonly atMostOnceTasks: readonly string[];
   readonly heldBatches = new Map<string, SharedSlots>();
   readonly slots: number;
   readonly leaseMs: number;
@@ -218,6 +220,7 @@ export class WorkerSession {
     this.labels = options.labels ?? {};
     this.slots = options.slots;
     this.batches = options.batches ?? NO_DECLARATIONS;
+    this.atMostOnceTasks = options.atMostOnceTasks ?? [];
     this.leaseMs = options.leaseMs;
     this.sink = options.sink;
     this.prefetched = options.prefetched;

@@ -11,7 +11,7 @@ import {
   type SkipReason,
 } from "../../domain/bulk-change.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
-import { filterConditions } from "./job-change.ts";
+import { filterConditions, isInDoubt } from "./job-change.ts";
 
 const INSTANTS = ["createdAfter", "createdBefore", "finishedAfter", "finishedBefore"] as const;
 
@@ -218,11 +218,12 @@ export function deadFind(
   readonly {
     readonly id: string;
     readonly run_id: string | null;
+    readonly is_in_doubt: boolean;
     readonly unique_key: string | null;
   }[]
 > {
   return tx.query(sql`
-    select job.id, job.run_id, job.unique_key
+    select job.id, job.run_id, job.unique_key, ${isInDoubt} as is_in_doubt
       from baton.job_dead as job
      where ${filterConditions(change.namespaceId, change.filter, false)} and job.id > ${change.after}
      order by job.id

@@ -3,12 +3,14 @@ import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import { IN_DOUBT } from "../../domain/at-most-once.ts";
 import type { JobError, JobState } from "../../domain/job.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
 import { insertJobEvents } from "../event.ts";
 import { inNamespace, isOfNamespace } from "../namespace.ts";
 import { rarerConditions } from "./job-filter.ts";
 import { hasNoOwner, ownerColumns, type OwnerColumns } from "./owner.ts";
+import { hasCode } from "./suspect.ts";
 
 export interface LockedJob {
   readonly id: string;
@@ -129,7 +131,23 @@ export function jobHoldingKey(
     select job.id, lane.task from baton.job join baton.lane on lane.id = job.lane_id where unique_key = ${uniqueKey}`);
 }
 
-/** Locks dead jobs whose unique key no live job holds, oldest first. */
+/** `isDoubt` of a row called `job`. */
+export const isInDoubt = sql`(${hasCode(sql`job.error`, IN_DOUBT)} and job.error::text like '%"isInDoubt":true%')`;
+
+/** Counts the jobs that {@link deadLockMany} leaves out for being in doubt. */
+export async function deadCountInDoubt(
+  db: Db,
+  namespaceId: number,
+  filter: JobFilter,
+): Promise<number> {
+  const [row] = await db.query<{ readonly count: number }>(sql`
+    select count(*) as count
+      from baton.job_dead as job
+     where ${filterConditions(namespaceId, filter, false)} and job.run_id is null and ${isInDoubt}`);
+  return row?.count ?? 0;
+}
+
+/** Locks dead jobs that are not in doubt and whose unique key no live job holds, oldest first. */
 export function deadLockMany(
   tx: Db,
   namespaceId: number,
@@ -142,6 +160,7 @@ export function deadLockMany(
      where ${filterConditions(namespaceId, filter, false)}
        -- A step runs again when its run is retried.
        and job.run_id is null
+       and not ${isInDoubt}
        -- A case keeps this from becoming a join with the whole table: few jobs have a key, and those look it up.
        and case when job.unique_key is null then true
                 else not exists (select from baton.job as live where live.unique_key = job.unique_key)

@@ -183,6 +183,7 @@ export function jobFinish(
 export interface EndedRow extends AttemptKey, OwnerColumns {
   readonly permits: Permits | null;
   readonly has_turn: boolean;
+  readonly is_at_most_once: boolean | null;
   readonly lane_id: number;
   readonly error: JobError | null;
 }
@@ -226,11 +227,13 @@ export function jobEnd(
                   else error end,
              run_id, step, branch, schedule_id, permits
         from gone
-      returning id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits
+      returning id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits, options
     ),
     told as (${insertJobEvents(sql`moved`, state)}
     )
-    select id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits, ${hasTurn} as has_turn from moved as job`);
+    select id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits, ${hasTurn} as has_turn,
+           options->'idempotent' = 'false' as is_at_most_once
+      from moved as job`);
 }
 
 /**

@@ -24,6 +24,7 @@ import {
 import { resetSteps } from "./reset-steps.ts";
 import { abandonedSteps } from "./resolve.ts";
 import type { RunDraft } from "./run-draft.ts";
+import { freeKey } from "./spent-keys.ts";
 
 const DEFERRED_MAX = 100;
 
@@ -93,8 +94,8 @@ export function beginAgain(run: RunDraft): void {
 function keptEffects(run: RunDraft): object {
   if (run.state.isRestarting === true) return { abandoned: abandonedSteps(run) };
   forgetUndone(run);
-  const { undo, jobIds, doubts, doubtRowCount, abandoned } = run.state;
-  return { keys: trackKeys(run.state), undo, jobIds, doubts, doubtRowCount, abandoned };
+  const { undo, jobIds, doubts, doubtRowCount, abandoned, spent } = run.state;
+  return { keys: trackKeys(run.state), undo, jobIds, doubts, doubtRowCount, abandoned, spent };
 }
 
 /** A delayed run that was cancelled before its start goes back to waiting for it. */
@@ -162,7 +163,7 @@ function apply(run: RunDraft, command: Repair): void {
   delete state.isCancelledAgain;
   if (hasLeftovers(state)) {
     if (command.kind === "skipped") skipCompensation(run, command.step);
-    else retryCompensations(run);
+    else retryCompensations(run, command);
     return resetSteps(run, { continued: stepsIn(run, true, ["cancelled"]) });
   }
   const isFinally = step === undefined ? !hasMainWork(run) : run.isFinally(step);
@@ -186,6 +187,7 @@ function apply(run: RunDraft, command: Repair): void {
   }
   if (command.kind === "skipped") reset.push(command.step);
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
+  if (kept !== undefined) freeKey(run, placeOf(run, kept.step, kept.branch));
   resetSteps(run, { reset, continued: kept ? [...continued, kept.step] : continued, kept });
   if (command.kind !== "rerun" && command.kind !== "skipped") return;
   state.skips = (state.skips ?? []).filter((one) => one !== command.step);

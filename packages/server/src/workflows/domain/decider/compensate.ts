@@ -4,9 +4,10 @@
  */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
+import { isDoubt } from "../../../engine/domain/at-most-once.ts";
 import type { Ended } from "../decision.ts";
 import type { JobAction, RunAction } from "../program.ts";
-import type { RunState, UndoLog } from "../run-state.ts";
+import type { Repair, RunState, UndoLog } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import type { RunNotices } from "../repairs/unresolved.ts";
 import { errorOf } from "./attempts.ts";
@@ -127,6 +128,7 @@ export function startEntry(run: RunDraft, number: number): void {
   const entry = entryAt(run, number);
   const { step, key } = entry;
   logOf(run).running = { entry: number, step };
+  delete logOf(run).doubted?.[number];
   run.open(step);
   if ("redo" in entry) sendWork(run, step, undefined, entry.redo, key);
   else if ("work" in entry) sendWork(run, step, undefined, entry.work, key && compensationKey(key));
@@ -150,6 +152,7 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
     return closeEntry(run, entry, { isUndone: true });
   }
   (log.failed[step] ??= []).push(number);
+  if (ended.isAtMostOnce === true && isDoubt(error)) (log.doubted ??= {})[number] = ended.step;
   if (work !== undefined && !isItem && childId !== undefined) {
     const earlier = { childId, order: "continued", isRequired: true } as const;
     saveEntry(run, number, { ...entry, work: { ...work, earlier } });
@@ -222,11 +225,22 @@ export function forgetUndone(run: RunDraft): void {
   delete log?.renewed;
 }
 
-/** Queues the failed compensations again. */
-export function retryCompensations({ state: { undo: log } }: RunDraft): void {
+/** Queues the failed compensations again. One that is in doubt and not idempotent needs a command that names it. */
+export function retryCompensations({ state: { undo: log } }: RunDraft, command?: Repair): void {
   if (log === undefined) return;
-  log.again = [...log.again, ...Object.values(log.failed).flat()].sort((a, b) => a - b);
+  const { failed, doubted = {} } = log;
   log.failed = {};
+  for (const [name, numbers] of Object.entries(failed)) {
+    const step = Number(name);
+    for (const number of numbers) {
+      const isNamed =
+        (command?.kind === "rerun" && command.step === step) ||
+        (command?.kind === "redriven" && command.step === doubted[number]);
+      if (isNamed || doubted[number] === undefined) log.again.push(number);
+      else (log.failed[step] ??= []).push(number);
+    }
+  }
+  log.again.sort((a, b) => a - b);
 }
 
 /** Undoes an item that has ended, for its parent. */

@@ -10,6 +10,7 @@ import { errorOf } from "./attempts.ts";
 import { keyOf, placeOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord, withNames } from "./run-values.ts";
+import { isKeySpent } from "./spent-keys.ts";
 import { fillWork, keepJobId } from "./start-work.ts";
 import { ITEM_UNDO_CHARACTERS_MAX, logOf, saveEntry } from "./undo-log.ts";
 
@@ -31,6 +32,8 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
   keepJobId(run, key, ended);
   if (ended.state === "succeeded") return void delete state.doubts?.[key];
   if (ended.isInDoubt !== true || !run.graph.compensations.has(step)) return;
+  // An earlier doubt under the key may still offer to run the job again.
+  if (isKeySpent(run, place)) delete state.doubts?.[key];
   addDoubt(run, place, () => ({
     message: cutText(errorOf(ended).message, MESSAGE_CHARACTERS_MAX),
     entry: saveRedo(run, place, ended.branch),
@@ -108,7 +111,7 @@ function saveRedo(run: RunDraft, place: Place, branch?: number): number | undefi
   const { name, action: own } = run.stepAt(place.step);
   const action = own.kind === "each" ? own.action : own;
   const step = run.graph.compensations.get(place.step);
-  if (action.kind !== "job" || step === undefined) return undefined;
+  if (action.kind !== "job" || step === undefined || isKeySpent(run, place)) return undefined;
   const references: Reference[] = [];
   referenceProblems(templatesOf(run.stepAt(step).action), "", (one) => void references.push(one));
   const template = partInput(references.filter((one) => one.name !== name));

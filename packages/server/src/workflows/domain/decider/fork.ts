@@ -1,6 +1,7 @@
 /** `each`: a job or a child run, called a branch, for each item of a list. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
+import { IN_DOUBT } from "../../../engine/domain/at-most-once.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { Ended } from "../decision.ts";
 import type { EachAction } from "../program.ts";
@@ -109,7 +110,12 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
       if (!(error instanceof StepProblem)) throw error;
       if (!hasChild) fork.childless?.push(branch);
       run.values.keepBranch(step, branch, undefined);
-      branchFailed(run, step, action, branch, { code: error.code, message: error.message });
+      const failure = { code: error.code, message: error.message };
+      if (error.code === IN_DOUBT) {
+        // If it cancelled the others, no repair could finish them without repeating this one.
+        fork.failed.push(branch);
+        fork.error = failure;
+      } else branchFailed(run, step, action, branch, failure);
     }
   } while (hasNext() && !run.isSpent());
 }

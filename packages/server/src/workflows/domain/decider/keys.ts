@@ -40,8 +40,22 @@ export function trackKeys(state: RunState): Keys {
 
 /** Gives a place and all places in it new keys. With an empty path, that is every execution of the step. */
 export function renew(run: RunDraft, cause: "rerun" | "undone", place: Place): void {
-  const renewals = trackKeys(run.state)[cause];
+  addToRanges(trackKeys(run.state)[cause], addressOf(place));
+}
+
+export interface Address {
+  readonly line: string;
+  readonly index: number;
+}
+
+/** Stands for the key of a place until a restart. Neighbouring items and iterations share a line. */
+export function keyAddress(run: RunDraft, place: Place): Address {
+  const { rerun, undone } = run.state.keys ?? {};
   const { line, index } = addressOf(place);
+  return { line: `${line}/${countAt(run, rerun, place)}/${countAt(run, undone, place)}`, index };
+}
+
+export function addToRanges(renewals: Renewals, { line, index }: Address): void {
   const ranges = renewals[line] ?? [];
   const before = ranges.find(([, last]) => last === index - 1);
   const after = ranges.find(([first]) => first === index + 1);
@@ -62,7 +76,7 @@ function countAt(run: RunDraft, renewals: Renewals | undefined, { step, path }: 
   return count;
 }
 
-function addressOf({ step, path }: Place): { readonly line: string; readonly index: number } {
+function addressOf({ step, path }: Place): Address {
   return { line: [step, ...path].slice(0, -1).join(" "), index: path.at(-1) ?? step };
 }
 

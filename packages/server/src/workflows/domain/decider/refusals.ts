@@ -6,6 +6,7 @@ import { hasBegun } from "./block.ts";
 import { hasLeftovers, stepWithLeftovers } from "./compensate.ts";
 import { isUnchosen } from "./reset-steps.ts";
 import type { RunDraft } from "./run-draft.ts";
+import { spentRefusal, spentText } from "./spent-keys.ts";
 
 export function refusalOf(run: RunDraft, command: Repair): string | undefined {
   const { state, facts } = run;
@@ -15,7 +16,7 @@ export function refusalOf(run: RunDraft, command: Repair): string | undefined {
   if (step === undefined) {
     // Resetting the undone steps could replace that child, and repeat what it has not undone.
     const risky = hasUndone(run) && !hasLeftovers(state) ? stepWithLeftovers(run) : undefined;
-    if (risky === undefined) return undefined;
+    if (risky === undefined) return doubtRefusal(run);
     return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;
   }
   const { name, action } = run.stepAt(step);
@@ -35,6 +36,23 @@ export function refusalOf(run: RunDraft, command: Repair): string | undefined {
     return `Step ${name} ends the run, and cannot be skipped.`;
   }
   return placeRefusal(run, step);
+}
+
+/** A retry names no step, so it does not decide about one that is in doubt and not idempotent. */
+function doubtRefusal(run: RunDraft): string | undefined {
+  const { state, steps, program } = run;
+  if (state.undo !== undefined && hasLeftovers(state)) {
+    const { failed, doubted = {}, count, again } = state.undo;
+    const [step] = Object.keys(failed).map(Number);
+    const entries = Object.values(failed).flat();
+    const hasOthers = count + again.length > 0 || entries.some((entry) => !(entry in doubted));
+    return step === undefined || hasOthers ? undefined : spentText(run, { step, path: [] });
+  }
+  if (state.spent === undefined) return undefined;
+  return [...program.steps.keys()]
+    .filter((step) => ["failed", "cancelled"].includes(steps.get(step)) && !isTolerated(run, step))
+    .map((step) => spentRefusal(run, step))
+    .find(Boolean);
 }
 
 function redriveRefusal(

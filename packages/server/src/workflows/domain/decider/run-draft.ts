@@ -330,6 +330,7 @@ export class RunDraft {
     if (kind !== "job" && kind !== "run" && kind !== "each") return false;
     const packed = this.packed(step);
     const withdrawn = [...this.jobs, ...this.runs].filter((work) => work.step === packed);
+    for (const work of withdrawn) if ("job" in work) work.onWithdrawn?.();
     this.jobs = this.jobs.filter((job) => job.step !== packed);
     this.runs = this.runs.filter((child) => child.step !== packed);
     const fork = this.state.forks[step];

@@ -9,9 +9,12 @@ import { StepProblem } from "../step-problem.ts";
 import { keyOf, placeId, placeOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
+import { spendKey } from "./spent-keys.ts";
 
 /** An action with its templates filled in. */
-export type Work = Pick<StartedJob, "job" | "delayMs"> | Omit<StartedRun, "step" | "branch">;
+export type Work =
+  | Pick<StartedJob, "job" | "delayMs" | "onWithdrawn">
+  | Omit<StartedRun, "step" | "branch">;
 
 /** @throws StepProblem */
 export function startWork(
@@ -24,7 +27,10 @@ export function startWork(
   const work = fillWork(run, action, context, run.state.inputs[step]);
   const place = placeOf(run, step, branch);
   const key = run.facts.dialect.isRepairPlain ? undefined : keyOf(run, place);
-  if ("job" in work) return sendWork(run, step, branch, work, key);
+  if ("job" in work) {
+    const onWithdrawn = spendKey(run, place, work.job);
+    return sendWork(run, step, branch, onWithdrawn ? { ...work, onWithdrawn } : work, key);
+  }
   const found = key !== undefined &&
     work.isDetached !== true && {
       keyed: { key, placeId: placeId(run, place) },
@@ -50,6 +56,7 @@ export function sendWork(
     delayMs: work.delayMs,
     idempotencyKey: key,
     ...(id && { id, isAgain: true }),
+    ...(work.onWithdrawn && { onWithdrawn: work.onWithdrawn }),
   });
 }
 

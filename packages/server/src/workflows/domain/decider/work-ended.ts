@@ -5,6 +5,7 @@ import { COMPENSATION_FAILED, compensationEnded, stopForLeftovers, succeed } fro
 import { doubtEnded, lateEnded } from "./doubts.ts";
 import { branchEnded } from "./fork.ts";
 import type { RunDraft } from "./run-draft.ts";
+import { settleKey } from "./spent-keys.ts";
 
 export function workEnded(run: RunDraft, told: Ended): void {
   // For its parent, a child that is only in doubt has failed or was cancelled like any other.
@@ -17,6 +18,7 @@ export function workEnded(run: RunDraft, told: Ended): void {
   const { action, compensates } = run.stepAt(step);
   if (ended.isInDoubt === true && ended.state === "dead") run.noteFailure(step, ended);
   if (compensates !== undefined) return compensationEnded(run, step, ended);
+  settleKey(run, step, ended);
   doubtEnded(run, step, ended);
   if (dialect.isRunTimeout(ended.error)) return timeOut(run, step, errorOf(ended), ended.branch);
   const output = dialect.outputOf(ended, run.stepAt(step));

@@ -92,7 +92,8 @@ function openWait(
       idempotencyKey: key,
       step,
       branch: undefined,
-      job,
+      // Workers of 0.3 say so only in the record, where `compensate` alone also gives false.
+      job: isIdempotent === false && !isUndoable ? { ...job, idempotent: false } : job,
       delayMs,
     });
   }
@@ -152,7 +153,7 @@ function waitOver(run: FunctionDraft, step: number): void {
 
 export function callEnded(
   run: FunctionDraft,
-  { step, state, jobId, childId, result, error, isInDoubt, isRefused }: Ended,
+  { step, state, jobId, childId, result, error, cause, isInDoubt, isRefused, isAtMostOnce }: Ended,
 ): void {
   const wait = run.own.waits[step];
   const { workId } = wait ?? {};
@@ -161,13 +162,18 @@ export function callEnded(
   if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
   // A refusal under a key answers for the earlier attempts under that key. `byKey` also covers a request that arrives late.
   const isAnswered =
-    isRefused === true && wait?.isIdempotent === true && wait.isUndoneByKey !== true;
+    isRefused === true &&
+    isAtMostOnce !== true &&
+    wait?.isIdempotent === true &&
+    wait.isUndoneByKey !== true;
   run.settle(step, {
     isInDoubt: isAnswered ? false : (jobId !== undefined && isInDoubt) || undefined,
     state: state === "dead" ? "failed" : state,
     output: result,
-    error,
+    // The function catches the error of the handler.
+    error: cause ?? error,
     workId: jobId ?? childId,
+    ...(isAtMostOnce === true && { isIdempotent: false }),
   });
 }
 
