@@ -191,7 +191,7 @@ describe("on call", { skip: whyNoBrowser() }, () => {
     await page.getByRole("button", { name: "Retry the run" }).click();
     await untilState(page, "succeeded");
     await page.goto(new URL("../runs?workflow=pay&state=failed", page.url()).href);
-    await page.getByRole("button", { name: /^Retry/ }).click();
+    await page.getByRole("button", { name: "Retry all failed ones" }).click();
     await page.getByLabel("Decision about charge").selectOption("happened");
     await page.screenshot({ path: "/tmp/s2.png" });
     await page.getByRole("button", { name: "Retry them" }).click();

@@ -48,10 +48,14 @@ export class KeptEffects {
   }
 
   #isNew({ name, spec, state, isCleanUp, cancellation }: Step): boolean {
-    const { steps, discarded } = this.#replay.history;
+    const { steps, resets, discarded } = this.#replay.history;
     if (state !== "ready" || !isAction(spec.kind) || isCleanUp || cancellation !== undefined)
       return false;
-    return !hasBegun(steps.get(name)) && !hasBegun(discarded.get(name));
+    return (
+      !hasBegun(steps.get(name)) &&
+      !hasBegun(discarded.get(name)) &&
+      resets.get(name)?.isInDoubt !== true
+    );
   }
 
   *#unreached(): Generator<Effect, undefined> {

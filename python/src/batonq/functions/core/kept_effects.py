@@ -56,7 +56,8 @@ class KeptEffects:
             or step.cancellation
         ):
             return False
-        return not any(
+        reset = self._history.resets.get(step.name)
+        return not (reset and reset.is_in_doubt) and not any(
             one and one.has_begun
             for one in (self._history.steps.get(step.name), self._history.discarded.get(step.name))
         )

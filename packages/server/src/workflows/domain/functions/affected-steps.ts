@@ -5,12 +5,15 @@ import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { RefusedChange } from "../decision.ts";
 import {
   FAILURE,
+  isAction,
+  isDone,
   isFinal,
   isMarker,
   MARKERS_OF_ENDS,
   STOP,
   UNWIND,
   type RecordedStep,
+  type StepRecord,
 } from "./history.ts";
 
 type Steps = ReadonlyMap<string, RecordedStep>;
@@ -52,6 +55,36 @@ export function carriedSteps(steps: Steps): ReadonlySet<RecordedStep> {
     else carried.add(step);
   }
   return carried;
+}
+
+/** The steps that were open at a stop and do not record their starts. They may have run, unless they had to wait for an effect ahead. */
+export function unrecordedStarts(
+  steps: Steps,
+  resets: ReadonlyMap<string, StepRecord>,
+): ReadonlySet<RecordedStep> {
+  const stoppedAt = steps.get(STOP)?.number ?? 0;
+  const carried = [...carriedSteps(steps)].filter(
+    (one) => isAction(one) && !steps.has(ACCEPTED + one.name),
+  );
+  const isBehind = resets.values().some((one) => one.isInDoubt === true && !steps.has(one.name));
+  const hasWaited = (step: RecordedStep): boolean =>
+    isBehind ||
+    carried.some(
+      (one) => isDone(one) && (!carried.includes(step) || (one.after ?? 0) >= (step.after ?? 0)),
+    );
+  return new Set(
+    steps.values().filter((step) => {
+      const { kind, state, number, after = 0, isUndoable, isIdempotent } = step;
+      const wasOpen =
+        kind === "step" && state === "cancelled" && after < stoppedAt && number > stoppedAt;
+      return (
+        wasOpen &&
+        !isUndoable &&
+        isIdempotent !== false &&
+        ((step.round ?? 0) > 0 || !hasWaited(step))
+      );
+    }),
+  );
 }
 
 /** @param repeatedFrom the number of the first step that takes effect again @param isVoid its record cannot stay @throws RefusedChange */

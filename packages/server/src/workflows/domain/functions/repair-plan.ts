@@ -7,7 +7,13 @@ import { baseOf, type Danger } from "@baton/sdk/internal";
 import { RefusedChange } from "../decision.ts";
 import type { DecisionFor } from "../repairs/decisions.ts";
 import type { RetryDecision } from "../repairs/retry-plan.ts";
-import { affectedSteps, carriedSteps, inOrder, type Affected } from "./affected-steps.ts";
+import {
+  affectedSteps,
+  carriedSteps,
+  inOrder,
+  unrecordedStarts,
+  type Affected,
+} from "./affected-steps.ts";
 import type { FunctionFacts } from "./function-draft.ts";
 import { compensationOf, isAction, isDone, isInDoubt, type RecordedStep } from "./history.ts";
 
@@ -33,6 +39,7 @@ export class RepairPlan {
   readonly discarded: ReadonlySet<RecordedStep>;
   readonly #history: Pick<FunctionFacts, "steps" | "resets">;
   readonly #request: RepairRequest;
+  readonly #unrecorded: ReadonlySet<RecordedStep>;
   readonly #carried: ReadonlySet<RecordedStep>;
   /** The names in the code of the steps that have succeeded, and take effect again by a decision. */
   readonly #renewedNames = new Set<string>();
@@ -42,6 +49,7 @@ export class RepairPlan {
   constructor(history: Pick<FunctionFacts, "steps" | "resets">, request: RepairRequest) {
     [this.#history, this.#request] = [history, request];
     [this.steps, this.#carried] = [inOrder(history.steps), carriedSteps(history.steps)];
+    this.#unrecorded = unrecordedStarts(history.steps, history.resets);
     this.undone = new Set(
       this.steps.filter(({ name }) => {
         const undo = history.steps.get(compensationOf(name));
@@ -86,12 +94,20 @@ export class RepairPlan {
     if (answer === "happened") return false;
     const danger = this.dangers.get(step);
     if (danger === "reaction" || this.#renewedNames.has(baseOf(step.name)))
-      return answer !== undefined || !isInDoubt(step);
+      return answer !== undefined || !this.#isInDoubt(step);
     return danger === "maybe_reversed" && answer === "not_happened";
   }
 
+  staysInDoubt(step: RecordedStep): boolean {
+    return this.#isInDoubt(step) && this.decisions.get(step)?.answer !== "not_happened";
+  }
+
+  #isInDoubt(step: RecordedStep): boolean {
+    return isInDoubt(step) || this.#unrecorded.has(step);
+  }
+
   #hasEffect(step: RecordedStep): boolean {
-    return isAction(step) && !this.undone.has(step) && (isDone(step) || isInDoubt(step));
+    return isAction(step) && !this.undone.has(step) && (isDone(step) || this.#isInDoubt(step));
   }
 
   /** Whether the function is expected to come back to its effect. */

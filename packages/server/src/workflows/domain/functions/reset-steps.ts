@@ -64,7 +64,7 @@ export function resetSteps(
       plan.hasNewKey(step) || (isUndo && isDone(step)) || (isValue(step) && spent.has(step.number));
     const isRepeated = (plan.isRerun(step) || answer === "again") && !undone.has(step);
     if (isRepeated && (isNewKey || step.isIdempotent === false)) carryDoubt(run, step);
-    const known = answer === "not_happened" ? { ...step, isInDoubt: false } : step;
+    const known = isUndo ? step : { ...step, isInDoubt: plan.staysInDoubt(step) };
     reset(run, known, isNewKey, places.get(step.after ?? 0));
     if (isUndo || isMarker(step.name) || step.kind === "race") continue;
     const isDecided = step.decision !== undefined && !isNewKey && !causes.has(step.name);
