@@ -116,17 +116,18 @@ export type Edit = (typeof HARMLESS_EDITS | typeof HARMFUL_EDITS | typeof DECLAR
 /** Renames or removes a payment, or adds a statement before it. */
 export function edited(plan: OrderPlan, edit: Edit, paymentId: string): OrderPlan {
   const name = `${paymentId} renamed`;
+  const removed: string[] = [];
   const change = (block: Block): Block =>
     block.flatMap((one): Block => {
       if ("branches" in one) return [{ ...one, branches: one.branches.map(change) }];
       if ("body" in one && one.kind !== "child") return [{ ...one, body: change(one.body) }];
       if (one.kind !== "pay" || one.id !== paymentId) return [one];
       if (edit === "rename" || edit === "declared rename") return [{ ...one, name }];
-      if (edit === "declared removal")
-        return one.undo === "none" && one.fault === "none" ? [] : [one];
-      return [{ kind: edit, id: `added ${edit}` }, one];
+      if (edit !== "declared removal") return [{ kind: edit, id: `added ${edit}` }, one];
+      if (one.undo !== "none" || one.fault !== "none") return [one];
+      removed.push(paymentId);
+      return [];
     });
   const renamed = edit === "declared rename" ? { [paymentId]: name } : {};
-  const removed = edit === "declared removal" ? [paymentId] : [];
   return { ...plan, generations: plan.generations.map(change), renamed, removed };
 }
