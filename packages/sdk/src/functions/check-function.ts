@@ -17,7 +17,7 @@ export async function mismatchOf(
   const waitMs = (): number =>
     program.end ? 0 : program.awaitsOther ? STRAY_MS : program.departure ? lingerMs : 0;
   do for (let next = program.advance(); next !== undefined; next = program.advance()) await next;
-  while (waitMs() > 0 && (await waiter.wait(waitMs())));
+  while ((waitMs() > 0 && (await waiter.wait(waitMs()))) || (await program.unblock?.()));
   const { mismatch, cursor } = program.replay;
   const missed = program.end === undefined ? cursor.firstMissed?.name : undefined;
   const stalled =
@@ -38,7 +38,11 @@ export async function checkFunction(
   const next = [...open.values()].filter(
     ({ name, cancellation }) => !cancellation && !isMarker(name) && !history.steps.has(name),
   );
-  const warnings = mismatch === undefined ? [...undoWarnings(program), ...((await program.warnings?.()) ?? [])] : [];
+  const warnings =
+    mismatch === undefined
+      ? [...undoWarnings(program), ...((await program.warnings?.()) ?? [])]
+      : [];
+  program.abandon?.();
   return {
     runId,
     mismatch,
@@ -49,7 +53,9 @@ export async function checkFunction(
 }
 
 function undoWarnings({ replay: { changedUndos, cursor, history } }: Program): ReadonlySet<string> {
-  const removed = cursor.unused.filter(({ name, isUndoable }) => isUndoable && cursor.isRemoved(name));
+  const removed = cursor.unused.filter(
+    ({ name, isUndoable }) => isUndoable && cursor.isRemoved(name),
+  );
   return new Set(
     [...changedUndos, ...removed.map(({ name }) => name)].map((name) =>
       history.steps.get(name)?.isUndoable === true

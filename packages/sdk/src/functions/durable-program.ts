@@ -5,6 +5,7 @@ import { BatonError } from "../base/errors.ts";
 import type { PlannedUndo, PlanRequest } from "../gen/baton/v1/function.ts";
 import { Cancelled } from "../jobs/control-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
+import { isOfAbandonedReplay, PendingSteps, SHARED_ADVICE } from "./abandoned-replays.ts";
 import { compensationOf, recoveryOf, resultOf } from "./compensation.ts";
 import { failureOf, misuse } from "./core/failure.ts";
 import type { History } from "./core/history.ts";
@@ -33,23 +34,35 @@ export class DurableProgram implements Program, Steps {
   readonly #receivers = new WeakMap<object, PromisedStep>();
   /** The async contexts of other runs reach code that steps call, such as `testFunction`. */
   readonly #own = new WeakSet<Step>();
+  readonly #pending: PendingSteps;
+  #moveCount = 0;
+  #hasEnded = false;
+  /** It has thrown the error of another replay. Its own next replay need not, so it can neither pause nor compensate. */
+  #isPoisoned = false;
 
   constructor(history: History, body: FunctionBody, options: ProgramOptions) {
     [this.#body, this.#options] = [body, options];
     this.replay = new Replay(history, body);
+    // Before all records, `ctx.log` is silent.
+    this.#pending = new PendingSteps(body.identity, () => (this.replay.after = -1));
     const isCodeChanged = (step?: string): boolean => options.isCodeChanged(step) === true;
     this.lifecycle = new Lifecycle(this.replay, { isCodeChanged, undo: options.undo });
   }
 
   get end(): FunctionEnd | undefined {
     const { end } = this.lifecycle;
-    if (this.#rejections.size === 0 || (end?.kind !== "returned" && end?.kind !== "continued"))
-      return end;
+    if (this.#isPoisoned) return { kind: "failed", error: misuse(SHARED_ADVICE) };
+    if (end?.kind !== "returned" && end?.kind !== "continued") return end;
     const [step] = [...this.#rejections.values()].flatMap(stepsBehind);
     const warning =
       step &&
       `Step ${step} has failed in a branch that nothing awaits. Await that branch, as with Promise.all(items.map(…)).`;
-    return { ...end, warning };
+    if (warning !== undefined) return { ...end, warning };
+    return this.isSharing ? { warning: SHARED_ADVICE, ...end } : end;
+  }
+
+  get isSharing(): boolean {
+    return this.#pending.isSharing;
   }
 
   get departure(): string | undefined {
@@ -65,6 +78,9 @@ export class DurableProgram implements Program, Steps {
   }
 
   advance(): Promise<unknown> | undefined {
+    if (this.#isPoisoned) return undefined;
+    if (this.#rejections.size > 0)
+      this.lifecycle.unhandled([...this.#rejections.values()].flatMap(stepsBehind));
     for (let next = this.lifecycle.next(); next !== undefined; next = this.lifecycle.next()) {
       if (next.kind === "plan") return void (this.planRequest = next.request);
       if (this.#perform(next)) return nextTurn();
@@ -88,6 +104,18 @@ export class DurableProgram implements Program, Steps {
     else this.replay.reject(message);
   }
 
+  abandon(messageBytes = 0): void {
+    this.#pending.abandon(Math.max(messageBytes, this.replay.history.bytes));
+  }
+
+  async unblock(isAll = false): Promise<boolean> {
+    const { cursor, unrecorded } = this.replay;
+    const isBehind = cursor.firstMissed !== undefined && unrecorded.size === 0 && !this.#hasEnded;
+    const isStuck = this.awaitsOther || (isBehind && this.#options.isCodeChanged() === false);
+    const count = this.#moveCount;
+    return isStuck && !this.end && this.#pending.unblock(isAll, () => this.#moveCount > count);
+  }
+
   create(spec: StepSpec): Promise<never> {
     return this.open(spec).promise;
   }
@@ -101,12 +129,14 @@ export class DurableProgram implements Program, Steps {
       );
     const step = this.#stepOf(spec, this.replay.nameOf(spec.name));
     step.isCleanUp = isCleanUp;
-    this.lifecycle.created(
-      step,
-      branches.some(({ isLost }) => isLost),
-    );
+    if (!this.#pending.isReleased)
+      this.lifecycle.created(
+        step,
+        branches.some(({ isLost }) => isLost),
+      );
     for (const { steps } of branches) steps.push(step);
-    this.#options.waiter.moved();
+    this.#moved();
+    this.#pending.add(step);
     return step;
   }
 
@@ -140,19 +170,27 @@ export class DurableProgram implements Program, Steps {
       case "start":
         this.#body.run(this).then(
           (value) => this.#end({ kind: "returned", value }),
-          (error: unknown) => this.#end({ kind: "threw", failure: failureOf(error) }),
+          (error: unknown) => {
+            this.#isPoisoned = isOfAbandonedReplay(error);
+            this.#end({ kind: "threw", failure: failureOf(error) });
+          },
         );
         return true;
       case "resolve":
+        this.#pending.steps.delete(command.step);
         command.step.hasResult = true;
         command.step.resolve(resultOf(command.step.spec, command.recorded));
         return true;
       case "reject":
+        this.#pending.steps.delete(command.step);
         if (command.step.isCaught) this.lifecycle.awaited(command.step);
         command.step.reject(this.#watched(errorOf(command.recorded)));
         return true;
       case "cancel":
-        for (const step of command.steps) step.reject(this.#cancelled(step));
+        for (const step of command.steps) {
+          this.#pending.steps.delete(step);
+          step.reject(this.#cancelled(step));
+        }
         return command.steps.length > 0;
       case "record":
         return this.#begin(command.spec);
@@ -211,8 +249,15 @@ export class DurableProgram implements Program, Steps {
   };
 
   #end(ending: Ending): void {
+    if (this.#pending.isReleased) return;
+    this.#hasEnded = true;
     this.lifecycle.ended(ending);
-    this.#options.waiter.moved();
+    this.#moved();
+  }
+
+  #moved(): void {
+    this.#moveCount += 1;
+    if (!this.#pending.isUnwinding) this.#options.waiter.moved();
   }
 
   #cancelled({ name, cancellation }: Step): Cancelled {

@@ -10,7 +10,7 @@ import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { Cancelled } from "../jobs/control-errors.ts";
 import type { Activation } from "../worker/checkpoints.ts";
-import { mismatchOf } from "./check-function.ts";
+import { mismatchOf, STRAY_MS } from "./check-function.ts";
 import { Scheduler, type StepCommand } from "./core/scheduler.ts";
 import { permitRelease } from "./core/step-permits.ts";
 import { isReceive, type Step } from "./core/step.ts";
@@ -25,7 +25,7 @@ const NOTE_MS = 1_000;
 const POLL_MS_MIN = 20;
 /** How long the function may hold its slot while it awaits something that is no step. */
 const STALL_MS = 60_000;
-const STALLED = `The function has awaited something that is no step for ${STALL_MS} ms. Move it into a step: await ctx.step("name", () => …).`;
+const STALLED = `The function has awaited something that is no step for ${STALL_MS} ms. Move it into a step: await ctx.step("name", () => …). Create a limiter or lock inside the function.`;
 
 export type ActivationEnd =
   | FunctionEnd
@@ -120,14 +120,24 @@ export class Execution {
       else if (program.end !== undefined) return program.end;
       else if (isHeld) return { kind: "held" };
       else if (program.awaitsOther) {
-        if (!(await waiter.wait(STALL_MS))) program.stall(STALLED);
+        if (!(await this.#waitForCode())) program.stall(STALLED);
       } else if (host.lingerMs === 0 || !(await waiter.wait(host.lingerMs))) {
+        if (program.departure !== undefined && (await program.unblock?.())) continue;
         this.#suspendedAt = performance.now();
         if (program.departure !== undefined) return { kind: "mismatch", value: program.departure };
         const { revision } = program.replay.history;
         return { kind: "suspended", revision, ...(program.isEnding && { isUnwinding: true }) };
       }
     }
+  }
+
+  /** @returns whether code that awaits something other than a step has moved in time */
+  async #waitForCode(): Promise<boolean> {
+    for (let ms = STRAY_MS; ms <= STALL_MS; ms += STRAY_MS) {
+      if (await this.#options.waiter.wait(STRAY_MS)) return true;
+      if (await this.program.unblock?.(ms >= STALL_MS / 2)) return true;
+    }
+    return false;
   }
 
   /** A frozen process can get here before the timer of its lease, while another worker has gone on with the run. */

@@ -83,6 +83,7 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const isOriginal = begun.delete(runId) || revision !== undefined;
     const taken = cache.take(key);
     const earlier = given.isProbe === true ? undefined : taken;
+    if (earlier === undefined) abandon(taken);
     messages.add(earlier?.messageBytes ?? 0);
     const execution =
       earlier?.execution ??
@@ -91,14 +92,19 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const { rules, replay } = execution.program;
     if (rules === "durable" && activation.supports?.("durable") === false)
       return { kind: "mismatch", value: OLD_SERVER };
-    const end = await (given.isProbe === true
-      ? execution.probe()
-      : execution.activate(earlier !== undefined));
+    const own = (): Kept => ({ execution, messageBytes: messages.bytes });
+    const end = await (
+      given.isProbe === true ? execution.probe() : execution.activate(earlier !== undefined)
+    ).catch((error: unknown) => {
+      abandon(own());
+      throw error;
+    });
     if (begun.size >= BEGUN_MAX) begun.clear();
     if (isOriginal && end.kind !== "returned") begun.add(runId);
+    if (end.kind === "suspended" && isWorthKeeping(replay) && !execution.program.isSharing)
+      cache.keep(key, own());
+    else abandon(own());
     if (end.kind === "failed") throw fatalOf(end.error);
-    if (end.kind === "suspended" && isWorthKeeping(replay))
-      cache.keep(key, { execution, messageBytes: messages.bytes });
     return { ...end, rules };
   };
   const run = async (given: JobInput | null, context: HandlerContext): Promise<unknown> => {
@@ -198,6 +204,10 @@ interface Kept {
   readonly messageBytes: number;
 }
 
+function abandon(kept: Kept | undefined): void {
+  kept?.execution.program.abandon?.(kept.messageBytes);
+}
+
 class KeptExecutions {
   /** The oldest first. */
   readonly #kept = new Map<
@@ -216,19 +226,19 @@ class KeptExecutions {
   }
 
   keep(key: string, kept: Kept): void {
-    this.take(key);
+    abandon(this.take(key));
     // It would leave no room for the messages of running functions.
-    if (kept.messageBytes > RETAINED_BYTES_MAX / 3) return;
+    if (kept.messageBytes > RETAINED_BYTES_MAX / 3) return abandon(kept);
     const bytes = Math.max(kept.execution.program.replay.history.bytes, kept.messageBytes);
     this.#bytes += bytes;
     for (const oldest of this.#kept.keys()) {
       if (this.#kept.size < KEPT_MAX && this.#bytes <= KEPT_BYTES_MAX) break;
-      this.take(oldest);
+      abandon(this.take(oldest));
     }
     this.#kept.set(key, {
       ...kept,
       bytes,
-      timer: setTimeout(() => this.take(key), KEPT_MS).unref(),
+      timer: setTimeout(() => abandon(this.take(key)), KEPT_MS).unref(),
     });
   }
 }

@@ -47,6 +47,7 @@ export async function openProgram(
   const input = { workflow: code.name, schema: code.schema, text: JSON.stringify(given ?? null) };
   history.bytes += input.text.length;
   const bodyOf = (read: (steps: Steps) => unknown): FunctionBody => ({
+    identity: code,
     renamed: code.renamed,
     removed: code.removed,
     async run(steps) {

@@ -26,6 +26,8 @@ export type Branches = readonly (readonly [key: string, branch: RaceBranch])[];
 
 /** A function with its input. */
 export interface FunctionBody extends Changes {
+  /** The same in all its runs. */
+  readonly identity: object;
   readonly run: (steps: Steps) => Promise<unknown>;
 }
 
@@ -47,6 +49,12 @@ export interface Program {
   planned?(plan: readonly PlannedUndo[]): void;
   /** It has awaited something that is no step for too long. */
   stall(message: string): void;
+  /** Other runs may wait for what it holds, so it must not be kept. */
+  readonly isSharing?: boolean;
+  /** It will never go on. @param messageBytes what its messages take in memory */
+  abandon?(messageBytes?: number): void;
+  /** Frees what abandoned replays hold, if it may wait for that. @param isAll also of other functions @returns whether it has moved */
+  unblock?(isAll?: boolean): Promise<boolean>;
   /** An attempt may have a result that no record gets. */
   keepResult?(step: Step, result: Promise<unknown>): void;
   /** For `workflows.check`: what may not be intended, although the run goes on. */

@@ -57,6 +57,8 @@ export class Lifecycle<Own extends Step> {
   readonly #work = new Set<Step>();
   /** Failures that the code has not seen. */
   readonly #unseen = new Map<Step, Failure>();
+  /** Failures of awaited steps after the code has ended. `Promise.all`, for one, takes them without telling. */
+  readonly #late = new Map<Step, Failure>();
   /** Steps that reject without a record. */
   #refused: Own[] = [];
   #refusalCount = 0;
@@ -112,7 +114,14 @@ export class Lifecycle<Own extends Step> {
   awaited(step: Own): void {
     if (step.state !== "settled") this.#awaited.add(step);
     this.#unseen.delete(step);
+    this.#late.delete(step);
     this.#signals.awaited(step, this.replay.turn);
+  }
+
+  /** The failures of these steps have reached a branch that nothing awaits. */
+  unhandled(names: readonly string[]): void {
+    for (const [step, failure] of this.#late)
+      if (names.includes(step.name)) this.#unseen.set(step, failure);
   }
 
   /** @param race its record, which the code has just created @param losers open, or given to the race as they were */
@@ -258,8 +267,15 @@ export class Lifecycle<Own extends Step> {
     if (cancellation !== undefined && !isLeftover) return { kind: "cancel", steps: [step] };
     const failure = failureOf(errorOf(recorded));
     if (cancellation !== undefined || isPost(kind)) this.misused(failure);
-    else if (!isAwaited || this.#ending !== undefined) this.#unseen.set(step, failure);
+    else if (!isAwaited || (this.#ending && this.#isFailing())) this.#unseen.set(step, failure);
+    else if (this.#ending !== undefined) this.#late.set(step, failure);
     return cancellation ? { kind: "cancel", steps: [step] } : { kind: "reject", step, recorded };
+  }
+
+  /** Whether the records say so. Workers of earlier releases fail a run for any late failure, and its replay must agree. */
+  #isFailing(): boolean {
+    const { steps } = this.replay.history;
+    return steps.has(UNWIND) || (steps.has(FAILURE) && !steps.has(STOP));
   }
 
   #hasSucceeded(): boolean {
@@ -323,8 +339,12 @@ export class Lifecycle<Own extends Step> {
     // A deployment may have removed a wait.
     const isUnsure =
       this.#signals.doubt() !== undefined || cursor.unused.some(({ kind }) => kind === "signal");
+    const [late] = this.#late.keys();
     const end = {
       ...ending,
+      ...(late && {
+        warning: `Step ${late.name} has failed after the function had gone on without it.`,
+      }),
       unread: this.#signals.unread,
       ...(isUnsure && { isUnsure }),
       ...(isUnsettled && { isUnsettled }),

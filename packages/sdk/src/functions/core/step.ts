@@ -9,15 +9,36 @@ import type { StepContext } from "../workflow-context.ts";
 /** The state that each event leads to. Any other event is a bug in Baton. */
 export const TRANSITIONS = {
   /** It must be started or cancelled. */
-  ready: { queue: "queued", record: "recording", run: "running", wait: "waiting", resume: "ready", end: "ended", drop: "settled" },
+  ready: {
+    queue: "queued",
+    record: "recording",
+    run: "running",
+    wait: "waiting",
+    resume: "ready",
+    end: "ended",
+    drop: "settled",
+  },
   /** Its request needs room among the waits of the run. */
   queued: { record: "recording", wait: "waiting", resume: "queued", end: "ended", drop: "settled" },
   /** Its next record waits for a checkpoint. Earlier ones can arrive meanwhile. */
-  recording: { send: "waiting", wait: "recording", resume: "recording", end: "ended", drop: "settled" },
+  recording: {
+    send: "waiting",
+    wait: "recording",
+    resume: "recording",
+    end: "ended",
+    drop: "settled",
+  },
   /** The server adds its next record. */
   waiting: { record: "recording", wait: "waiting", resume: "ready", end: "ended", drop: "settled" },
   /** Its code runs in this worker, which can note that in the history. */
-  running: { queue: "queued", record: "recording", abandon: "ready", resume: "running", end: "ended", drop: "settled" },
+  running: {
+    queue: "queued",
+    record: "recording",
+    abandon: "ready",
+    resume: "running",
+    end: "ended",
+    drop: "settled",
+  },
   /** Its final record waits for its turn, and may have overtaken one that is still to be sent. */
   ended: { send: "ended", deliver: "settled", drop: "settled" },
   /** The code has its outcome. After `drop`, no record has given that. */
@@ -110,7 +131,10 @@ export class Step implements Position {
 
   move(event: StepEvent): void {
     const next = NEXT[this.state][event];
-    if (next === undefined) throw new Error(`Step ${this.name} is ${this.state}, and cannot ${event}. This is a bug in Baton.`);
+    if (next === undefined)
+      throw new Error(
+        `Step ${this.name} is ${this.state}, and cannot ${event}. This is a bug in Baton.`,
+      );
     this.state = next;
   }
 

@@ -100,7 +100,9 @@ export class Undoing<Own extends Step> {
   /** The server plans by the records. @returns whether they still lack compensations that a deployment has added */
   #markAdded(): boolean {
     const { cursor, history } = this.#replay;
-    const added = [...this.#undoable.keys()].filter((name) => history.steps.get(name)?.isUndoable === false);
+    const added = [...this.#undoable.keys()].filter(
+      (name) => history.steps.get(name)?.isUndoable === false,
+    );
     for (const name of added) cursor.mark(UNDOABLE + name);
     return added.length > 0;
   }

@@ -332,6 +332,7 @@ class MemoryRun implements TestRun<never> {
       return { kind: "failed", error: { code: error.code, message: error.message, stack: "" } };
     }
     const end = await execution.activate();
+    execution.program.abandon?.();
     if (end.kind === "returned" || end.kind === "continued")
       this.#requireSame("its result", inspect(end.value, WHOLE));
     if (this.#fault !== undefined) throw this.#fault;

@@ -1,0 +1,122 @@
+/**
+ * A replay that a worker drops never goes on, so it would keep the permits of a limiter at the top of a module for good. Rejecting
+ * its steps frees them, but also runs its `catch` and `finally` blocks. So that happens only once another replay is stuck, and from
+ * then on at once for a function whose replay has got free by it.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { getHeapStatistics } from "node:v8";
+
+import { BatonError } from "../base/errors.ts";
+import { RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
+import { messageOf } from "../worker/job-error.ts";
+import type { PromisedStep } from "./promised-step.ts";
+import { causesOf } from "./step-failed.ts";
+
+export const SHARED_ADVICE =
+  "The function shares a limiter, lock or promise with other runs. Create it inside the function, or use the option limit of steps and calls.";
+
+/** The latest are enough: the replay that has taken the last permit is among them. */
+const REPLAYS_MAX = 1_000;
+const BYTES_MAX = Math.min(16 * 1024 * 1024, RETAINED_BYTES_MAX / 8);
+/** These end loops that catch every rejection. */
+const REJECTIONS_MAX = 50_000;
+const REJECTIONS_PER_NAME_MAX = 100;
+
+const ABANDONED = new BatonError("invalid_argument", SHARED_ADVICE);
+/** With their bytes, the oldest first. */
+const abandoned = new Map<PendingSteps, number>();
+const sharing = new WeakSet<object>();
+let abandonedBytes = 0;
+let unwindingCount = 0;
+
+/** Whether an error has come from another replay, as through a chain of promises. */
+export function isOfAbandonedReplay(error: unknown): boolean {
+  return causesOf(error).includes(ABANDONED);
+}
+
+/** The steps of one replay whose promises have not settled. */
+export class PendingSteps {
+  readonly steps = new Set<PromisedStep>();
+  /** Its steps only reject. */
+  isReleased = false;
+  /** Its code is reacting to that. */
+  isUnwinding = false;
+  readonly #code: object;
+  readonly #onRelease: () => void;
+  readonly #counts = new Map<string, number>();
+  #count = 0;
+
+  /** @param code identifies the function */
+  constructor(code: object, onRelease: () => void) {
+    [this.#code, this.#onRelease] = [code, onRelease];
+  }
+
+  get isSharing(): boolean {
+    return sharing.has(this.#code);
+  }
+
+  add(step: PromisedStep): void {
+    this.steps.add(step);
+    if (this.isReleased) void this.#release();
+  }
+
+  /** @param bytes about what the replay takes in memory */
+  abandon(bytes: number): void {
+    if (this.isSharing) return void this.#release();
+    if (this.steps.size === 0 || bytes > BYTES_MAX) return;
+    abandoned.set(this, bytes);
+    abandonedBytes += bytes;
+    const countMax = isHeapTight() ? 1 : REPLAYS_MAX;
+    for (const oldest of abandoned.keys()) {
+      if (abandoned.size <= countMax && abandonedBytes <= BYTES_MAX) break;
+      oldest.#forget();
+    }
+  }
+
+  /** Releases the abandoned replays of this function. @param isAll also those of others @returns whether this one has moved then */
+  async unblock(isAll: boolean, hasMoved: () => boolean): Promise<boolean> {
+    const suspects = [...abandoned.keys()].filter((one) => isAll || one.#code === this.#code);
+    for (const one of suspects) void one.#release();
+    while (suspects.some(({ isUnwinding }) => isUnwinding) && !hasMoved()) await nextTurn();
+    if (hasMoved()) sharing.add(this.#code);
+    return hasMoved();
+  }
+
+  #forget(): void {
+    abandonedBytes -= abandoned.get(this) ?? 0;
+    abandoned.delete(this);
+  }
+
+  async #release(): Promise<void> {
+    if (this.isUnwinding) return;
+    this.#forget();
+    this.#onRelease();
+    this.isReleased = this.isUnwinding = true;
+    if ((unwindingCount += 1) === 1) process.on("unhandledRejection", warnOf);
+    while (this.steps.size > 0) {
+      for (const { spec, reject } of this.steps) {
+        const count = (this.#counts.get(spec.name) ?? 0) + 1;
+        this.#counts.set(spec.name, count);
+        if (count <= REJECTIONS_PER_NAME_MAX && (this.#count += 1) <= REJECTIONS_MAX)
+          reject(ABANDONED);
+      }
+      this.steps.clear();
+      await nextTurn();
+    }
+    if ((unwindingCount -= 1) === 0) process.off("unhandledRejection", warnOf);
+    this.isUnwinding = false;
+  }
+}
+
+/** The variables of a function can take far more than its history. Bun would walk its whole heap to tell. */
+function isHeapTight(): boolean {
+  if ("bun" in process.versions) return false;
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+  return used > limit / 8;
+}
+
+/** Code that unwinds can throw anywhere, which must not end the application. */
+function warnOf(reason: unknown): void {
+  if (!isOfAbandonedReplay(reason))
+    process.emitWarning(`unhandled rejection while a replay was dropped: ${messageOf(reason)}`);
+}
