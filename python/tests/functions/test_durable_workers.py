@@ -159,3 +159,44 @@ def test_a_wait_for_a_signal_that_a_loser_has_read_gives_a_warning(baton, runs):
 
     [warning] = runs.end(run).warnings
     assert "signal:paid was read by a function that then lost the race ready" in warning
+
+
+def test_an_added_compensation_is_reported_by_a_check_and_runs(baton, runs):
+    undone = []
+
+    def version(**options):
+        @durable
+        async def order(ctx):
+            await ctx.step("hold", lambda: "seat", **options)
+            await ctx.wait_for("go")
+
+        return order
+
+    old, new = version(), version(compensate=undone.append)
+    with Worker([old]):
+        run = old.start()
+        runs.suspended(run, "signal:go")
+    [check] = check_runs([new])
+    with Worker([new]):
+        run.cancel()
+        runs.end(run)
+
+    assert "adds compensate to the recorded step hold" in check.warnings[0]
+    assert undone == ["seat"]
+
+
+def test_a_shared_semaphore_strands_no_run(baton, runs):
+    gate = asyncio.Semaphore(1)
+
+    @durable
+    async def order(ctx):
+        async def item(name):
+            async with gate:
+                await ctx.sleep(name, "10ms")
+
+        await asyncio.gather(item("a"), item("b"))
+
+    baton.worker([order])
+    started = [order.start() for _ in range(4)]
+
+    assert all("inside the function" in runs.end(run).error.message for run in started)

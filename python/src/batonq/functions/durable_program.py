@@ -16,12 +16,12 @@ from .compensation import compensation_of, recovery_of
 from .core.cursor import Cursor
 from .core.failure import misuse
 from .core.history import FAILURE, History
-from .core.lifecycle import Cancel, Command, Ending, Lifecycle, Settle, Start
+from .core.lifecycle import LEFT_BEHIND, Cancel, Command, Ending, Lifecycle, Settle, Start
 from .core.replay import Replay
 from .core.scheduler import Intent
 from .core.step import ACTIONS, Request, Spec, Step
 from .core.undoing import Compensate, End, Plan, RecordFailure, Recover
-from .failures import error_of_step, failure_of, stalled
+from .failures import SHARED_ADVICE, error_of_step, failure_of, is_of_other_loop, stalled
 from .loop import BranchTask, ReplayLoop
 from .program import Body, Program, ProgramOptions, RaceResult
 from .race import race
@@ -87,11 +87,19 @@ class DurableProgram(Program):
 
     @property
     def end(self) -> End | None:
-        return self.lifecycle.end
+        loop, end = self.loop, self.lifecycle.end
+        # No deployment has caused this departure, so a pause would never end.
+        if loop.is_sharing and self.lifecycle.departure:
+            return misuse(SHARED_ADVICE).error
+        if isinstance(end, dict) and end["kind"] in ("returned", "continued"):
+            errors = filter(None, (loop.unread_error(), *loop.forgotten_errors()))
+            for name in (name for error in errors for name in failure_of(error).causes):
+                return {**end, "warning": LEFT_BEHIND.format(name)}
+        return end
 
     @property
     def departure(self) -> str | None:
-        return self.lifecycle.departure
+        return None if self.loop.is_sharing else self.lifecycle.departure
 
     @property
     def is_ending(self) -> bool:
@@ -221,6 +229,8 @@ class DurableProgram(Program):
             self._end(Ending("returned", await self._body.run(self)))
         except BaseException as error:
             if not self.loop.is_dropped:
+                if is_of_other_loop(error):
+                    self.loop.refuse_sharing()
                 is_stall = self._stall and isinstance(error, asyncio.CancelledError)
                 self._end(Ending("raised", None, failure_of((is_stall and self._stall) or error)))
 
@@ -231,6 +241,8 @@ class DurableProgram(Program):
     def _come_to_rest(self) -> None:
         """No task can run. Those that no step can wake are cancelled, so each `finally` runs."""
         lifecycle, loop = self.lifecycle, self.loop
+        if any(map(is_of_other_loop, loop.recent_errors)):
+            loop.refuse_sharing()
         while lifecycle.is_starved and not lifecycle.ending:
             if self._stall:
                 self._end(Ending("raised", None, failure_of(self._stall)))
@@ -244,8 +256,11 @@ class DurableProgram(Program):
         ending = lifecycle.ending
         if ending is None:
             self._require_no_losers()
-        elif not ending.failure and (error := loop.unread_error()):
-            lifecycle.misused(failure_of(error))
+        elif not ending.failure:
+            if error := loop.unread_error(spares_optional=not lifecycle.is_failing):
+                lifecycle.misused(failure_of(error))
+            for error in loop.forgotten_errors():
+                lifecycle.unhandled(failure_of(error).causes)
         self.released.clear()
         is_over = ending and ending.kind != "continued" and (ending.failure or self.stop_reason)
         if is_over and lifecycle.is_starved and not self._has_cancelled_tasks:

@@ -18,6 +18,11 @@ _BUGS = (
     SyntaxError,
     RecursionError,
 )
+SHARED_ADVICE = (
+    "The function shares a semaphore, lock, event, queue or future, which cannot be replayed. "
+    "Do not share them with the code of steps or with other runs: create them inside the function, "
+    "or use the option limit of steps and calls."
+)
 # Python 3.10 has no groups.
 _GROUP = getattr(builtins, "BaseExceptionGroup", ())
 
@@ -53,6 +58,7 @@ def stalled(stop_reason: str | None) -> Exception:
     """Why a function ends that waits, and has no step that could wake it."""
     message = (
         "The function waits for a lock, event, queue or future that none of its steps can release."
+        " If other runs share it, create it inside the function, or use the option limit of steps."
     )
     return Cancelled(stop_reason) if stop_reason else Fatal(message, code="function_stalled")
 
@@ -90,6 +96,14 @@ def causes_of(error: BaseException | None) -> list[BaseException]:
 def is_stop(error: BaseException | None) -> bool:
     """Whether a cancellation has caused an error."""
     return any(isinstance(one, Cancelled | asyncio.CancelledError) for one in causes_of(error))
+
+
+def is_of_other_loop(error: BaseException) -> bool:
+    """A lock or future of asyncio belongs to the first replay that has waited for it."""
+    return any(
+        type(one) is RuntimeError and re.search("to a different (event )?loop", str(one))
+        for one in causes_of(error)
+    )
 
 
 def is_bug(error: BaseException) -> bool:

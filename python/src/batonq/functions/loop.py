@@ -13,7 +13,8 @@ from contextvars import Context
 from types import FrameType
 from typing import Any, NoReturn, TypeVar
 
-from .failures import is_stop
+from .combinators import is_cancel_poll, is_of_as_completed, outer_of
+from .failures import SHARED_ADVICE, StepFailed, is_stop
 
 T = TypeVar("T")
 
@@ -31,6 +32,8 @@ class _Watched(asyncio.Future[T]):
     _hash: int
     #: The code has read its outcome, or has dismissed it by `cancel`.
     _is_read = False
+    #: `asyncio.wait` has returned without it, or `as_completed` has it.
+    _is_optional = False
 
     def __hash__(self) -> int:
         return self._hash
@@ -46,6 +49,14 @@ class _Watched(asyncio.Future[T]):
     def cancel(self, msg: Any = None) -> bool:
         self._is_read = self.done()
         return super().cancel(msg)
+
+    def add_done_callback(self, fn: Callable[[Any], object], /, **options: Any) -> None:
+        self._is_optional = is_of_as_completed(fn)
+        super().add_done_callback(fn, **options)
+
+    def remove_done_callback(self, fn: Callable[[Any], object], /) -> int:
+        self._is_optional |= not self.done()
+        return super().remove_done_callback(fn)
 
     def __await__(self) -> Generator[Any, None, T]:
         self._is_read = self.done()
@@ -81,8 +92,12 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         #: What the caller of `run` is handling, which is none of the function's errors.
         self.outer_error: BaseException | None = None
         self.is_dropped = False
+        #: Other runs or steps have moved it, so its replays can differ.
+        self.is_sharing = False
         self._generators: list[AsyncGenerator[Any, Any]] = []
-        self._ready: deque[asyncio.Handle] = deque()
+        self._ready: deque[tuple[asyncio.Handle, object]] = deque()
+        #: Futures of `gather` and `shield` that may have an unread error.
+        self._outers: dict[asyncio.Future[Any], None] = {}
         self._hash = seed << 24
         self.misuse = misuse
 
@@ -101,6 +116,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         try:
             action(*args)
             self._run_ready()
+            self._outers = {one: None for one in self._outers if one._log_traceback}
         finally:
             sys.set_asyncgen_hooks(*hooks)
             asyncio._set_running_loop(outer)
@@ -108,10 +124,15 @@ class ReplayLoop(asyncio.AbstractEventLoop):
                 asyncio._enter_task(outer, task)
 
     def _run_ready(self) -> None:
+        poll_count = 0
         for _ in range(_CALLBACKS_MAX):
-            if not self._ready:
+            # Polls that have woken nothing wait for the next record, as their cancelled steps do.
+            if len(self._ready) <= poll_count and all(is_cancel_poll(c) for _, c in self._ready):
                 return
-            handle = self._ready.popleft()
+            handle, callback = self._ready.popleft()
+            poll_count = poll_count + 1 if is_cancel_poll(callback) else 0
+            if outer := outer_of(callback):
+                self._outers[outer] = None
             try:
                 if not handle.cancelled():
                     handle._run()
@@ -174,10 +195,17 @@ class ReplayLoop(asyncio.AbstractEventLoop):
             self.failed.append((task, error))
             self.recent_errors.append(error)
 
-    def unread_error(self) -> BaseException | None:
+    def unread_error(self, *, spares_optional: bool = False) -> BaseException | None:
         """The first error of a step or task that the function has not looked at."""
         self.failed = [(one, e) for one, e in self.failed if not one._is_read and not is_stop(e)]
-        return self.failed[0][1] if self.failed else None
+        for future, error in self.failed:
+            if not (spares_optional and future._is_optional and isinstance(error, StepFailed)):
+                return error
+        return None
+
+    def forgotten_errors(self) -> list[BaseException]:
+        """Those of each `gather` and `shield` that nothing has awaited."""
+        return [one._exception for one in self._outers if one._exception]
 
     def require_own_code(self, name: str) -> None:
         """Refuses a use of `ctx` by the code of a step."""
@@ -191,12 +219,9 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         self, callback: Callable[..., object], *args: Any, context: Context | None = None
     ) -> asyncio.Handle:
         if asyncio._get_running_loop() is not self:
-            self.misuse(
-                "Code outside of the function has woken it, which cannot be replayed. Do not share "
-                "its locks, events, queues or futures with the code of steps or with other runs."
-            )
+            self.refuse_sharing()
         handle = asyncio.Handle(callback, args, self, context)
-        self._ready.append(handle)
+        self._ready.append((handle, callback))
         return handle
 
     call_soon_threadsafe = call_soon  # type: ignore[assignment]
@@ -206,8 +231,19 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         if "handle" in context:
             self.misuse(f"A callback of the function has raised {context.get('exception')!r}.")
 
+    default_exception_handler = call_exception_handler
+
     def get_debug(self) -> bool:
         return False
+
+    def set_debug(self, enabled: bool) -> None:
+        pass
+
+    def get_task_factory(self) -> None:
+        return None
+
+    def get_exception_handler(self) -> None:
+        return None
 
     def is_running(self) -> bool:
         return True
@@ -227,6 +263,11 @@ class ReplayLoop(asyncio.AbstractEventLoop):
             'Move that code into one: await ctx.step("name", code).'
         )
 
+    def refuse_sharing(self) -> None:
+        """The function uses an object of asyncio that is not its own."""
+        self.is_sharing = True
+        self.misuse(SHARED_ADVICE)
+
     def refuse_client(self) -> NoReturn:
         """A blocking client calls it, which needs no loop for its I/O."""
         raise self.misuse(
@@ -240,6 +281,22 @@ class ReplayLoop(asyncio.AbstractEventLoop):
     create_connection = create_unix_connection = create_datagram_endpoint = _refuse_io
     create_server = create_unix_server = subprocess_exec = subprocess_shell = _refuse_io
     sock_connect = sock_accept = sock_recv = sock_recv_into = sock_sendall = _refuse_io
+
+
+def _refusing(name: str) -> Callable[..., NoReturn]:
+    def refuse(loop: ReplayLoop, *_args: Any, **_options: Any) -> NoReturn:
+        raise loop.misuse(
+            f"A durable function cannot use loop.{name} outside of its steps, because only its "
+            'history drives its loop. Move that code into one: await ctx.step("name", code).'
+        )
+
+    return refuse
+
+
+# The base class raises a bare `NotImplementedError`, and gains methods with new versions of Python.
+for _name in vars(asyncio.AbstractEventLoop).keys() - vars(ReplayLoop).keys():
+    if not _name.startswith("_"):
+        setattr(ReplayLoop, _name, _refusing(_name))
 
 
 def _ignore(_generator: object) -> None:

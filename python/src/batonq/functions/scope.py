@@ -65,10 +65,10 @@ async def clean_up(loop: ReplayLoop, code: Any, stop_reason: Callable[[], str | 
         )
     raise_if_stopped = watch_for_stop(stop_reason)
     task = start_in(Scope(is_cleanup=True, error=error_in_flight(loop)), loop, code)
-    was_cancelled = await outlast([task])
+    cancellation = await outlast([task])
     result = task.result()
-    if was_cancelled:
-        raise asyncio.CancelledError
+    if cancellation:
+        raise cancellation
     raise_if_stopped()
     return result
 
@@ -84,13 +84,26 @@ def watch_for_stop(stop_reason: Callable[[], str | None]) -> Callable[[], None]:
     return raise_if_stopped
 
 
-async def outlast(futures: Iterable[asyncio.Future[Any]]) -> bool:
-    """Waits for all, and returns whether the current task was cancelled meanwhile."""
-    was_cancelled = False
+class _Outlasting(asyncio.Future[None]):
+    """Notes a cancellation without waking its task, which anyio would cancel again without end."""
+
+    cancellation: asyncio.CancelledError | None = None
+
+    def cancel(self, msg: Any = None) -> bool:
+        self.cancellation = asyncio.CancelledError(*([] if msg is None else [msg]))
+        return True
+
+    def wake(self, _: object) -> None:
+        self.set_result(None)
+
+
+async def outlast(futures: Iterable[asyncio.Future[Any]]) -> asyncio.CancelledError | None:
+    """Waits for all, and returns the cancellation that the current task has got meanwhile."""
+    cancellation = None
     for future in list(futures):
-        while not future.done():
-            try:
-                await asyncio.wait([future])
-            except asyncio.CancelledError:
-                was_cancelled = True
-    return was_cancelled
+        if not future.done():
+            waiter = _Outlasting()
+            future.add_done_callback(waiter.wake)
+            await waiter
+            cancellation = waiter.cancellation or cancellation
+    return cancellation

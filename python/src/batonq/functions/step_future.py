@@ -80,11 +80,14 @@ class StepFuture(OrderedFuture[T], _TaskArgument[T]):
     def __init__(self, loop: ReplayLoop, step: FutureStep) -> None:
         super().__init__(loop)
         self._step = step
+        #: anyio knows its own cancellations by their message.
+        self._reason: Any = None
 
     def cancel(self, msg: Any = None) -> bool:
         """Cancels the step. As with a task, awaiting it raises only once it has ended."""
+        self._reason = self._reason or msg
         if self.done() or not self._step.abandon():
-            return super().cancel(msg)
+            return super().cancel(self._reason)
         return True
 
     def close(self) -> None:

@@ -119,7 +119,9 @@ class MemoryHistory:
             if history.of(f"{step.name}.recover").is_in_doubt is False:
                 return False
             is_unwanted = step.state == "succeeded" and not has_succeeded
-            return history.is_undoable(step.name) and (is_unwanted or history.is_in_doubt(step.name))
+            return history.is_undoable(step.name) and (
+                is_unwanted or history.is_in_doubt(step.name)
+            )
 
         return [name for name, step in history.steps.items() if is_unresolved(step)]
 

@@ -21,6 +21,7 @@ from .undoing import Closing, End, UndoCommand, Undoing
 
 #: Ends a loop that catches every refusal.
 REFUSALS_MAX = 10_000
+LEFT_BEHIND = "Step {} has failed after the function had gone on without it."
 HAS_FAILED = "The run has failed and begun its compensations, but the code no longer fails."
 
 
@@ -85,6 +86,8 @@ class Lifecycle(Generic[Own]):
         self._work: set[Step] = set()
         #: Failures that the code has not seen.
         self._unseen: dict[Step, Failure] = {}
+        #: Failures of awaited steps after the code has ended, which `gather` takes without telling.
+        self._late: dict[Step, Failure] = {}
         #: Steps that are cancelled without a record.
         self._refused: list[Own] = []
 
@@ -100,6 +103,12 @@ class Lifecycle(Generic[Own]):
         """Whether the run only cleans up."""
         steps = self._history.steps
         return bool(self._undo) or STOP in steps or UNWIND in steps or FAILURE in steps
+
+    @property
+    def is_failing(self) -> bool:
+        """By its records. Earlier releases fail a run for any late failure; a replay must agree."""
+        steps = self._history.steps
+        return UNWIND in steps or (FAILURE in steps and STOP not in steps)
 
     @property
     def is_starved(self) -> bool:
@@ -135,7 +144,12 @@ class Lifecycle(Generic[Own]):
         if step.state != "settled":
             self._awaited.add(step)
         self._unseen.pop(step, None)
+        self._late.pop(step, None)
         self._signals.awaited(step, self.replay.turn)
+
+    def unhandled(self, names: Sequence[str]) -> None:
+        """The failures of these steps have reached a branch that nothing awaits."""
+        self._unseen.update({step: one for step, one in self._late.items() if step.name in names})
 
     def raced(self, race: Own, losers: Iterable[Own]) -> None:
         """The code has just created `race`, which records the losers."""
@@ -287,7 +301,8 @@ class Lifecycle(Generic[Own]):
         if is_leftover if why else recorded.kind in POSTS:
             self.misused(failure_of_step(step.name, error))
         elif not why and (self.ending or not was_awaited):
-            self._unseen[step] = failure_of_step(step.name, error)
+            failures = self._late if was_awaited and not self.is_failing else self._unseen
+            failures[step] = failure_of_step(step.name, error)
         return Cancel([step]) if why else Settle(step, recorded, has_result=False)
 
     def _failure(self) -> Failure | None:
@@ -327,6 +342,8 @@ class Lifecycle(Generic[Own]):
     def _succeed(self, ending: Ending) -> Command | None:
         value = read_marked(ending.json or b"null")
         end = {"kind": ending.kind, "value": value, "unread": list(self._signals.unread)}
+        if self._late:
+            end["warning"] = LEFT_BEHIND.format(next(iter(self._late)).name)
         # A deployment may have removed a wait.
         if self._signals.doubt() or any(s.kind == "signal" for s in self.replay.cursor.unused()):
             end["isUnsure"] = True
