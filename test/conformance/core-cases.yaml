@@ -578,3 +578,31 @@
     - expect: [resolve hold]
     - end: error
     - expect: [commit (undoable) hold succeeded, commit (failure) succeeded, plan]
+
+- name: a late failure of an awaited step only gives a warning
+  history: [mail failed]
+  script:
+    - expect: [start]
+    - create: mail
+    - end: returned
+    - expect: [reject mail]
+    - expect: [end returned with a warning]
+
+- name: unless it reaches a branch that nothing awaits
+  history: [mail failed]
+  script:
+    - expect: [start]
+    - create: mail
+    - end: returned
+    - expect: [reject mail]
+    - unhandled: mail
+    - expect: [commit (failure) succeeded, end failed]
+
+- name: or the run has already failed for it
+  history: [mail failed, (failure) failure succeeded after=1]
+  script:
+    - expect: [start]
+    - create: mail
+    - end: returned
+    - expect: [reject mail]
+    - expect: [end failed]
