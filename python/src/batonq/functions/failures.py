@@ -1,7 +1,6 @@
 """The error of a failed step, and how the errors of a function are told apart."""
 
 import asyncio
-import builtins
 import re
 
 from ..errors import Cancelled, Fatal
@@ -23,8 +22,6 @@ SHARED_ADVICE = (
     "Do not share them with the code of steps or with other runs: create them inside the function, "
     "or use the option limit of steps and calls."
 )
-# Python 3.10 has no groups.
-_GROUP = getattr(builtins, "BaseExceptionGroup", ())
 
 
 class StepFailed(Exception):
@@ -78,7 +75,9 @@ def failure_of(raised: BaseException) -> Failure:
 
 def members_of(error: BaseException) -> list[BaseException]:
     """The errors in a group and its subgroups, or else the error itself."""
-    members = getattr(error, "exceptions", ()) if isinstance(error, _GROUP) else ()
+    # Python 3.10 has groups only from a backport, which anyio uses.
+    is_group = any(kind.__name__ == "BaseExceptionGroup" for kind in type(error).__mro__)
+    members = getattr(error, "exceptions", ()) if is_group else ()
     return [one for member in members for one in members_of(member)] or [error]
 
 

@@ -92,9 +92,9 @@ def _blockers(fork: LegacyReplay) -> list[LegacyStep]:
 
 
 def _objection(fork: LegacyReplay, missed: list[Recorded], assumed: list[LegacyStep]) -> str | None:
-    for name in (base_of(step.name) for step in missed):
-        if name in fork.owners.moved:
-            return explain_owner(name)
+    for base in (base_of(step.name) for step in missed):
+        if base in fork.owners.moved:
+            return explain_owner(base)
     blockers = _blockers(fork)[:1]
     added = [step.name for step in assumed + blockers if step.spec.kind in ACTIONS]
     worked = [step.name for step in missed if step.kind in ACTIONS and not step.is_added]
