@@ -493,7 +493,7 @@
     - expect: [commit slow succeeded, resolve slow]
     - expect: [end continued unread signal:say]
 
-- name: a later step keeps its own number when an earlier one of its name is removed
+- name: a later step may be the removed one of its name, moved
   history: [pay succeeded, a succeeded after=1]
   removed: [pay]
   script:
@@ -501,7 +501,7 @@
     - create: a
     - expect: [resolve a]
     - create: pay
-    - expect: [commit (reused) pay~2 succeeded, run pay~2, wait]
+    - expect: [pause]
 
 - name: a later approval does not continue a removed one
   history: [ok approval waiting, a succeeded]

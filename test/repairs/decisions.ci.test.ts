@@ -121,6 +121,9 @@ describe("a retry that could repeat or lose an effect", () => {
       [lock, /two decisions/],
     ] as const)
       await assert.rejects(runs.retry(id, { decisions: [lock, other] }), message);
+    const decisions = [{ step: "*", answer: "not_happened" }] as const;
+    const [bulk] = await runs.changeMany("retry", { workflow: "locked" }, { decisions });
+    assert.match(bulk?.refusal ?? "", REFUSED.message);
     await assert.rejects(runs.skip(id, "ship"), REFUSED);
 
     await runs.rerun(id, "lock");

@@ -89,6 +89,7 @@ class ShopStory {
     using stack = new DisposableStack();
     stack.use(site.ownTime());
     stack.defer(() => site.deploy());
+    let lastEnd: string | undefined;
     for (let pass = 1; business.faults.length === 0; pass += 1) {
       const isTroubled = pass === 1 || (pass < PASSES && draw(2) === 1);
       business.outages = new Map(draw(2) === 1 ? [["coupon", "refused"]] : []);
@@ -97,14 +98,17 @@ class ShopStory {
           oneOf(draw, ["ship", ...this.#plan.wanted]),
           oneOf(draw, ["refused", "lost"] as const),
         );
+      const wasCancelled = lastEnd === "cancelled";
       await this.#runToEnd(isTroubled && draw(3) === 2 ? draw(80) : -1);
       const { end } = site.root;
       business.log.push(`(${end?.state}: ${end?.error?.message})`);
       if (end?.state === "succeeded") business.audit();
       if (end === undefined || end.state === "succeeded") break;
-      if (!isTroubled) business.faults.push("failed without a cause");
+      // A cancel can interrupt a `catch` block, which the retry then finishes.
+      if (!isTroubled && !wasCancelled) business.faults.push("failed without a cause");
       if (draw(2) === 1) business.payees = business.payees.toReversed();
       if (draw(3) === 2) this.#change(withRenames(draw, this.#plan));
+      lastEnd = end.state;
       this.#retry();
     }
     return business;

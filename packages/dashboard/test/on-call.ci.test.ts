@@ -187,13 +187,11 @@ describe("on call", { skip: whyNoBrowser() }, () => {
     await page.getByLabel("Decision about charge").selectOption("happened");
     await page.getByLabel("Result of charge").fill('{"id": "ch_1"}');
     await assertAccessible(page);
-    await page.screenshot({ path: "/tmp/s1.png" });
     await page.getByRole("button", { name: "Retry the run" }).click();
     await untilState(page, "succeeded");
     await page.goto(new URL("../runs?workflow=pay&state=failed", page.url()).href);
     await page.getByRole("button", { name: "Retry all failed ones" }).click();
     await page.getByLabel("Decision about charge").selectOption("happened");
-    await page.screenshot({ path: "/tmp/s2.png" });
     await page.getByRole("button", { name: "Retry them" }).click();
     await page.getByText("1 changed, 0 refused.").waitFor();
 

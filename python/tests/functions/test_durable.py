@@ -488,7 +488,7 @@ def test_an_async_predicate_of_fatal_errors_is_refused(fatal):
 @pytest.mark.parametrize(
     ("first", "then", "changes", "state", "expected"),
     [
-        ("pay=fee go pay=rent", "go pay=rent", {"removed": ["pay"]}, "succeeded", "fee rent"),
+        ("pay=fee go pay=rent", "go pay=rent", {"removed": ["pay"]}, "paused", "fee"),
         ("pay=fee go pay=rent", "pay=fee go", {"removed": ["pay"]}, "succeeded", "fee"),
         ("pay=fee pay=rent go", "pay=rent go", {"removed": ["pay"]}, "paused", "fee rent"),
         ("pay=fee go pay=rent", "go pay=rent", {}, "paused", "fee"),

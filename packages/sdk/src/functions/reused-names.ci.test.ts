@@ -47,12 +47,16 @@ for (const form of ["durable", "workflow"])
           await run.deploy(version(left.join(" "), REMOVED));
           for (const name of signals) await run.signal(name);
 
+          // The last step that has run may have been moved, not dropped.
+          const mayBeMoved = dropped === ["pay=fee", "pay=rent"][sent];
           assert.deepEqual(
             [run.state, mixedUp, paid.filter((what) => `pay=${what}` !== dropped)],
             [
-              sent === 2 ? "paused" : "succeeded",
+              sent === 2 || mayBeMoved ? "paused" : "succeeded",
               [],
-              left.flatMap((word) => word.split("=")[1] ?? []),
+              left
+                .flatMap((word) => word.split("=")[1] ?? [])
+                .slice(0, mayBeMoved ? sent : undefined),
             ],
           );
         });

@@ -16,12 +16,14 @@ const CHOICES = [
 
 interface StepDecisionsProps {
   readonly steps: RetryPlan["steps"];
+  /** A bulk retry does not take it that a succeeded step has not happened. */
+  readonly isBulk?: boolean;
   readonly decisions: Decisions;
   readonly onChange: (decisions: Decisions) => void;
 }
 
 /** Asks about the steps whose effects a retry could repeat or lose. No answer is preselected. */
-export function StepDecisions({ steps, decisions, onChange }: StepDecisionsProps) {
+export function StepDecisions({ steps, isBulk = false, decisions, onChange }: StepDecisionsProps) {
   const decide = (names: readonly string[], word: string, result = "") => {
     const [next, answer] = [new Map(decisions), ANSWERS.find((one) => one === word)];
     for (const name of names) {
@@ -34,7 +36,7 @@ export function StepDecisions({ steps, decisions, onChange }: StepDecisionsProps
     <fieldset key={danger} className={styles.group}>
       <legend>{DANGER_TEXTS[danger].fact}</legend>
       <p>{DANGER_TEXTS[danger].advice}</p>
-      {own.length > 2 && (
+      {own.length > 2 && !isBulk && (
         <label>
           All {own.length} steps
           <Select
@@ -63,7 +65,9 @@ export function StepDecisions({ steps, decisions, onChange }: StepDecisionsProps
               <Select
                 className={dialog.select}
                 aria-label={`Decision about ${visibleText(step)}`}
-                options={CHOICES}
+                options={CHOICES.filter(
+                  ([word]) => !(isBulk && hasSucceeded && word === "not_happened"),
+                )}
                 value={answer}
                 onChange={(word) => decide([step], word)}
               />

@@ -146,6 +146,7 @@ function SharedDecisions({ runs, ...answers }: SharedDecisionsProps) {
     <>
       <p>An answer here counts for every run that needs a decision about that step.</p>
       <StepDecisions
+        isBulk
         steps={[...new Map(questions.map((one) => [one.step, one])).values()]}
         {...answers}
       />

@@ -77,10 +77,8 @@ export class Owners {
     if (recorded === undefined) {
       this.#unmarked.add(step);
       const earlier = this.#cursor.nameOf(spec.name, -1);
-      if (isAction(spec.kind) && this.#passed.has(earlier))
-        step.attached = {
-          warning: `Step ${name} runs as a new step, because the earlier ${earlier} is declared as removed.`,
-        };
+      // It may be the removed step itself, moved to a later place, and would repeat its effect.
+      if (isAction(spec.kind) && this.#passed.has(earlier)) return false;
       return !this.#history.resets.has(name);
     }
     // The function does not wait for these, so they have no followers.
@@ -170,7 +168,7 @@ function holdsSignal({ kind, state }: RecordedStep): boolean {
 
 export function explainOwner(name: string): string {
   return (
-    `The record ${name} may be that of a removed step, and the code still has a step of that name. ` +
+    `A record of ${baseOf(name)} may be that of a removed step, and the code still has a step of that name. ` +
     'Roll back, or let older runs keep their path, in place of removed: if (!ctx.patched("change")) { the dropped step }'
   );
 }

@@ -9,7 +9,7 @@ import { resetsOf, stepsOf } from "../domain/functions/history.ts";
 import { RepairPlan, type RepairRequest } from "../domain/functions/repair-plan.ts";
 import { questionsOf } from "../domain/functions/reset-steps.ts";
 import { stepKeyOf } from "../domain/functions/function-draft.ts";
-import { decisionsInChild, decisionsOf, nameInChild } from "../domain/repairs/decisions.ts";
+import { decisionsOf, nameInChild } from "../domain/repairs/decisions.ts";
 import type { PlannedStep, Retry } from "../domain/repairs/retry-plan.ts";
 import { unpackStep } from "../domain/program.ts";
 import { StepStates } from "../domain/run-state.ts";
@@ -32,7 +32,7 @@ export async function planChildren(
   top: RunRow,
   retry: Retry,
 ): Promise<readonly PlannedStep[]> {
-  const [{ id: runId, namespace_id: namespaceId }, { decisions = [] }] = [top, retry];
+  const { id: runId, namespace_id: namespaceId } = top;
   const states = new StepStates(top.state.steps ?? "");
   const functions = await runFunctionsBelow(tx, runId, CHILDREN_MAX);
   const isGraph = top.state.function === undefined;
@@ -61,7 +61,7 @@ export async function planChildren(
     const own = row?.state.function;
     if (row === undefined || own === undefined) continue;
     if (!reached.has(id) && (await runIsSuperseded(tx, id))) continue;
-    const plan = await planOf(row, decisionsInChild(id, decisions)).catch((error: unknown) => {
+    const plan = await planOf(row, decisionsOf(retry, id)).catch((error: unknown) => {
       throw error instanceof RefusedChange
         ? new RefusedChange(`In the child run ${id}: ${error.message}`)
         : error;

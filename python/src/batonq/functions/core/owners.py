@@ -98,8 +98,8 @@ class Owners:
             self._unmarked.add(step)
             earlier = self._cursor.name_of(step.given, -1)
             if spec.kind in ACTIONS and earlier in self._passed:
-                why = f"because the earlier {earlier} is declared as removed"
-                step.attached = {"warning": f"Step {step.name} runs as a new step, {why}."}
+                # It may be the removed step itself, moved, and would repeat its effect.
+                return False
             return step.name not in self._history.resets
         # The function does not wait for these, so they have no followers.
         if spec.kind == "race":
@@ -185,7 +185,8 @@ def _holds_signal(recorded: Recorded) -> bool:
 def explain_owner(name: str) -> str:
     """The reason of the pause."""
     return (
-        f"The record {name} may be that of a removed step, and the code still has a step of that "
+        f"A record of {base_of(name)} may be that of a removed step, "
+        "and the code still has a step of that "
         "name. Roll back, or let older runs keep their path, in place of removed: "
         'if not ctx.patched("change"): the dropped step'
     )

@@ -159,7 +159,11 @@ export class RepairPlan {
       if (danger !== undefined) this.dangers.set(step, danger);
     }
     for (const step of this.steps.filter(isAction)) {
-      const decision = decisionFor(step.name, this.dangers.has(step));
+      const decision = decisionFor({
+        name: step.name,
+        isAsked: this.dangers.has(step),
+        hasSucceeded: isDone(step),
+      });
       if (decision === undefined) continue;
       this.decisions.set(step, decision);
       if (isDone(step) && decision.answer !== "happened") this.#renewedNames.add(baseOf(step.name));

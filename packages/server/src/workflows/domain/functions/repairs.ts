@@ -2,13 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
-import {
-  decisionFinder,
-  decisionsInChild,
-  decisionsOf,
-  namesOwnStep,
-  undecidedText,
-} from "../repairs/decisions.ts";
+import { decisionFinder, decisionsOf, namesOwnStep, undecidedText } from "../repairs/decisions.ts";
 import type { Retry } from "../repairs/retry-plan.ts";
 import { setUnresolved, warn } from "../repairs/unresolved.ts";
 import { carriedSteps, inOrder } from "./affected-steps.ts";
@@ -90,7 +84,7 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
   if (isClosed !== true || (ending === undefined && !isAll)) return;
   const steps = inOrder(run.facts.steps);
   const { signals } = run.state;
-  const decisionFor = decisionsInChild(run.facts.id, run.own.fromParent ?? []);
+  const decisionFor = decisionsOf({ decisions: run.own.fromParent }, run.facts.id);
   try {
     const leftovers = leftoversOf(run, steps);
     if (leftovers.length === 0) requireRepairable(run);

@@ -54,19 +54,27 @@ export function decisionFinder(
     named.get(name) ?? patterns.find(({ step }) => name.startsWith(step.slice(0, -1)));
 }
 
-/** @param isAsked false: only a decision that names this step of this run counts */
-export type DecisionFor = (name: string, isAsked: boolean) => RetryDecision | undefined;
+/** @param step unless it `isAsked`, only a decision that names this step of this run counts */
+export type DecisionFor = (step: {
+  readonly name: string;
+  readonly isAsked: boolean;
+  readonly hasSucceeded: boolean;
+}) => RetryDecision | undefined;
 
-export function decisionsOf({ decisions = [], isBulk }: Retry): DecisionFor {
+/** @param childId of a run below the one that is retried */
+export function decisionsOf(
+  { decisions = [], isBulk = false }: Omit<Retry, "kind">,
+  childId?: string,
+): DecisionFor {
   const find = decisionFinder(decisions);
-  return (name, isAsked) =>
-    isAsked || (!isBulk && find(name)?.step === name) ? find(name) : undefined;
-}
-
-/** For a run below the one that is retried. */
-export function decisionsInChild(runId: string, decisions: readonly RetryDecision[]): DecisionFor {
-  const find = decisionFinder(decisions);
-  return (name, isAsked) => (isAsked ? find(nameInChild(name, runId)) : undefined);
+  return ({ name, isAsked, hasSucceeded }) => {
+    const found = find(childId === undefined ? name : nameInChild(name, childId));
+    // Said of many charges in doubt, it must not repeat the one that has succeeded.
+    if (isBulk && hasSucceeded && found?.answer === "not_happened") return undefined;
+    return isAsked || (!isBulk && found?.step === name && childId === undefined)
+      ? found
+      : undefined;
+  };
 }
 
 /** Whether it is neither a prefix nor a name in a child run. */
