@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     class Timestamp(Message):
         seconds: int
         nanos: int
-
         def __init__(self, *, seconds: int | None = ..., nanos: int | None = ...) -> None: ...
 
     class JobSpec(Message):
@@ -43,108 +42,45 @@ if TYPE_CHECKING:
         debounce: Debounce
         is_in_order: bool
         idempotent: bool
-
-        def __init__(
-            self,
-            *,
-            task: str | None = ...,
-            input: bytes | None = ...,
-            input_content_type: str | None = ...,
-            queue: str | None = ...,
-            priority: int | None = ...,
-            delay_ms: int | None = ...,
-            run_at: Timestamp | None = ...,
-            max_attempts: int | None = ...,
-            retry: RetryPolicy | None = ...,
-            attempt_timeout_ms: int | None = ...,
-            queue_timeout_ms: int | None = ...,
-            deadline_ms: int | None = ...,
-            heartbeat_timeout_ms: int | None = ...,
-            cancel_grace_ms: int | None = ...,
-            tags: Iterable[str] | None = ...,
-            idempotency_key: str | None = ...,
-            unique_key: str | None = ...,
-            on_conflict: str | None = ...,
-            trace_parent: str | None = ...,
-            wants: Wants | None = ...,
-            waited_ms: int | None = ...,
-            debounce: Debounce | None = ...,
-            is_in_order: bool | None = ...,
-            idempotent: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, task: str | None = ..., input: bytes | None = ..., input_content_type: str | None = ..., queue: str | None = ..., priority: int | None = ..., delay_ms: int | None = ..., run_at: Timestamp | None = ..., max_attempts: int | None = ..., retry: RetryPolicy | None = ..., attempt_timeout_ms: int | None = ..., queue_timeout_ms: int | None = ..., deadline_ms: int | None = ..., heartbeat_timeout_ms: int | None = ..., cancel_grace_ms: int | None = ..., tags: Iterable[str] | None = ..., idempotency_key: str | None = ..., unique_key: str | None = ..., on_conflict: str | None = ..., trace_parent: str | None = ..., wants: Wants | None = ..., waited_ms: int | None = ..., debounce: Debounce | None = ..., is_in_order: bool | None = ..., idempotent: bool | None = ...) -> None: ...
 
     class Debounce(Message):
         key: str
         delay_ms: int
         max_delay_ms: int
-
-        def __init__(
-            self,
-            *,
-            key: str | None = ...,
-            delay_ms: int | None = ...,
-            max_delay_ms: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, key: str | None = ..., delay_ms: int | None = ..., max_delay_ms: int | None = ...) -> None: ...
 
     class Wants(Message):
         requires: MutableMapping[str, str]
         prefers: MutableMapping[str, str]
         slots: int
-
-        def __init__(
-            self,
-            *,
-            requires: Mapping[str, str] | None = ...,
-            prefers: Mapping[str, str] | None = ...,
-            slots: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, requires: Mapping[str, str] | None = ..., prefers: Mapping[str, str] | None = ..., slots: int | None = ...) -> None: ...
 
     class RetryPolicy(Message):
         strategy: str
         base_ms: int
         max_ms: int
         jitter: str
-
-        def __init__(
-            self,
-            *,
-            strategy: str | None = ...,
-            base_ms: int | None = ...,
-            max_ms: int | None = ...,
-            jitter: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, strategy: str | None = ..., base_ms: int | None = ..., max_ms: int | None = ..., jitter: str | None = ...) -> None: ...
 
     class SubmitResponse(Message):
         job_id: str
         is_duplicate: bool
         state: str
         warning: str
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            is_duplicate: bool | None = ...,
-            state: str | None = ...,
-            warning: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., is_duplicate: bool | None = ..., state: str | None = ..., warning: str | None = ...) -> None: ...
 
     class SubmitManyResponse(Message):
         jobs: MutableSequence[SubmitResponse]
         refused: RefusedBulk
-
-        def __init__(
-            self, *, jobs: Iterable[SubmitResponse] | None = ..., refused: RefusedBulk | None = ...
-        ) -> None: ...
+        def __init__(self, *, jobs: Iterable[SubmitResponse] | None = ..., refused: RefusedBulk | None = ...) -> None: ...
 
     class RecoverRequest(Message):
         request_id: str
-
         def __init__(self, *, request_id: str | None = ...) -> None: ...
 
     class ReleaseReceiptsRequest(Message):
         request_ids: MutableSequence[str]
-
         def __init__(self, *, request_ids: Iterable[str] | None = ...) -> None: ...
 
     class ReleaseReceiptsResponse(Message):
@@ -154,32 +90,19 @@ if TYPE_CHECKING:
         message: str
         jobs: MutableSequence[RefusedJob]
         is_ordered: bool
-
-        def __init__(
-            self,
-            *,
-            message: str | None = ...,
-            jobs: Iterable[RefusedJob] | None = ...,
-            is_ordered: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, message: str | None = ..., jobs: Iterable[RefusedJob] | None = ..., is_ordered: bool | None = ...) -> None: ...
 
     class RefusedJob(Message):
         index: int
         code: str
         message: str
-
-        def __init__(
-            self, *, index: int | None = ..., code: str | None = ..., message: str | None = ...
-        ) -> None: ...
+        def __init__(self, *, index: int | None = ..., code: str | None = ..., message: str | None = ...) -> None: ...
 
     class JobError(Message):
         code: str
         message: str
         stack: str
-
-        def __init__(
-            self, *, code: str | None = ..., message: str | None = ..., stack: str | None = ...
-        ) -> None: ...
+        def __init__(self, *, code: str | None = ..., message: str | None = ..., stack: str | None = ...) -> None: ...
 
     class StepRecord(Message):
         number: int
@@ -208,37 +131,7 @@ if TYPE_CHECKING:
         is_idempotent: bool
         is_undone_by_key: bool
         losers: MutableSequence[str]
-
-        def __init__(
-            self,
-            *,
-            number: int | None = ...,
-            at_ms: int | None = ...,
-            name: str | None = ...,
-            kind: str | None = ...,
-            state: str | None = ...,
-            after: int | None = ...,
-            target: str | None = ...,
-            attempts: int | None = ...,
-            duration_ms: int | None = ...,
-            output: bytes | None = ...,
-            error: JobError | None = ...,
-            is_undoable: bool | None = ...,
-            compensates: str | None = ...,
-            round: int | None = ...,
-            is_in_doubt: bool | None = ...,
-            is_added: bool | None = ...,
-            is_clean_up: bool | None = ...,
-            arrival: int | None = ...,
-            due_ms: int | None = ...,
-            waits_for: str | None = ...,
-            code_version: str | None = ...,
-            is_keyless: bool | None = ...,
-            rules: str | None = ...,
-            is_idempotent: bool | None = ...,
-            is_undone_by_key: bool | None = ...,
-            losers: Iterable[str] | None = ...,
-        ) -> None: ...
+        def __init__(self, *, number: int | None = ..., at_ms: int | None = ..., name: str | None = ..., kind: str | None = ..., state: str | None = ..., after: int | None = ..., target: str | None = ..., attempts: int | None = ..., duration_ms: int | None = ..., output: bytes | None = ..., error: JobError | None = ..., is_undoable: bool | None = ..., compensates: str | None = ..., round: int | None = ..., is_in_doubt: bool | None = ..., is_added: bool | None = ..., is_clean_up: bool | None = ..., arrival: int | None = ..., due_ms: int | None = ..., waits_for: str | None = ..., code_version: str | None = ..., is_keyless: bool | None = ..., rules: str | None = ..., is_idempotent: bool | None = ..., is_undone_by_key: bool | None = ..., losers: Iterable[str] | None = ...) -> None: ...
 
     class NewStepRecord(Message):
         record: StepRecord
@@ -250,55 +143,28 @@ if TYPE_CHECKING:
         limits: str
         release: PermitRelease
         spares_begun: bool
-
-        def __init__(
-            self,
-            *,
-            record: StepRecord | None = ...,
-            request: bytes | None = ...,
-            fills_secrets: bool | None = ...,
-            returned: Iterable[ReturnedSignal] | None = ...,
-            idempotency_key: str | None = ...,
-            warning: str | None = ...,
-            limits: str | None = ...,
-            release: PermitRelease | None = ...,
-            spares_begun: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, record: StepRecord | None = ..., request: bytes | None = ..., fills_secrets: bool | None = ..., returned: Iterable[ReturnedSignal] | None = ..., idempotency_key: str | None = ..., warning: str | None = ..., limits: str | None = ..., release: PermitRelease | None = ..., spares_begun: bool | None = ...) -> None: ...
 
     class PermitRelease(Message):
         closes_ms: int
-
         def __init__(self, *, closes_ms: int | None = ...) -> None: ...
 
     class ReturnedSignal(Message):
         name: str
         payload: bytes
         arrival: int
-
-        def __init__(
-            self, *, name: str | None = ..., payload: bytes | None = ..., arrival: int | None = ...
-        ) -> None: ...
+        def __init__(self, *, name: str | None = ..., payload: bytes | None = ..., arrival: int | None = ...) -> None: ...
 
     class Checkpoints(Message):
         checkpoints: MutableSequence[Checkpoint]
         wake_up: WakeUp
-
-        def __init__(
-            self, *, checkpoints: Iterable[Checkpoint] | None = ..., wake_up: WakeUp | None = ...
-        ) -> None: ...
+        def __init__(self, *, checkpoints: Iterable[Checkpoint] | None = ..., wake_up: WakeUp | None = ...) -> None: ...
 
     class WakeUp(Message):
         run_id: str
         job_id: str
         awaited_ms: int
-
-        def __init__(
-            self,
-            *,
-            run_id: str | None = ...,
-            job_id: str | None = ...,
-            awaited_ms: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, run_id: str | None = ..., job_id: str | None = ..., awaited_ms: int | None = ...) -> None: ...
 
     class Checkpoint(Message):
         job_id: str
@@ -307,33 +173,20 @@ if TYPE_CHECKING:
         records: MutableSequence[NewStepRecord]
         awaits_call: bool
         plan_request: PlanRequest
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            revision: int | None = ...,
-            records: Iterable[NewStepRecord] | None = ...,
-            awaits_call: bool | None = ...,
-            plan_request: PlanRequest | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., revision: int | None = ..., records: Iterable[NewStepRecord] | None = ..., awaits_call: bool | None = ..., plan_request: PlanRequest | None = ...) -> None: ...
 
     class PlanRequest(Message):
         is_kept: bool
         undo: str
-
         def __init__(self, *, is_kept: bool | None = ..., undo: str | None = ...) -> None: ...
 
     class PlannedUndo(Message):
         step: str
         is_recovery: bool
-
         def __init__(self, *, step: str | None = ..., is_recovery: bool | None = ...) -> None: ...
 
     class CheckpointAcks(Message):
         acks: MutableSequence[CheckpointAck]
-
         def __init__(self, *, acks: Iterable[CheckpointAck] | None = ...) -> None: ...
 
     class CheckpointAck(Message):
@@ -345,19 +198,7 @@ if TYPE_CHECKING:
         has_more: bool
         is_held: bool
         plan: MutableSequence[PlannedUndo]
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            is_stale: bool | None = ...,
-            revision: int | None = ...,
-            records: Iterable[StepRecord] | None = ...,
-            has_more: bool | None = ...,
-            is_held: bool | None = ...,
-            plan: Iterable[PlannedUndo] | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., is_stale: bool | None = ..., revision: int | None = ..., records: Iterable[StepRecord] | None = ..., has_more: bool | None = ..., is_held: bool | None = ..., plan: Iterable[PlannedUndo] | None = ...) -> None: ...
 
     class JobLimit(Message):
         name: str
@@ -374,59 +215,24 @@ if TYPE_CHECKING:
         ordered: bool
         when_dead: str
         counts: str
-
-        def __init__(
-            self,
-            *,
-            name: str | None = ...,
-            queue: str | None = ...,
-            task: str | None = ...,
-            key: str | None = ...,
-            count: int | None = ...,
-            permits: str | None = ...,
-            updated_at: Timestamp | None = ...,
-            keys: Iterable[LimitKey] | None = ...,
-            rate: JobRate | None = ...,
-            weight: str | None = ...,
-            when_full: str | None = ...,
-            ordered: bool | None = ...,
-            when_dead: str | None = ...,
-            counts: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, name: str | None = ..., queue: str | None = ..., task: str | None = ..., key: str | None = ..., count: int | None = ..., permits: str | None = ..., updated_at: Timestamp | None = ..., keys: Iterable[LimitKey] | None = ..., rate: JobRate | None = ..., weight: str | None = ..., when_full: str | None = ..., ordered: bool | None = ..., when_dead: str | None = ..., counts: str | None = ...) -> None: ...
 
     class JobRate(Message):
         count: int
         per_ms: int
         burst: int
         is_windowed: bool
-
-        def __init__(
-            self,
-            *,
-            count: int | None = ...,
-            per_ms: int | None = ...,
-            burst: int | None = ...,
-            is_windowed: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, count: int | None = ..., per_ms: int | None = ..., burst: int | None = ..., is_windowed: bool | None = ...) -> None: ...
 
     class LimitKey(Message):
         key: str
         in_use: int
         waiting_count: int
         blocked_by: str
-
-        def __init__(
-            self,
-            *,
-            key: str | None = ...,
-            in_use: int | None = ...,
-            waiting_count: int | None = ...,
-            blocked_by: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, key: str | None = ..., in_use: int | None = ..., waiting_count: int | None = ..., blocked_by: str | None = ...) -> None: ...
 
     class StreamAppends(Message):
         appends: MutableSequence[StreamAppend]
-
         def __init__(self, *, appends: Iterable[StreamAppend] | None = ...) -> None: ...
 
     class StreamAppend(Message):
@@ -438,37 +244,17 @@ if TYPE_CHECKING:
         stream: str
         chunks: MutableSequence[bytes]
         progress: bytes
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            writer: int | None = ...,
-            sequence: int | None = ...,
-            step: str | None = ...,
-            stream: str | None = ...,
-            chunks: Iterable[bytes] | None = ...,
-            progress: bytes | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., writer: int | None = ..., sequence: int | None = ..., step: str | None = ..., stream: str | None = ..., chunks: Iterable[bytes] | None = ..., progress: bytes | None = ...) -> None: ...
 
     class StreamAcks(Message):
         acks: MutableSequence[StreamAck]
-
         def __init__(self, *, acks: Iterable[StreamAck] | None = ...) -> None: ...
 
     class StreamAck(Message):
         writer: int
         is_stale: bool
         refusal: JobError
-
-        def __init__(
-            self,
-            *,
-            writer: int | None = ...,
-            is_stale: bool | None = ...,
-            refusal: JobError | None = ...,
-        ) -> None: ...
+        def __init__(self, *, writer: int | None = ..., is_stale: bool | None = ..., refusal: JobError | None = ...) -> None: ...
 
     class WorkerMessage(Message):
         hello: Hello
@@ -480,20 +266,7 @@ if TYPE_CHECKING:
         checkpoints: Checkpoints
         stream_appends: StreamAppends
         lent_slots: int
-
-        def __init__(
-            self,
-            *,
-            hello: Hello | None = ...,
-            outcomes: Outcomes | None = ...,
-            progress: ProgressReports | None = ...,
-            logs: LogBatch | None = ...,
-            heartbeat: Heartbeat | None = ...,
-            drain: Drain | None = ...,
-            checkpoints: Checkpoints | None = ...,
-            stream_appends: StreamAppends | None = ...,
-            lent_slots: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, hello: Hello | None = ..., outcomes: Outcomes | None = ..., progress: ProgressReports | None = ..., logs: LogBatch | None = ..., heartbeat: Heartbeat | None = ..., drain: Drain | None = ..., checkpoints: Checkpoints | None = ..., stream_appends: StreamAppends | None = ..., lent_slots: int | None = ...) -> None: ...
 
     class ServerMessage(Message):
         welcome: Welcome
@@ -505,39 +278,18 @@ if TYPE_CHECKING:
         drain: Drain
         checkpoint_acks: CheckpointAcks
         stream_acks: StreamAcks
-
-        def __init__(
-            self,
-            *,
-            welcome: Welcome | None = ...,
-            jobs: LeasedJobs | None = ...,
-            outcomes_ack: OutcomesAck | None = ...,
-            stop: StopAttempts | None = ...,
-            heartbeat_ack: HeartbeatAck | None = ...,
-            goodbye: Goodbye | None = ...,
-            drain: Drain | None = ...,
-            checkpoint_acks: CheckpointAcks | None = ...,
-            stream_acks: StreamAcks | None = ...,
-        ) -> None: ...
+        def __init__(self, *, welcome: Welcome | None = ..., jobs: LeasedJobs | None = ..., outcomes_ack: OutcomesAck | None = ..., stop: StopAttempts | None = ..., heartbeat_ack: HeartbeatAck | None = ..., goodbye: Goodbye | None = ..., drain: Drain | None = ..., checkpoint_acks: CheckpointAcks | None = ..., stream_acks: StreamAcks | None = ...) -> None: ...
 
     class AttemptRef(Message):
         job_id: str
         attempt: int
-
         def __init__(self, *, job_id: str | None = ..., attempt: int | None = ...) -> None: ...
 
     class HeldAttempt(Message):
         job_id: str
         attempt: int
         running_ms: int
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            running_ms: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., running_ms: int | None = ...) -> None: ...
 
     class Hello(Message):
         worker_id: str
@@ -558,41 +310,15 @@ if TYPE_CHECKING:
         knows_rules: bool
         sources: TaskSources
         keeps_definitions: bool
-
-        def __init__(
-            self,
-            *,
-            worker_id: str | None = ...,
-            name: str | None = ...,
-            tasks: Iterable[TaskDefinition] | None = ...,
-            queues: Iterable[str] | None = ...,
-            slots: int | None = ...,
-            prefetch: int | None = ...,
-            labels: Mapping[str, str] | None = ...,
-            host: str | None = ...,
-            pid: int | None = ...,
-            sdk: str | None = ...,
-            lease_ms: int | None = ...,
-            held: Iterable[HeldAttempt] | None = ...,
-            connection: int | None = ...,
-            automatic_prefetch: AutomaticPrefetch | None = ...,
-            code_versions: Mapping[str, str] | None = ...,
-            knows_rules: bool | None = ...,
-            sources: TaskSources | None = ...,
-            keeps_definitions: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, worker_id: str | None = ..., name: str | None = ..., tasks: Iterable[TaskDefinition] | None = ..., queues: Iterable[str] | None = ..., slots: int | None = ..., prefetch: int | None = ..., labels: Mapping[str, str] | None = ..., host: str | None = ..., pid: int | None = ..., sdk: str | None = ..., lease_ms: int | None = ..., held: Iterable[HeldAttempt] | None = ..., connection: int | None = ..., automatic_prefetch: AutomaticPrefetch | None = ..., code_versions: Mapping[str, str] | None = ..., knows_rules: bool | None = ..., sources: TaskSources | None = ..., keeps_definitions: bool | None = ...) -> None: ...
 
     class TaskSources(Message):
         by_task: MutableMapping[str, str]
         is_tentative: bool
-
-        def __init__(
-            self, *, by_task: Mapping[str, str] | None = ..., is_tentative: bool | None = ...
-        ) -> None: ...
+        def __init__(self, *, by_task: Mapping[str, str] | None = ..., is_tentative: bool | None = ...) -> None: ...
 
     class AutomaticPrefetch(Message):
         lost: MutableSequence[AttemptRef]
-
         def __init__(self, *, lost: Iterable[AttemptRef] | None = ...) -> None: ...
 
     class TaskDefinition(Message):
@@ -613,37 +339,13 @@ if TYPE_CHECKING:
         wants: Wants
         batch: TaskBatch
         idempotent: bool
-
-        def __init__(
-            self,
-            *,
-            name: str | None = ...,
-            description: str | None = ...,
-            max_attempts: int | None = ...,
-            retry: RetryPolicy | None = ...,
-            attempt_timeout_ms: int | None = ...,
-            queue_timeout_ms: int | None = ...,
-            deadline_ms: int | None = ...,
-            heartbeat_timeout_ms: int | None = ...,
-            cancel_grace_ms: int | None = ...,
-            input_schema: bytes | None = ...,
-            updated_at: Timestamp | None = ...,
-            queue: str | None = ...,
-            limits: Iterable[JobLimit] | None = ...,
-            notify: Iterable[str] | None = ...,
-            wants: Wants | None = ...,
-            batch: TaskBatch | None = ...,
-            idempotent: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, name: str | None = ..., description: str | None = ..., max_attempts: int | None = ..., retry: RetryPolicy | None = ..., attempt_timeout_ms: int | None = ..., queue_timeout_ms: int | None = ..., deadline_ms: int | None = ..., heartbeat_timeout_ms: int | None = ..., cancel_grace_ms: int | None = ..., input_schema: bytes | None = ..., updated_at: Timestamp | None = ..., queue: str | None = ..., limits: Iterable[JobLimit] | None = ..., notify: Iterable[str] | None = ..., wants: Wants | None = ..., batch: TaskBatch | None = ..., idempotent: bool | None = ...) -> None: ...
 
     class TaskBatch(Message):
         size: int
         wait_ms: int
         key: str
-
-        def __init__(
-            self, *, size: int | None = ..., wait_ms: int | None = ..., key: str | None = ...
-        ) -> None: ...
+        def __init__(self, *, size: int | None = ..., wait_ms: int | None = ..., key: str | None = ...) -> None: ...
 
     class Welcome(Message):
         server: str
@@ -657,26 +359,10 @@ if TYPE_CHECKING:
         value_bytes_max: int
         default_lease_ms: int
         namesakes: Namesakes
-
-        def __init__(
-            self,
-            *,
-            server: str | None = ...,
-            lease_ms: int | None = ...,
-            heartbeat_interval_ms: int | None = ...,
-            stale: Iterable[AttemptRef] | None = ...,
-            message_bytes_max: int | None = ...,
-            payload_bytes_max: int | None = ...,
-            idle_heartbeat_interval_ms: int | None = ...,
-            features: str | None = ...,
-            value_bytes_max: int | None = ...,
-            default_lease_ms: int | None = ...,
-            namesakes: Namesakes | None = ...,
-        ) -> None: ...
+        def __init__(self, *, server: str | None = ..., lease_ms: int | None = ..., heartbeat_interval_ms: int | None = ..., stale: Iterable[AttemptRef] | None = ..., message_bytes_max: int | None = ..., payload_bytes_max: int | None = ..., idle_heartbeat_interval_ms: int | None = ..., features: str | None = ..., value_bytes_max: int | None = ..., default_lease_ms: int | None = ..., namesakes: Namesakes | None = ...) -> None: ...
 
     class Namesakes(Message):
         namesakes: MutableSequence[Namesake]
-
         def __init__(self, *, namesakes: Iterable[Namesake] | None = ...) -> None: ...
 
     class Namesake(Message):
@@ -684,19 +370,10 @@ if TYPE_CHECKING:
         source: str
         worker: str
         queues: MutableSequence[str]
-
-        def __init__(
-            self,
-            *,
-            task: str | None = ...,
-            source: str | None = ...,
-            worker: str | None = ...,
-            queues: Iterable[str] | None = ...,
-        ) -> None: ...
+        def __init__(self, *, task: str | None = ..., source: str | None = ..., worker: str | None = ..., queues: Iterable[str] | None = ...) -> None: ...
 
     class LeasedJobs(Message):
         jobs: MutableSequence[LeasedJob]
-
         def __init__(self, *, jobs: Iterable[LeasedJob] | None = ...) -> None: ...
 
     class LeasedJob(Message):
@@ -721,51 +398,21 @@ if TYPE_CHECKING:
         batch_id: str
         lacks_batch_key: bool
         is_at_most_once: bool
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            task: str | None = ...,
-            queue: str | None = ...,
-            input: bytes | None = ...,
-            input_content_type: str | None = ...,
-            priority: int | None = ...,
-            max_attempts: int | None = ...,
-            failure_count: int | None = ...,
-            created_at: Timestamp | None = ...,
-            tags: Iterable[str] | None = ...,
-            trace_parent: str | None = ...,
-            secrets: JobSecrets | None = ...,
-            slots: int | None = ...,
-            result_bytes_max: int | None = ...,
-            run_id: str | None = ...,
-            idempotency_key: str | None = ...,
-            has_streams: bool | None = ...,
-            batch_id: str | None = ...,
-            lacks_batch_key: bool | None = ...,
-            is_at_most_once: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., task: str | None = ..., queue: str | None = ..., input: bytes | None = ..., input_content_type: str | None = ..., priority: int | None = ..., max_attempts: int | None = ..., failure_count: int | None = ..., created_at: Timestamp | None = ..., tags: Iterable[str] | None = ..., trace_parent: str | None = ..., secrets: JobSecrets | None = ..., slots: int | None = ..., result_bytes_max: int | None = ..., run_id: str | None = ..., idempotency_key: str | None = ..., has_streams: bool | None = ..., batch_id: str | None = ..., lacks_batch_key: bool | None = ..., is_at_most_once: bool | None = ...) -> None: ...
 
     class JobSecrets(Message):
         secrets: MutableSequence[JobSecret]
-
         def __init__(self, *, secrets: Iterable[JobSecret] | None = ...) -> None: ...
 
     class JobSecret(Message):
         name: str
         value: str
-
         def __init__(self, *, name: str | None = ..., value: str | None = ...) -> None: ...
 
     class Outcomes(Message):
         sequence: int
         outcomes: MutableSequence[Outcome]
-
-        def __init__(
-            self, *, sequence: int | None = ..., outcomes: Iterable[Outcome] | None = ...
-        ) -> None: ...
+        def __init__(self, *, sequence: int | None = ..., outcomes: Iterable[Outcome] | None = ...) -> None: ...
 
     class Outcome(Message):
         job_id: str
@@ -779,39 +426,16 @@ if TYPE_CHECKING:
         is_unstarted: bool
         is_in_doubt: bool
         is_shared: bool
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            kind: str | None = ...,
-            result: bytes | None = ...,
-            error: JobError | None = ...,
-            delay_ms: int | None = ...,
-            duration_ms: int | None = ...,
-            closes_limits: bool | None = ...,
-            is_unstarted: bool | None = ...,
-            is_in_doubt: bool | None = ...,
-            is_shared: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., kind: str | None = ..., result: bytes | None = ..., error: JobError | None = ..., delay_ms: int | None = ..., duration_ms: int | None = ..., closes_limits: bool | None = ..., is_unstarted: bool | None = ..., is_in_doubt: bool | None = ..., is_shared: bool | None = ...) -> None: ...
 
     class OutcomesAck(Message):
         sequence: int
         stale: MutableSequence[AttemptRef]
         earlier_count: int
-
-        def __init__(
-            self,
-            *,
-            sequence: int | None = ...,
-            stale: Iterable[AttemptRef] | None = ...,
-            earlier_count: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, sequence: int | None = ..., stale: Iterable[AttemptRef] | None = ..., earlier_count: int | None = ...) -> None: ...
 
     class ProgressReports(Message):
         reports: MutableSequence[ProgressReport]
-
         def __init__(self, *, reports: Iterable[ProgressReport] | None = ...) -> None: ...
 
     class ProgressReport(Message):
@@ -820,20 +444,10 @@ if TYPE_CHECKING:
         value: bytes
         is_transferring: bool
         is_overdue: bool
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            value: bytes | None = ...,
-            is_transferring: bool | None = ...,
-            is_overdue: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., value: bytes | None = ..., is_transferring: bool | None = ..., is_overdue: bool | None = ...) -> None: ...
 
     class LogBatch(Message):
         entries: MutableSequence[LogEntry]
-
         def __init__(self, *, entries: Iterable[LogEntry] | None = ...) -> None: ...
 
     class LogEntry(Message):
@@ -843,28 +457,16 @@ if TYPE_CHECKING:
         level: str
         message: str
         fields: bytes
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            at: Timestamp | None = ...,
-            level: str | None = ...,
-            message: str | None = ...,
-            fields: bytes | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., at: Timestamp | None = ..., level: str | None = ..., message: str | None = ..., fields: bytes | None = ...) -> None: ...
 
     class Heartbeat(Message):
         sequence: int
         blocked_ms: int
-
         def __init__(self, *, sequence: int | None = ..., blocked_ms: int | None = ...) -> None: ...
 
     class HeartbeatAck(Message):
         sequence: int
         lease_ms: int
-
         def __init__(self, *, sequence: int | None = ..., lease_ms: int | None = ...) -> None: ...
 
     class Drain(Message):
@@ -872,7 +474,6 @@ if TYPE_CHECKING:
 
     class StopAttempts(Message):
         attempts: MutableSequence[StopAttempt]
-
         def __init__(self, *, attempts: Iterable[StopAttempt] | None = ...) -> None: ...
 
     class StopAttempt(Message):
@@ -882,21 +483,10 @@ if TYPE_CHECKING:
         grace_ms: int
         message: str
         holds_permits: bool
-
-        def __init__(
-            self,
-            *,
-            job_id: str | None = ...,
-            attempt: int | None = ...,
-            reason: str | None = ...,
-            grace_ms: int | None = ...,
-            message: str | None = ...,
-            holds_permits: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, job_id: str | None = ..., attempt: int | None = ..., reason: str | None = ..., grace_ms: int | None = ..., message: str | None = ..., holds_permits: bool | None = ...) -> None: ...
 
     class Goodbye(Message):
         reason: str
-
         def __init__(self, *, reason: str | None = ...) -> None: ...
 
     class ListServersRequest(Message):
@@ -904,7 +494,6 @@ if TYPE_CHECKING:
 
     class ListServersResponse(Message):
         servers: MutableSequence[Server]
-
         def __init__(self, *, servers: Iterable[Server] | None = ...) -> None: ...
 
     class Server(Message):
@@ -920,53 +509,21 @@ if TYPE_CHECKING:
         grpc_address: str
         http_address: str
         clock_ahead_ms: int
-
-        def __init__(
-            self,
-            *,
-            id: str | None = ...,
-            name: str | None = ...,
-            version: str | None = ...,
-            started_at: Timestamp | None = ...,
-            renewed_at: Timestamp | None = ...,
-            worker_count: int | None = ...,
-            is_alive: bool | None = ...,
-            term: int | None = ...,
-            is_draining: bool | None = ...,
-            grpc_address: str | None = ...,
-            http_address: str | None = ...,
-            clock_ahead_ms: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, id: str | None = ..., name: str | None = ..., version: str | None = ..., started_at: Timestamp | None = ..., renewed_at: Timestamp | None = ..., worker_count: int | None = ..., is_alive: bool | None = ..., term: int | None = ..., is_draining: bool | None = ..., grpc_address: str | None = ..., http_address: str | None = ..., clock_ahead_ms: int | None = ...) -> None: ...
 
     class EmitRequest(Message):
         event: str
         payload: bytes
         id: str
         trace_parent: str
-
-        def __init__(
-            self,
-            *,
-            event: str | None = ...,
-            payload: bytes | None = ...,
-            id: str | None = ...,
-            trace_parent: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, event: str | None = ..., payload: bytes | None = ..., id: str | None = ..., trace_parent: str | None = ...) -> None: ...
 
     class EmittedAppEvent(Message):
         id: str
         is_duplicate: bool
         subscriber_count: int
         quarantined_count: int
-
-        def __init__(
-            self,
-            *,
-            id: str | None = ...,
-            is_duplicate: bool | None = ...,
-            subscriber_count: int | None = ...,
-            quarantined_count: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, id: str | None = ..., is_duplicate: bool | None = ..., subscriber_count: int | None = ..., quarantined_count: int | None = ...) -> None: ...
 
     class AppSubscriptionSpec(Message):
         event: str
@@ -974,16 +531,7 @@ if TYPE_CHECKING:
         workflow: str
         filter: str
         input: bytes
-
-        def __init__(
-            self,
-            *,
-            event: str | None = ...,
-            task: str | None = ...,
-            workflow: str | None = ...,
-            filter: str | None = ...,
-            input: bytes | None = ...,
-        ) -> None: ...
+        def __init__(self, *, event: str | None = ..., task: str | None = ..., workflow: str | None = ..., filter: str | None = ..., input: bytes | None = ...) -> None: ...
 
     class ApplyAppSubscriptionsRequest(Message):
         source: str
@@ -991,20 +539,10 @@ if TYPE_CHECKING:
         subscriptions: MutableSequence[AppSubscriptionSpec]
         tasks: MutableSequence[str]
         workflows: MutableSequence[str]
-
-        def __init__(
-            self,
-            *,
-            source: str | None = ...,
-            version: str | None = ...,
-            subscriptions: Iterable[AppSubscriptionSpec] | None = ...,
-            tasks: Iterable[str] | None = ...,
-            workflows: Iterable[str] | None = ...,
-        ) -> None: ...
+        def __init__(self, *, source: str | None = ..., version: str | None = ..., subscriptions: Iterable[AppSubscriptionSpec] | None = ..., tasks: Iterable[str] | None = ..., workflows: Iterable[str] | None = ...) -> None: ...
 
     class ApplyAppSubscriptionsResponse(Message):
         warnings: MutableSequence[str]
-
         def __init__(self, *, warnings: Iterable[str] | None = ...) -> None: ...
 
     class ScheduleRule(Message):
@@ -1021,51 +559,23 @@ if TYPE_CHECKING:
         tick_count: int
         spread_ms: int
         custom: CustomRule
-
-        def __init__(
-            self,
-            *,
-            cron: Iterable[str] | None = ...,
-            dialect: str | None = ...,
-            every: ScheduleInterval | None = ...,
-            at: Iterable[str] | None = ...,
-            time_zone: str | None = ...,
-            skipped_times: str | None = ...,
-            doubled_times: str | None = ...,
-            calendars: RuleCalendars | None = ...,
-            start_at: str | None = ...,
-            end_at: str | None = ...,
-            tick_count: int | None = ...,
-            spread_ms: int | None = ...,
-            custom: CustomRule | None = ...,
-        ) -> None: ...
+        def __init__(self, *, cron: Iterable[str] | None = ..., dialect: str | None = ..., every: ScheduleInterval | None = ..., at: Iterable[str] | None = ..., time_zone: str | None = ..., skipped_times: str | None = ..., doubled_times: str | None = ..., calendars: RuleCalendars | None = ..., start_at: str | None = ..., end_at: str | None = ..., tick_count: int | None = ..., spread_ms: int | None = ..., custom: CustomRule | None = ...) -> None: ...
 
     class CustomRule(Message):
         kind: str
         options: str
-
         def __init__(self, *, kind: str | None = ..., options: str | None = ...) -> None: ...
 
     class ScheduleInterval(Message):
         interval_ms: int
         anchor_at: str
-
-        def __init__(
-            self, *, interval_ms: int | None = ..., anchor_at: str | None = ...
-        ) -> None: ...
+        def __init__(self, *, interval_ms: int | None = ..., anchor_at: str | None = ...) -> None: ...
 
     class RuleCalendars(Message):
         leave_out: MutableSequence[str]
         keep: MutableSequence[str]
         is_moved_to_next_day: bool
-
-        def __init__(
-            self,
-            *,
-            leave_out: Iterable[str] | None = ...,
-            keep: Iterable[str] | None = ...,
-            is_moved_to_next_day: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, leave_out: Iterable[str] | None = ..., keep: Iterable[str] | None = ..., is_moved_to_next_day: bool | None = ...) -> None: ...
 
     class SchedulePolicy(Message):
         overlap: str
@@ -1073,16 +583,7 @@ if TYPE_CHECKING:
         catch_up_window_ms: int
         pause_after_failures: int
         notify: MutableSequence[str]
-
-        def __init__(
-            self,
-            *,
-            overlap: str | None = ...,
-            catch_up: str | None = ...,
-            catch_up_window_ms: int | None = ...,
-            pause_after_failures: int | None = ...,
-            notify: Iterable[str] | None = ...,
-        ) -> None: ...
+        def __init__(self, *, overlap: str | None = ..., catch_up: str | None = ..., catch_up_window_ms: int | None = ..., pause_after_failures: int | None = ..., notify: Iterable[str] | None = ...) -> None: ...
 
     class ScheduleSpec(Message):
         name: str
@@ -1090,41 +591,22 @@ if TYPE_CHECKING:
         rule: ScheduleRule
         policy: SchedulePolicy
         job: JobSpec
-
-        def __init__(
-            self,
-            *,
-            name: str | None = ...,
-            description: str | None = ...,
-            rule: ScheduleRule | None = ...,
-            policy: SchedulePolicy | None = ...,
-            job: JobSpec | None = ...,
-        ) -> None: ...
+        def __init__(self, *, name: str | None = ..., description: str | None = ..., rule: ScheduleRule | None = ..., policy: SchedulePolicy | None = ..., job: JobSpec | None = ...) -> None: ...
 
     class ApplySchedulesRequest(Message):
         source: str
         version: str
         schedules: MutableSequence[ScheduleSpec]
         is_pruning: bool
-
-        def __init__(
-            self,
-            *,
-            source: str | None = ...,
-            version: str | None = ...,
-            schedules: Iterable[ScheduleSpec] | None = ...,
-            is_pruning: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, source: str | None = ..., version: str | None = ..., schedules: Iterable[ScheduleSpec] | None = ..., is_pruning: bool | None = ...) -> None: ...
 
     class ApplySchedulesResponse(Message):
         schedules: MutableSequence[AppliedSchedule]
-
         def __init__(self, *, schedules: Iterable[AppliedSchedule] | None = ...) -> None: ...
 
     class AppliedSchedule(Message):
         name: str
         result: str
-
         def __init__(self, *, name: str | None = ..., result: str | None = ...) -> None: ...
 
     class GetValueLimitsRequest(Message):
@@ -1134,29 +616,14 @@ if TYPE_CHECKING:
         payload_bytes_max: int
         value_bytes_max: int
         is_supported: bool
-
-        def __init__(
-            self,
-            *,
-            payload_bytes_max: int | None = ...,
-            value_bytes_max: int | None = ...,
-            is_supported: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, payload_bytes_max: int | None = ..., value_bytes_max: int | None = ..., is_supported: bool | None = ...) -> None: ...
 
     class PutValuePartRequest(Message):
         id: str
         index: int
         data: bytes
         job_id: str
-
-        def __init__(
-            self,
-            *,
-            id: str | None = ...,
-            index: int | None = ...,
-            data: bytes | None = ...,
-            job_id: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, id: str | None = ..., index: int | None = ..., data: bytes | None = ..., job_id: str | None = ...) -> None: ...
 
     class PutValuePartResponse(Message):
         def __init__(self) -> None: ...
@@ -1164,12 +631,10 @@ if TYPE_CHECKING:
     class GetValuePartRequest(Message):
         id: str
         index: int
-
         def __init__(self, *, id: str | None = ..., index: int | None = ...) -> None: ...
 
     class ValuePart(Message):
         data: bytes
-
         def __init__(self, *, data: bytes | None = ...) -> None: ...
 
     class GetChildInputRequest(Message):
@@ -1177,19 +642,10 @@ if TYPE_CHECKING:
         job_id: str
         name: str
         compensates: str
-
-        def __init__(
-            self,
-            *,
-            run_id: str | None = ...,
-            job_id: str | None = ...,
-            name: str | None = ...,
-            compensates: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, run_id: str | None = ..., job_id: str | None = ..., name: str | None = ..., compensates: str | None = ...) -> None: ...
 
     class ChildInput(Message):
         input: str
-
         def __init__(self, *, input: str | None = ...) -> None: ...
 
     class Workflow(Message):
@@ -1197,41 +653,22 @@ if TYPE_CHECKING:
         version: int
         created_at: Timestamp
         definition: str
-
-        def __init__(
-            self,
-            *,
-            name: str | None = ...,
-            version: int | None = ...,
-            created_at: Timestamp | None = ...,
-            definition: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, name: str | None = ..., version: int | None = ..., created_at: Timestamp | None = ..., definition: str | None = ...) -> None: ...
 
     class PutWorkflowRequest(Message):
         definition: str
         is_new_only: bool
         removed: RemovedSteps
-
-        def __init__(
-            self,
-            *,
-            definition: str | None = ...,
-            is_new_only: bool | None = ...,
-            removed: RemovedSteps | None = ...,
-        ) -> None: ...
+        def __init__(self, *, definition: str | None = ..., is_new_only: bool | None = ..., removed: RemovedSteps | None = ...) -> None: ...
 
     class RemovedSteps(Message):
         names: MutableSequence[str]
-
         def __init__(self, *, names: Iterable[str] | None = ...) -> None: ...
 
     class PutWorkflowResponse(Message):
         workflow: Workflow
         is_new: bool
-
-        def __init__(
-            self, *, workflow: Workflow | None = ..., is_new: bool | None = ...
-        ) -> None: ...
+        def __init__(self, *, workflow: Workflow | None = ..., is_new: bool | None = ...) -> None: ...
 
     class StartRunRequest(Message):
         workflow: str
@@ -1249,49 +686,24 @@ if TYPE_CHECKING:
         waited_ms: int
         debounce: Debounce
         unique_key: str
-
-        def __init__(
-            self,
-            *,
-            workflow: str | None = ...,
-            version: int | None = ...,
-            definition: str | None = ...,
-            input: str | None = ...,
-            correlation_id: str | None = ...,
-            tags: Iterable[str] | None = ...,
-            idempotency_key: str | None = ...,
-            limit: RunLimit | None = ...,
-            when_full: str | None = ...,
-            trace_parent: str | None = ...,
-            delay_ms: int | None = ...,
-            run_at: Timestamp | None = ...,
-            waited_ms: int | None = ...,
-            debounce: Debounce | None = ...,
-            unique_key: str | None = ...,
-        ) -> None: ...
+        def __init__(self, *, workflow: str | None = ..., version: int | None = ..., definition: str | None = ..., input: str | None = ..., correlation_id: str | None = ..., tags: Iterable[str] | None = ..., idempotency_key: str | None = ..., limit: RunLimit | None = ..., when_full: str | None = ..., trace_parent: str | None = ..., delay_ms: int | None = ..., run_at: Timestamp | None = ..., waited_ms: int | None = ..., debounce: Debounce | None = ..., unique_key: str | None = ...) -> None: ...
 
     class RunLimit(Message):
         key: str
         count: int
-
         def __init__(self, *, key: str | None = ..., count: int | None = ...) -> None: ...
 
     class StartRunResponse(Message):
         run_id: str
         is_duplicate: bool
-
-        def __init__(
-            self, *, run_id: str | None = ..., is_duplicate: bool | None = ...
-        ) -> None: ...
+        def __init__(self, *, run_id: str | None = ..., is_duplicate: bool | None = ...) -> None: ...
 
     class StartRunsRequest(Message):
         runs: MutableSequence[StartRunRequest]
-
         def __init__(self, *, runs: Iterable[StartRunRequest] | None = ...) -> None: ...
 
     class StartRunsResponse(Message):
         runs: MutableSequence[StartRunResponse]
-
         def __init__(self, *, runs: Iterable[StartRunResponse] | None = ...) -> None: ...
 
     class SignalRunRequest(Message):
@@ -1300,16 +712,7 @@ if TYPE_CHECKING:
         payload: str
         signal_id: str
         execution: int
-
-        def __init__(
-            self,
-            *,
-            run_id: str | None = ...,
-            name: str | None = ...,
-            payload: str | None = ...,
-            signal_id: str | None = ...,
-            execution: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, run_id: str | None = ..., name: str | None = ..., payload: str | None = ..., signal_id: str | None = ..., execution: int | None = ...) -> None: ...
 
     class SignalRunResponse(Message):
         def __init__(self) -> None: ...
@@ -1317,36 +720,20 @@ if TYPE_CHECKING:
     class ListStepRecordsRequest(Message):
         run_id: str
         revision: int
-
         def __init__(self, *, run_id: str | None = ..., revision: int | None = ...) -> None: ...
 
     class ListStepRecordsResponse(Message):
         records: MutableSequence[StepRecord]
         revision: int
         has_more: bool
-
-        def __init__(
-            self,
-            *,
-            records: Iterable[StepRecord] | None = ...,
-            revision: int | None = ...,
-            has_more: bool | None = ...,
-        ) -> None: ...
+        def __init__(self, *, records: Iterable[StepRecord] | None = ..., revision: int | None = ..., has_more: bool | None = ...) -> None: ...
 
     class RunAddress(Message):
         run_id: str
         workflow: str
         key: str
         start: StartRunRequest
-
-        def __init__(
-            self,
-            *,
-            run_id: str | None = ...,
-            workflow: str | None = ...,
-            key: str | None = ...,
-            start: StartRunRequest | None = ...,
-        ) -> None: ...
+        def __init__(self, *, run_id: str | None = ..., workflow: str | None = ..., key: str | None = ..., start: StartRunRequest | None = ...) -> None: ...
 
     class SendMessageRequest(Message):
         to: RunAddress
@@ -1354,27 +741,13 @@ if TYPE_CHECKING:
         payload: bytes
         id: str
         wait_ms: int
-
-        def __init__(
-            self,
-            *,
-            to: RunAddress | None = ...,
-            name: str | None = ...,
-            payload: bytes | None = ...,
-            id: str | None = ...,
-            wait_ms: int | None = ...,
-        ) -> None: ...
+        def __init__(self, *, to: RunAddress | None = ..., name: str | None = ..., payload: bytes | None = ..., id: str | None = ..., wait_ms: int | None = ...) -> None: ...
 
     class SendMessageResponse(Message):
         run_id: str
         is_started: bool
-
         def __init__(self, *, run_id: str | None = ..., is_started: bool | None = ...) -> None: ...
 
 else:
-    _FILES = FileDescriptorSet.FromString(
-        b64decode(
-            "Cv8BCh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvEg9nb29nbGUucHJvdG9idWYiOwoJVGltZXN0YW1wEhgKB3NlY29uZHMYASABKANSB3NlY29uZHMSFAoFbmFub3MYAiABKAVSBW5hbm9zQoUBChNjb20uZ29vZ2xlLnByb3RvYnVmQg5UaW1lc3RhbXBQcm90b1ABWjJnb29nbGUuZ29sYW5nLm9yZy9wcm90b2J1Zi90eXBlcy9rbm93bi90aW1lc3RhbXBwYvgBAaICA0dQQqoCHkdvb2dsZS5Qcm90b2J1Zi5XZWxsS25vd25UeXBlc2IGcHJvdG8zCpsUChJiYXRvbi92MS9qb2IucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvItAICgdKb2JTcGVjEhIKBHRhc2sYASABKAlSBHRhc2sSFAoFaW5wdXQYAiABKAxSBWlucHV0EiwKEmlucHV0X2NvbnRlbnRfdHlwZRgDIAEoCVIQaW5wdXRDb250ZW50VHlwZRIUCgVxdWV1ZRgEIAEoCVIFcXVldWUSHwoIcHJpb3JpdHkYBSABKAVIAFIIcHJpb3JpdHmIAQESHgoIZGVsYXlfbXMYBiABKANIAVIHZGVsYXlNc4gBARIxCgZydW5fYXQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgVydW5BdBImCgxtYXhfYXR0ZW1wdHMYCCABKAVIAlILbWF4QXR0ZW1wdHOIAQESKwoFcmV0cnkYCSABKAsyFS5iYXRvbi52MS5SZXRyeVBvbGljeVIFcmV0cnkSMQoSYXR0ZW1wdF90aW1lb3V0X21zGAogASgDSANSEGF0dGVtcHRUaW1lb3V0TXOIAQESLQoQcXVldWVfdGltZW91dF9tcxgLIAEoA0gEUg5xdWV1ZVRpbWVvdXRNc4gBARIkCgtkZWFkbGluZV9tcxgMIAEoA0gFUgpkZWFkbGluZU1ziAEBEjUKFGhlYXJ0YmVhdF90aW1lb3V0X21zGA0gASgDSAZSEmhlYXJ0YmVhdFRpbWVvdXRNc4gBARIrCg9jYW5jZWxfZ3JhY2VfbXMYDiABKANIB1INY2FuY2VsR3JhY2VNc4gBARISCgR0YWdzGA8gAygJUgR0YWdzEicKD2lkZW1wb3RlbmN5X2tleRgQIAEoCVIOaWRlbXBvdGVuY3lLZXkSHQoKdW5pcXVlX2tleRgRIAEoCVIJdW5pcXVlS2V5Eh8KC29uX2NvbmZsaWN0GBIgASgJUgpvbkNvbmZsaWN0EiEKDHRyYWNlX3BhcmVudBgTIAEoCVILdHJhY2VQYXJlbnQSJQoFd2FudHMYFCABKAsyDy5iYXRvbi52MS5XYW50c1IFd2FudHMSIAoJd2FpdGVkX21zGBUgASgDSAhSCHdhaXRlZE1ziAEBEi4KCGRlYm91bmNlGBYgASgLMhIuYmF0b24udjEuRGVib3VuY2VSCGRlYm91bmNlEiMKC2lzX2luX29yZGVyGBcgASgISAlSCWlzSW5PcmRlcogBARIjCgppZGVtcG90ZW50GBggASgISApSCmlkZW1wb3RlbnSIAQFCCwoJX3ByaW9yaXR5QgsKCV9kZWxheV9tc0IPCg1fbWF4X2F0dGVtcHRzQhUKE19hdHRlbXB0X3RpbWVvdXRfbXNCEwoRX3F1ZXVlX3RpbWVvdXRfbXNCDgoMX2RlYWRsaW5lX21zQhcKFV9oZWFydGJlYXRfdGltZW91dF9tc0ISChBfY2FuY2VsX2dyYWNlX21zQgwKCl93YWl0ZWRfbXNCDgoMX2lzX2luX29yZGVyQg0KC19pZGVtcG90ZW50Im8KCERlYm91bmNlEhAKA2tleRgBIAEoCVIDa2V5EhkKCGRlbGF5X21zGAIgASgDUgdkZWxheU1zEiUKDG1heF9kZWxheV9tcxgDIAEoA0gAUgptYXhEZWxheU1ziAEBQg8KDV9tYXhfZGVsYXlfbXMiiQIKBVdhbnRzEjkKCHJlcXVpcmVzGAEgAygLMh0uYmF0b24udjEuV2FudHMuUmVxdWlyZXNFbnRyeVIIcmVxdWlyZXMSNgoHcHJlZmVycxgCIAMoCzIcLmJhdG9uLnYxLldhbnRzLlByZWZlcnNFbnRyeVIHcHJlZmVycxIUCgVzbG90cxgDIAEoBVIFc2xvdHMaOwoNUmVxdWlyZXNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBGjoKDFByZWZlcnNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBIpIBCgtSZXRyeVBvbGljeRIaCghzdHJhdGVneRgBIAEoCVIIc3RyYXRlZ3kSHAoHYmFzZV9tcxgCIAEoA0gAUgZiYXNlTXOIAQESGgoGbWF4X21zGAMgASgDSAFSBW1heE1ziAEBEhYKBmppdHRlchgEIAEoCVIGaml0dGVyQgoKCF9iYXNlX21zQgkKB19tYXhfbXMiiwEKDlN1Ym1pdFJlc3BvbnNlEhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSIQoMaXNfZHVwbGljYXRlGAIgASgIUgtpc0R1cGxpY2F0ZRIUCgVzdGF0ZRgDIAEoCVIFc3RhdGUSHQoHd2FybmluZxgEIAEoCUgAUgd3YXJuaW5niAEBQgoKCF93YXJuaW5nIoQBChJTdWJtaXRNYW55UmVzcG9uc2USLAoEam9icxgBIAMoCzIYLmJhdG9uLnYxLlN1Ym1pdFJlc3BvbnNlUgRqb2JzEjQKB3JlZnVzZWQYAiABKAsyFS5iYXRvbi52MS5SZWZ1c2VkQnVsa0gAUgdyZWZ1c2VkiAEBQgoKCF9yZWZ1c2VkIi8KDlJlY292ZXJSZXF1ZXN0Eh0KCnJlcXVlc3RfaWQYASABKAlSCXJlcXVlc3RJZCI5ChZSZWxlYXNlUmVjZWlwdHNSZXF1ZXN0Eh8KC3JlcXVlc3RfaWRzGAEgAygJUgpyZXF1ZXN0SWRzIhkKF1JlbGVhc2VSZWNlaXB0c1Jlc3BvbnNlIoQBCgtSZWZ1c2VkQnVsaxIYCgdtZXNzYWdlGAEgASgJUgdtZXNzYWdlEigKBGpvYnMYAiADKAsyFC5iYXRvbi52MS5SZWZ1c2VkSm9iUgRqb2JzEiIKCmlzX29yZGVyZWQYAyABKAhIAFIJaXNPcmRlcmVkiAEBQg0KC19pc19vcmRlcmVkIlAKClJlZnVzZWRKb2ISFAoFaW5kZXgYASABKAVSBWluZGV4EhIKBGNvZGUYAiABKAlSBGNvZGUSGAoHbWVzc2FnZRgDIAEoCVIHbWVzc2FnZSJOCghKb2JFcnJvchISCgRjb2RlGAEgASgJUgRjb2RlEhgKB21lc3NhZ2UYAiABKAlSB21lc3NhZ2USFAoFc3RhY2sYAyABKAlSBXN0YWNrMqcBCgpKb2JTZXJ2aWNlEkEKB1JlY292ZXISGC5iYXRvbi52MS5SZWNvdmVyUmVxdWVzdBocLmJhdG9uLnYxLlN1Ym1pdE1hbnlSZXNwb25zZRJWCg9SZWxlYXNlUmVjZWlwdHMSIC5iYXRvbi52MS5SZWxlYXNlUmVjZWlwdHNSZXF1ZXN0GiEuYmF0b24udjEuUmVsZWFzZVJlY2VpcHRzUmVzcG9uc2ViBnByb3RvMwrHFAoXYmF0b24vdjEvZnVuY3Rpb24ucHJvdG8SCGJhdG9uLnYxGhJiYXRvbi92MS9qb2IucHJvdG8izgcKClN0ZXBSZWNvcmQSFgoGbnVtYmVyGAEgASgFUgZudW1iZXISEwoFYXRfbXMYAiABKANSBGF0TXMSEgoEbmFtZRgDIAEoCVIEbmFtZRISCgRraW5kGAQgASgJUgRraW5kEhQKBXN0YXRlGAUgASgJUgVzdGF0ZRIUCgVhZnRlchgGIAEoBVIFYWZ0ZXISFgoGdGFyZ2V0GAcgASgJUgZ0YXJnZXQSGgoIYXR0ZW1wdHMYCCABKAVSCGF0dGVtcHRzEh8KC2R1cmF0aW9uX21zGAkgASgDUgpkdXJhdGlvbk1zEhsKBm91dHB1dBgKIAEoDEgAUgZvdXRwdXSIAQESKAoFZXJyb3IYCyABKAsyEi5iYXRvbi52MS5Kb2JFcnJvclIFZXJyb3ISHwoLaXNfdW5kb2FibGUYDCABKAhSCmlzVW5kb2FibGUSIAoLY29tcGVuc2F0ZXMYDSABKAlSC2NvbXBlbnNhdGVzEhQKBXJvdW5kGA4gASgFUgVyb3VuZBIjCgtpc19pbl9kb3VidBgPIAEoCEgBUglpc0luRG91YnSIAQESHgoIaXNfYWRkZWQYECABKAhIAlIHaXNBZGRlZIgBARIjCgtpc19jbGVhbl91cBgRIAEoCEgDUglpc0NsZWFuVXCIAQESHQoHYXJyaXZhbBgSIAEoA0gEUgdhcnJpdmFsiAEBEhoKBmR1ZV9tcxgTIAEoA0gFUgVkdWVNc4gBARIgCgl3YWl0c19mb3IYGSABKAlIBlIId2FpdHNGb3KIAQESJgoMY29kZV92ZXJzaW9uGBogASgJSAdSC2NvZGVWZXJzaW9uiAEBEiIKCmlzX2tleWxlc3MYGyABKAhICFIJaXNLZXlsZXNziAEBEhkKBXJ1bGVzGBwgASgJSAlSBXJ1bGVziAEBEigKDWlzX2lkZW1wb3RlbnQYHSABKAhIClIMaXNJZGVtcG90ZW50iAEBEiwKEGlzX3VuZG9uZV9ieV9rZXkYHiABKAhIC1INaXNVbmRvbmVCeUtleYgBARIWCgZsb3NlcnMYHyADKAlSBmxvc2Vyc0IJCgdfb3V0cHV0Qg4KDF9pc19pbl9kb3VidEILCglfaXNfYWRkZWRCDgoMX2lzX2NsZWFuX3VwQgoKCF9hcnJpdmFsQgkKB19kdWVfbXNCDAoKX3dhaXRzX2ZvckIPCg1fY29kZV92ZXJzaW9uQg0KC19pc19rZXlsZXNzQggKBl9ydWxlc0IQCg5faXNfaWRlbXBvdGVudEITChFfaXNfdW5kb25lX2J5X2tleSLVAwoNTmV3U3RlcFJlY29yZBIsCgZyZWNvcmQYASABKAsyFC5iYXRvbi52MS5TdGVwUmVjb3JkUgZyZWNvcmQSHQoHcmVxdWVzdBgCIAEoDEgAUgdyZXF1ZXN0iAEBEiMKDWZpbGxzX3NlY3JldHMYAyABKAhSDGZpbGxzU2VjcmV0cxI0CghyZXR1cm5lZBgEIAMoCzIYLmJhdG9uLnYxLlJldHVybmVkU2lnbmFsUghyZXR1cm5lZBIsCg9pZGVtcG90ZW5jeV9rZXkYBSABKAlIAVIOaWRlbXBvdGVuY3lLZXmIAQESHQoHd2FybmluZxgGIAEoCUgCUgd3YXJuaW5niAEBEhsKBmxpbWl0cxgLIAEoCUgDUgZsaW1pdHOIAQESNgoHcmVsZWFzZRgMIAEoCzIXLmJhdG9uLnYxLlBlcm1pdFJlbGVhc2VIBFIHcmVsZWFzZYgBARImCgxzcGFyZXNfYmVndW4YDSABKAhIBVILc3BhcmVzQmVndW6IAQFCCgoIX3JlcXVlc3RCEgoQX2lkZW1wb3RlbmN5X2tleUIKCghfd2FybmluZ0IJCgdfbGltaXRzQgoKCF9yZWxlYXNlQg8KDV9zcGFyZXNfYmVndW4iLAoNUGVybWl0UmVsZWFzZRIbCgljbG9zZXNfbXMYASABKANSCGNsb3Nlc01zImkKDlJldHVybmVkU2lnbmFsEhIKBG5hbWUYASABKAlSBG5hbWUSGAoHcGF5bG9hZBgCIAEoDFIHcGF5bG9hZBIdCgdhcnJpdmFsGAMgASgDSABSB2Fycml2YWyIAQFCCgoIX2Fycml2YWwigQEKC0NoZWNrcG9pbnRzEjYKC2NoZWNrcG9pbnRzGAEgAygLMhQuYmF0b24udjEuQ2hlY2twb2ludFILY2hlY2twb2ludHMSLgoHd2FrZV91cBgCIAEoCzIQLmJhdG9uLnYxLldha2VVcEgAUgZ3YWtlVXCIAQFCCgoIX3dha2VfdXAiVQoGV2FrZVVwEhUKBnJ1bl9pZBgBIAEoCVIFcnVuSWQSFQoGam9iX2lkGAIgASgJUgVqb2JJZBIdCgphd2FpdGVkX21zGAMgASgFUglhd2FpdGVkTXMikgIKCkNoZWNrcG9pbnQSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhoKCHJldmlzaW9uGAMgASgFUghyZXZpc2lvbhIxCgdyZWNvcmRzGAQgAygLMhcuYmF0b24udjEuTmV3U3RlcFJlY29yZFIHcmVjb3JkcxIkCgthd2FpdHNfY2FsbBgFIAEoCEgAUgphd2FpdHNDYWxsiAEBEj0KDHBsYW5fcmVxdWVzdBgGIAEoCzIVLmJhdG9uLnYxLlBsYW5SZXF1ZXN0SAFSC3BsYW5SZXF1ZXN0iAEBQg4KDF9hd2FpdHNfY2FsbEIPCg1fcGxhbl9yZXF1ZXN0IkgKC1BsYW5SZXF1ZXN0EhcKB2lzX2tlcHQYASABKAhSBmlzS2VwdBIXCgR1bmRvGAIgASgJSABSBHVuZG+IAQFCBwoFX3VuZG8iQgoLUGxhbm5lZFVuZG8SEgoEc3RlcBgBIAEoCVIEc3RlcBIfCgtpc19yZWNvdmVyeRgCIAEoCFIKaXNSZWNvdmVyeSI9Cg5DaGVja3BvaW50QWNrcxIrCgRhY2tzGAEgAygLMhcuYmF0b24udjEuQ2hlY2twb2ludEFja1IEYWNrcyKGAgoNQ2hlY2twb2ludEFjaxIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQSGQoIaXNfc3RhbGUYAyABKAhSB2lzU3RhbGUSGgoIcmV2aXNpb24YBCABKAVSCHJldmlzaW9uEi4KB3JlY29yZHMYBSADKAsyFC5iYXRvbi52MS5TdGVwUmVjb3JkUgdyZWNvcmRzEhkKCGhhc19tb3JlGAYgASgIUgdoYXNNb3JlEhcKB2lzX2hlbGQYByABKAhSBmlzSGVsZBIpCgRwbGFuGAggAygLMhUuYmF0b24udjEuUGxhbm5lZFVuZG9SBHBsYW5iBnByb3RvMwqzBgoUYmF0b24vdjEvbGltaXQucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvItsDCghKb2JMaW1pdBISCgRuYW1lGAEgASgJUgRuYW1lEhQKBXF1ZXVlGAIgASgJUgVxdWV1ZRISCgR0YXNrGAMgASgJUgR0YXNrEhAKA2tleRgEIAEoCVIDa2V5EhkKBWNvdW50GAUgASgFSABSBWNvdW50iAEBEhgKB3Blcm1pdHMYBiABKAlSB3Blcm1pdHMSOQoKdXBkYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBSCXVwZGF0ZWRBdBImCgRrZXlzGAggAygLMhIuYmF0b24udjEuTGltaXRLZXlSBGtleXMSJQoEcmF0ZRgJIAEoCzIRLmJhdG9uLnYxLkpvYlJhdGVSBHJhdGUSFgoGd2VpZ2h0GAogASgJUgZ3ZWlnaHQSGwoJd2hlbl9mdWxsGAsgASgJUgh3aGVuRnVsbBIdCgdvcmRlcmVkGAwgASgISAFSB29yZGVyZWSIAQESIAoJd2hlbl9kZWFkGA0gASgJSAJSCHdoZW5EZWFkiAEBEhsKBmNvdW50cxgOIAEoCUgDUgZjb3VudHOIAQFCCAoGX2NvdW50QgoKCF9vcmRlcmVkQgwKCl93aGVuX2RlYWRCCQoHX2NvdW50cyJ8CgdKb2JSYXRlEhQKBWNvdW50GAEgASgFUgVjb3VudBIVCgZwZXJfbXMYAiABKANSBXBlck1zEhkKBWJ1cnN0GAMgASgFSABSBWJ1cnN0iAEBEh8KC2lzX3dpbmRvd2VkGAQgASgIUgppc1dpbmRvd2VkQggKBl9idXJzdCKLAQoITGltaXRLZXkSEAoDa2V5GAEgASgJUgNrZXkSFQoGaW5fdXNlGAIgASgFUgVpblVzZRIjCg13YWl0aW5nX2NvdW50GAMgASgFUgx3YWl0aW5nQ291bnQSIgoKYmxvY2tlZF9ieRgEIAEoCUgAUglibG9ja2VkQnmIAQFCDQoLX2Jsb2NrZWRfYnliBnByb3RvMwqNBAoVYmF0b24vdjEvc3RyZWFtLnByb3RvEghiYXRvbi52MRoSYmF0b24vdjEvam9iLnByb3RvIkEKDVN0cmVhbUFwcGVuZHMSMAoHYXBwZW5kcxgBIAMoCzIWLmJhdG9uLnYxLlN0cmVhbUFwcGVuZFIHYXBwZW5kcyLlAQoMU3RyZWFtQXBwZW5kEhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSGAoHYXR0ZW1wdBgCIAEoBVIHYXR0ZW1wdBIWCgZ3cml0ZXIYAyABKANSBndyaXRlchIaCghzZXF1ZW5jZRgEIAEoBVIIc2VxdWVuY2USEgoEc3RlcBgFIAEoCVIEc3RlcBIWCgZzdHJlYW0YBiABKAlSBnN0cmVhbRIWCgZjaHVua3MYByADKAxSBmNodW5rcxIfCghwcm9ncmVzcxgIIAEoDEgAUghwcm9ncmVzc4gBAUILCglfcHJvZ3Jlc3MiNQoKU3RyZWFtQWNrcxInCgRhY2tzGAEgAygLMhMuYmF0b24udjEuU3RyZWFtQWNrUgRhY2tzImwKCVN0cmVhbUFjaxIWCgZ3cml0ZXIYASABKANSBndyaXRlchIZCghpc19zdGFsZRgCIAEoCFIHaXNTdGFsZRIsCgdyZWZ1c2FsGAMgASgLMhIuYmF0b24udjEuSm9iRXJyb3JSB3JlZnVzYWxiBnByb3RvMwr0NQoVYmF0b24vdjEvd29ya2VyLnByb3RvEghiYXRvbi52MRoXYmF0b24vdjEvZnVuY3Rpb24ucHJvdG8aEmJhdG9uL3YxL2pvYi5wcm90bxoUYmF0b24vdjEvbGltaXQucHJvdG8aFWJhdG9uL3YxL3N0cmVhbS5wcm90bxofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byLmAwoNV29ya2VyTWVzc2FnZRInCgVoZWxsbxgBIAEoCzIPLmJhdG9uLnYxLkhlbGxvSABSBWhlbGxvEjAKCG91dGNvbWVzGAIgASgLMhIuYmF0b24udjEuT3V0Y29tZXNIAFIIb3V0Y29tZXMSNwoIcHJvZ3Jlc3MYAyABKAsyGS5iYXRvbi52MS5Qcm9ncmVzc1JlcG9ydHNIAFIIcHJvZ3Jlc3MSKAoEbG9ncxgEIAEoCzISLmJhdG9uLnYxLkxvZ0JhdGNoSABSBGxvZ3MSMwoJaGVhcnRiZWF0GAUgASgLMhMuYmF0b24udjEuSGVhcnRiZWF0SABSCWhlYXJ0YmVhdBInCgVkcmFpbhgGIAEoCzIPLmJhdG9uLnYxLkRyYWluSABSBWRyYWluEjkKC2NoZWNrcG9pbnRzGAcgASgLMhUuYmF0b24udjEuQ2hlY2twb2ludHNIAFILY2hlY2twb2ludHMSQAoOc3RyZWFtX2FwcGVuZHMYCSABKAsyFy5iYXRvbi52MS5TdHJlYW1BcHBlbmRzSABSDXN0cmVhbUFwcGVuZHMSIgoKbGVudF9zbG90cxgIIAEoBUgBUglsZW50U2xvdHOIAQFCCQoHbWVzc2FnZUINCgtfbGVudF9zbG90cyL0AwoNU2VydmVyTWVzc2FnZRItCgd3ZWxjb21lGAEgASgLMhEuYmF0b24udjEuV2VsY29tZUgAUgd3ZWxjb21lEioKBGpvYnMYAiABKAsyFC5iYXRvbi52MS5MZWFzZWRKb2JzSABSBGpvYnMSOgoMb3V0Y29tZXNfYWNrGAMgASgLMhUuYmF0b24udjEuT3V0Y29tZXNBY2tIAFILb3V0Y29tZXNBY2sSLAoEc3RvcBgEIAEoCzIWLmJhdG9uLnYxLlN0b3BBdHRlbXB0c0gAUgRzdG9wEj0KDWhlYXJ0YmVhdF9hY2sYBSABKAsyFi5iYXRvbi52MS5IZWFydGJlYXRBY2tIAFIMaGVhcnRiZWF0QWNrEi0KB2dvb2RieWUYBiABKAsyES5iYXRvbi52MS5Hb29kYnllSABSB2dvb2RieWUSJwoFZHJhaW4YByABKAsyDy5iYXRvbi52MS5EcmFpbkgAUgVkcmFpbhJDCg9jaGVja3BvaW50X2Fja3MYCCABKAsyGC5iYXRvbi52MS5DaGVja3BvaW50QWNrc0gAUg5jaGVja3BvaW50QWNrcxI3CgtzdHJlYW1fYWNrcxgJIAEoCzIULmJhdG9uLnYxLlN0cmVhbUFja3NIAFIKc3RyZWFtQWNrc0IJCgdtZXNzYWdlIj0KCkF0dGVtcHRSZWYSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0InEKC0hlbGRBdHRlbXB0EhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSGAoHYXR0ZW1wdBgCIAEoBVIHYXR0ZW1wdBIiCgpydW5uaW5nX21zGAMgASgDSABSCXJ1bm5pbmdNc4gBAUINCgtfcnVubmluZ19tcyLxBgoFSGVsbG8SGwoJd29ya2VyX2lkGAEgASgJUgh3b3JrZXJJZBISCgRuYW1lGAIgASgJUgRuYW1lEi4KBXRhc2tzGAMgAygLMhguYmF0b24udjEuVGFza0RlZmluaXRpb25SBXRhc2tzEhYKBnF1ZXVlcxgEIAMoCVIGcXVldWVzEhQKBXNsb3RzGAUgASgFUgVzbG90cxIaCghwcmVmZXRjaBgGIAEoBVIIcHJlZmV0Y2gSMwoGbGFiZWxzGAcgAygLMhsuYmF0b24udjEuSGVsbG8uTGFiZWxzRW50cnlSBmxhYmVscxISCgRob3N0GAggASgJUgRob3N0EhAKA3BpZBgJIAEoBVIDcGlkEhAKA3NkaxgKIAEoCVIDc2RrEhkKCGxlYXNlX21zGAsgASgDUgdsZWFzZU1zEikKBGhlbGQYDCADKAsyFS5iYXRvbi52MS5IZWxkQXR0ZW1wdFIEaGVsZBIeCgpjb25uZWN0aW9uGA0gASgFUgpjb25uZWN0aW9uEk8KEmF1dG9tYXRpY19wcmVmZXRjaBgOIAEoCzIbLmJhdG9uLnYxLkF1dG9tYXRpY1ByZWZldGNoSABSEWF1dG9tYXRpY1ByZWZldGNoiAEBEkYKDWNvZGVfdmVyc2lvbnMYDyADKAsyIS5iYXRvbi52MS5IZWxsby5Db2RlVmVyc2lvbnNFbnRyeVIMY29kZVZlcnNpb25zEiQKC2tub3dzX3J1bGVzGBAgASgISAFSCmtub3dzUnVsZXOIAQESNAoHc291cmNlcxgRIAEoCzIVLmJhdG9uLnYxLlRhc2tTb3VyY2VzSAJSB3NvdXJjZXOIAQESMAoRa2VlcHNfZGVmaW5pdGlvbnMYEiABKAhIA1IQa2VlcHNEZWZpbml0aW9uc4gBARo5CgtMYWJlbHNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBGj8KEUNvZGVWZXJzaW9uc0VudHJ5EhAKA2tleRgBIAEoCVIDa2V5EhQKBXZhbHVlGAIgASgJUgV2YWx1ZToCOAFCFQoTX2F1dG9tYXRpY19wcmVmZXRjaEIOCgxfa25vd3NfcnVsZXNCCgoIX3NvdXJjZXNCFAoSX2tlZXBzX2RlZmluaXRpb25zIqcBCgtUYXNrU291cmNlcxI6CgdieV90YXNrGAEgAygLMiEuYmF0b24udjEuVGFza1NvdXJjZXMuQnlUYXNrRW50cnlSBmJ5VGFzaxIhCgxpc190ZW50YXRpdmUYAiABKAhSC2lzVGVudGF0aXZlGjkKC0J5VGFza0VudHJ5EhAKA2tleRgBIAEoCVIDa2V5EhQKBXZhbHVlGAIgASgJUgV2YWx1ZToCOAEiPQoRQXV0b21hdGljUHJlZmV0Y2gSKAoEbG9zdBgBIAMoCzIULmJhdG9uLnYxLkF0dGVtcHRSZWZSBGxvc3QizgYKDlRhc2tEZWZpbml0aW9uEhIKBG5hbWUYASABKAlSBG5hbWUSIAoLZGVzY3JpcHRpb24YAiABKAlSC2Rlc2NyaXB0aW9uEiYKDG1heF9hdHRlbXB0cxgDIAEoBUgAUgttYXhBdHRlbXB0c4gBARIrCgVyZXRyeRgEIAEoCzIVLmJhdG9uLnYxLlJldHJ5UG9saWN5UgVyZXRyeRIxChJhdHRlbXB0X3RpbWVvdXRfbXMYBSABKANIAVIQYXR0ZW1wdFRpbWVvdXRNc4gBARItChBxdWV1ZV90aW1lb3V0X21zGAYgASgDSAJSDnF1ZXVlVGltZW91dE1ziAEBEiQKC2RlYWRsaW5lX21zGAcgASgDSANSCmRlYWRsaW5lTXOIAQESNQoUaGVhcnRiZWF0X3RpbWVvdXRfbXMYCCABKANIBFISaGVhcnRiZWF0VGltZW91dE1ziAEBEisKD2NhbmNlbF9ncmFjZV9tcxgJIAEoA0gFUg1jYW5jZWxHcmFjZU1ziAEBEiEKDGlucHV0X3NjaGVtYRgKIAEoDFILaW5wdXRTY2hlbWESOQoKdXBkYXRlZF9hdBgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBSCXVwZGF0ZWRBdBIUCgVxdWV1ZRgMIAEoCVIFcXVldWUSKgoGbGltaXRzGA4gAygLMhIuYmF0b24udjEuSm9iTGltaXRSBmxpbWl0cxIWCgZub3RpZnkYDSADKAlSBm5vdGlmeRIlCgV3YW50cxgPIAEoCzIPLmJhdG9uLnYxLldhbnRzUgV3YW50cxIuCgViYXRjaBgQIAEoCzITLmJhdG9uLnYxLlRhc2tCYXRjaEgGUgViYXRjaIgBARIjCgppZGVtcG90ZW50GBEgASgISAdSCmlkZW1wb3RlbnSIAQFCDwoNX21heF9hdHRlbXB0c0IVChNfYXR0ZW1wdF90aW1lb3V0X21zQhMKEV9xdWV1ZV90aW1lb3V0X21zQg4KDF9kZWFkbGluZV9tc0IXChVfaGVhcnRiZWF0X3RpbWVvdXRfbXNCEgoQX2NhbmNlbF9ncmFjZV9tc0IICgZfYmF0Y2hCDQoLX2lkZW1wb3RlbnQiVwoJVGFza0JhdGNoEhIKBHNpemUYASABKAVSBHNpemUSFwoHd2FpdF9tcxgCIAEoBVIGd2FpdE1zEhUKA2tleRgDIAEoCUgAUgNrZXmIAQFCBgoEX2tleSKqBAoHV2VsY29tZRIWCgZzZXJ2ZXIYASABKAlSBnNlcnZlchIZCghsZWFzZV9tcxgCIAEoA1IHbGVhc2VNcxIyChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKANSE2hlYXJ0YmVhdEludGVydmFsTXMSKgoFc3RhbGUYBCADKAsyFC5iYXRvbi52MS5BdHRlbXB0UmVmUgVzdGFsZRIqChFtZXNzYWdlX2J5dGVzX21heBgFIAEoA1IPbWVzc2FnZUJ5dGVzTWF4EioKEXBheWxvYWRfYnl0ZXNfbWF4GAYgASgDUg9wYXlsb2FkQnl0ZXNNYXgSOwoaaWRsZV9oZWFydGJlYXRfaW50ZXJ2YWxfbXMYByABKANSF2lkbGVIZWFydGJlYXRJbnRlcnZhbE1zEh8KCGZlYXR1cmVzGAggASgJSABSCGZlYXR1cmVziAEBEisKD3ZhbHVlX2J5dGVzX21heBgMIAEoBUgBUg12YWx1ZUJ5dGVzTWF4iAEBEi0KEGRlZmF1bHRfbGVhc2VfbXMYDSABKAVIAlIOZGVmYXVsdExlYXNlTXOIAQESNgoJbmFtZXNha2VzGA4gASgLMhMuYmF0b24udjEuTmFtZXNha2VzSANSCW5hbWVzYWtlc4gBAUILCglfZmVhdHVyZXNCEgoQX3ZhbHVlX2J5dGVzX21heEITChFfZGVmYXVsdF9sZWFzZV9tc0IMCgpfbmFtZXNha2VzIj0KCU5hbWVzYWtlcxIwCgluYW1lc2FrZXMYASADKAsyEi5iYXRvbi52MS5OYW1lc2FrZVIJbmFtZXNha2VzImYKCE5hbWVzYWtlEhIKBHRhc2sYASABKAlSBHRhc2sSFgoGc291cmNlGAIgASgJUgZzb3VyY2USFgoGd29ya2VyGAMgASgJUgZ3b3JrZXISFgoGcXVldWVzGAQgAygJUgZxdWV1ZXMiNQoKTGVhc2VkSm9icxInCgRqb2JzGAEgAygLMhMuYmF0b24udjEuTGVhc2VkSm9iUgRqb2JzItcGCglMZWFzZWRKb2ISFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhIKBHRhc2sYAyABKAlSBHRhc2sSFAoFcXVldWUYBCABKAlSBXF1ZXVlEhQKBWlucHV0GAUgASgMUgVpbnB1dBIsChJpbnB1dF9jb250ZW50X3R5cGUYBiABKAlSEGlucHV0Q29udGVudFR5cGUSGgoIcHJpb3JpdHkYByABKAVSCHByaW9yaXR5EiEKDG1heF9hdHRlbXB0cxgIIAEoBVILbWF4QXR0ZW1wdHMSIwoNZmFpbHVyZV9jb3VudBgJIAEoBVIMZmFpbHVyZUNvdW50EjkKCmNyZWF0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgljcmVhdGVkQXQSEgoEdGFncxgLIAMoCVIEdGFncxIhCgx0cmFjZV9wYXJlbnQYDCABKAlSC3RyYWNlUGFyZW50Ei4KB3NlY3JldHMYDSABKAsyFC5iYXRvbi52MS5Kb2JTZWNyZXRzUgdzZWNyZXRzEhQKBXNsb3RzGA4gASgFUgVzbG90cxItChByZXN1bHRfYnl0ZXNfbWF4GA8gASgFSABSDnJlc3VsdEJ5dGVzTWF4iAEBEhoKBnJ1bl9pZBgQIAEoCUgBUgVydW5JZIgBARIsCg9pZGVtcG90ZW5jeV9rZXkYESABKAlIAlIOaWRlbXBvdGVuY3lLZXmIAQESJAoLaGFzX3N0cmVhbXMYEiABKAhIA1IKaGFzU3RyZWFtc4gBARIeCghiYXRjaF9pZBgTIAEoCUgEUgdiYXRjaElkiAEBEisKD2xhY2tzX2JhdGNoX2tleRgUIAEoCEgFUg1sYWNrc0JhdGNoS2V5iAEBEioKD2lzX2F0X21vc3Rfb25jZRgVIAEoCEgGUgxpc0F0TW9zdE9uY2WIAQFCEwoRX3Jlc3VsdF9ieXRlc19tYXhCCQoHX3J1bl9pZEISChBfaWRlbXBvdGVuY3lfa2V5Qg4KDF9oYXNfc3RyZWFtc0ILCglfYmF0Y2hfaWRCEgoQX2xhY2tzX2JhdGNoX2tleUISChBfaXNfYXRfbW9zdF9vbmNlIjsKCkpvYlNlY3JldHMSLQoHc2VjcmV0cxgBIAMoCzITLmJhdG9uLnYxLkpvYlNlY3JldFIHc2VjcmV0cyI1CglKb2JTZWNyZXQSEgoEbmFtZRgBIAEoCVIEbmFtZRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWUiVQoIT3V0Y29tZXMSGgoIc2VxdWVuY2UYASABKANSCHNlcXVlbmNlEi0KCG91dGNvbWVzGAIgAygLMhEuYmF0b24udjEuT3V0Y29tZVIIb3V0Y29tZXMisQMKB091dGNvbWUSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhIKBGtpbmQYAyABKAlSBGtpbmQSGwoGcmVzdWx0GAQgASgMSABSBnJlc3VsdIgBARIoCgVlcnJvchgFIAEoCzISLmJhdG9uLnYxLkpvYkVycm9yUgVlcnJvchIeCghkZWxheV9tcxgGIAEoA0gBUgdkZWxheU1ziAEBEh8KC2R1cmF0aW9uX21zGAcgASgDUgpkdXJhdGlvbk1zEiMKDWNsb3Nlc19saW1pdHMYCCABKAhSDGNsb3Nlc0xpbWl0cxImCgxpc191bnN0YXJ0ZWQYCSABKAhIAlILaXNVbnN0YXJ0ZWSIAQESIwoLaXNfaW5fZG91YnQYCiABKAhIA1IJaXNJbkRvdWJ0iAEBEiAKCWlzX3NoYXJlZBgLIAEoCEgEUghpc1NoYXJlZIgBAUIJCgdfcmVzdWx0QgsKCV9kZWxheV9tc0IPCg1faXNfdW5zdGFydGVkQg4KDF9pc19pbl9kb3VidEIMCgpfaXNfc2hhcmVkIpEBCgtPdXRjb21lc0FjaxIaCghzZXF1ZW5jZRgBIAEoA1IIc2VxdWVuY2USKgoFc3RhbGUYAiADKAsyFC5iYXRvbi52MS5BdHRlbXB0UmVmUgVzdGFsZRIoCg1lYXJsaWVyX2NvdW50GAMgASgFSABSDGVhcmxpZXJDb3VudIgBAUIQCg5fZWFybGllcl9jb3VudCJFCg9Qcm9ncmVzc1JlcG9ydHMSMgoHcmVwb3J0cxgBIAMoCzIYLmJhdG9uLnYxLlByb2dyZXNzUmVwb3J0UgdyZXBvcnRzItsBCg5Qcm9ncmVzc1JlcG9ydBIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQSGQoFdmFsdWUYAyABKAxIAFIFdmFsdWWIAQESLAoPaXNfdHJhbnNmZXJyaW5nGAQgASgISAFSDmlzVHJhbnNmZXJyaW5niAEBEiIKCmlzX292ZXJkdWUYBSABKAhIAlIJaXNPdmVyZHVliAEBQggKBl92YWx1ZUISChBfaXNfdHJhbnNmZXJyaW5nQg0KC19pc19vdmVyZHVlIjgKCExvZ0JhdGNoEiwKB2VudHJpZXMYASADKAsyEi5iYXRvbi52MS5Mb2dFbnRyeVIHZW50cmllcyKvAQoITG9nRW50cnkSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EioKAmF0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcFICYXQSFAoFbGV2ZWwYBCABKAlSBWxldmVsEhgKB21lc3NhZ2UYBSABKAlSB21lc3NhZ2USFgoGZmllbGRzGAYgASgMUgZmaWVsZHMiWgoJSGVhcnRiZWF0EhoKCHNlcXVlbmNlGAEgASgDUghzZXF1ZW5jZRIiCgpibG9ja2VkX21zGAIgASgDSABSCWJsb2NrZWRNc4gBAUINCgtfYmxvY2tlZF9tcyJFCgxIZWFydGJlYXRBY2sSGgoIc2VxdWVuY2UYASABKANSCHNlcXVlbmNlEhkKCGxlYXNlX21zGAIgASgDUgdsZWFzZU1zIgcKBURyYWluIkEKDFN0b3BBdHRlbXB0cxIxCghhdHRlbXB0cxgBIAMoCzIVLmJhdG9uLnYxLlN0b3BBdHRlbXB0UghhdHRlbXB0cyLHAQoLU3RvcEF0dGVtcHQSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhYKBnJlYXNvbhgDIAEoCVIGcmVhc29uEhkKCGdyYWNlX21zGAQgASgDUgdncmFjZU1zEhgKB21lc3NhZ2UYBSABKAlSB21lc3NhZ2USKAoNaG9sZHNfcGVybWl0cxgGIAEoCEgAUgxob2xkc1Blcm1pdHOIAQFCEAoOX2hvbGRzX3Blcm1pdHMiIQoHR29vZGJ5ZRIWCgZyZWFzb24YASABKAlSBnJlYXNvbjJQCg1Xb3JrZXJTZXJ2aWNlEj8KB0Nvbm5lY3QSFy5iYXRvbi52MS5Xb3JrZXJNZXNzYWdlGhcuYmF0b24udjEuU2VydmVyTWVzc2FnZSgBMAFiBnByb3RvMwqWBQoUYmF0b24vdjEvYWRtaW4ucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvIhQKEkxpc3RTZXJ2ZXJzUmVxdWVzdCJBChNMaXN0U2VydmVyc1Jlc3BvbnNlEioKB3NlcnZlcnMYASADKAsyEC5iYXRvbi52MS5TZXJ2ZXJSB3NlcnZlcnMimwMKBlNlcnZlchIOCgJpZBgBIAEoCVICaWQSEgoEbmFtZRgCIAEoCVIEbmFtZRIYCgd2ZXJzaW9uGAMgASgJUgd2ZXJzaW9uEjkKCnN0YXJ0ZWRfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUglzdGFydGVkQXQSOQoKcmVuZXdlZF9hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBSCXJlbmV3ZWRBdBIhCgx3b3JrZXJfY291bnQYBiABKAVSC3dvcmtlckNvdW50EhkKCGlzX2FsaXZlGAcgASgIUgdpc0FsaXZlEhIKBHRlcm0YCCABKANSBHRlcm0SHwoLaXNfZHJhaW5pbmcYCSABKAhSCmlzRHJhaW5pbmcSIQoMZ3JwY19hZGRyZXNzGAogASgJUgtncnBjQWRkcmVzcxIhCgxodHRwX2FkZHJlc3MYCyABKAlSC2h0dHBBZGRyZXNzEiQKDmNsb2NrX2FoZWFkX21zGAwgASgDUgxjbG9ja0FoZWFkTXMyVAoNU2VydmVyU2VydmljZRJDCgRMaXN0EhwuYmF0b24udjEuTGlzdFNlcnZlcnNSZXF1ZXN0Gh0uYmF0b24udjEuTGlzdFNlcnZlcnNSZXNwb25zZWIGcHJvdG8zCsYHChhiYXRvbi92MS9hcHBfZXZlbnQucHJvdG8SCGJhdG9uLnYxInAKC0VtaXRSZXF1ZXN0EhQKBWV2ZW50GAEgASgJUgVldmVudBIYCgdwYXlsb2FkGAIgASgMUgdwYXlsb2FkEg4KAmlkGAMgASgJUgJpZBIhCgx0cmFjZV9wYXJlbnQYBCABKAlSC3RyYWNlUGFyZW50IpwBCg9FbWl0dGVkQXBwRXZlbnQSDgoCaWQYASABKAlSAmlkEiEKDGlzX2R1cGxpY2F0ZRgCIAEoCFILaXNEdXBsaWNhdGUSKQoQc3Vic2NyaWJlcl9jb3VudBgDIAEoBVIPc3Vic2NyaWJlckNvdW50EisKEXF1YXJhbnRpbmVkX2NvdW50GAQgASgFUhBxdWFyYW50aW5lZENvdW50IsgBChNBcHBTdWJzY3JpcHRpb25TcGVjEhQKBWV2ZW50GAEgASgJUgVldmVudBIXCgR0YXNrGAIgASgJSABSBHRhc2uIAQESHwoId29ya2Zsb3cYAyABKAlIAVIId29ya2Zsb3eIAQESGwoGZmlsdGVyGAQgASgJSAJSBmZpbHRlcogBARIZCgVpbnB1dBgFIAEoDEgDUgVpbnB1dIgBAUIHCgVfdGFza0ILCglfd29ya2Zsb3dCCQoHX2ZpbHRlckIICgZfaW5wdXQiyQEKHEFwcGx5QXBwU3Vic2NyaXB0aW9uc1JlcXVlc3QSFgoGc291cmNlGAEgASgJUgZzb3VyY2USGAoHdmVyc2lvbhgCIAEoCVIHdmVyc2lvbhJDCg1zdWJzY3JpcHRpb25zGAMgAygLMh0uYmF0b24udjEuQXBwU3Vic2NyaXB0aW9uU3BlY1INc3Vic2NyaXB0aW9ucxIUCgV0YXNrcxgEIAMoCVIFdGFza3MSHAoJd29ya2Zsb3dzGAUgAygJUgl3b3JrZmxvd3MiOwodQXBwbHlBcHBTdWJzY3JpcHRpb25zUmVzcG9uc2USGgoId2FybmluZ3MYASADKAlSCHdhcm5pbmdzMrIBCg9BcHBFdmVudFNlcnZpY2USOAoERW1pdBIVLmJhdG9uLnYxLkVtaXRSZXF1ZXN0GhkuYmF0b24udjEuRW1pdHRlZEFwcEV2ZW50EmUKEkFwcGx5U3Vic2NyaXB0aW9ucxImLmJhdG9uLnYxLkFwcGx5QXBwU3Vic2NyaXB0aW9uc1JlcXVlc3QaJy5iYXRvbi52MS5BcHBseUFwcFN1YnNjcmlwdGlvbnNSZXNwb25zZWIGcHJvdG8zCvYMChdiYXRvbi92MS9zY2hlZHVsZS5wcm90bxIIYmF0b24udjEaEmJhdG9uL3YxL2pvYi5wcm90byLfAwoMU2NoZWR1bGVSdWxlEhIKBGNyb24YASADKAlSBGNyb24SGAoHZGlhbGVjdBgCIAEoCVIHZGlhbGVjdBIwCgVldmVyeRgDIAEoCzIaLmJhdG9uLnYxLlNjaGVkdWxlSW50ZXJ2YWxSBWV2ZXJ5Eg4KAmF0GAQgAygJUgJhdBIbCgl0aW1lX3pvbmUYBSABKAlSCHRpbWVab25lEiMKDXNraXBwZWRfdGltZXMYBiABKAlSDHNraXBwZWRUaW1lcxIjCg1kb3VibGVkX3RpbWVzGAcgASgJUgxkb3VibGVkVGltZXMSNQoJY2FsZW5kYXJzGAggASgLMhcuYmF0b24udjEuUnVsZUNhbGVuZGFyc1IJY2FsZW5kYXJzEhkKCHN0YXJ0X2F0GAkgASgJUgdzdGFydEF0EhUKBmVuZF9hdBgKIAEoCVIFZW5kQXQSIgoKdGlja19jb3VudBgLIAEoBUgAUgl0aWNrQ291bnSIAQESIAoJc3ByZWFkX21zGAwgASgDSAFSCHNwcmVhZE1ziAEBEiwKBmN1c3RvbRgNIAEoCzIULmJhdG9uLnYxLkN1c3RvbVJ1bGVSBmN1c3RvbUINCgtfdGlja19jb3VudEIMCgpfc3ByZWFkX21zIjoKCkN1c3RvbVJ1bGUSEgoEa2luZBgBIAEoCVIEa2luZBIYCgdvcHRpb25zGAIgASgJUgdvcHRpb25zIlAKEFNjaGVkdWxlSW50ZXJ2YWwSHwoLaW50ZXJ2YWxfbXMYASABKANSCmludGVydmFsTXMSGwoJYW5jaG9yX2F0GAIgASgJUghhbmNob3JBdCJwCg1SdWxlQ2FsZW5kYXJzEhsKCWxlYXZlX291dBgBIAMoCVIIbGVhdmVPdXQSEgoEa2VlcBgCIAMoCVIEa2VlcBIuChRpc19tb3ZlZF90b19uZXh0X2RheRgDIAEoCFIQaXNNb3ZlZFRvTmV4dERheSL2AQoOU2NoZWR1bGVQb2xpY3kSGAoHb3ZlcmxhcBgBIAEoCVIHb3ZlcmxhcBIZCghjYXRjaF91cBgCIAEoCVIHY2F0Y2hVcBIwChJjYXRjaF91cF93aW5kb3dfbXMYAyABKANIAFIPY2F0Y2hVcFdpbmRvd01ziAEBEjUKFHBhdXNlX2FmdGVyX2ZhaWx1cmVzGAQgASgFSAFSEnBhdXNlQWZ0ZXJGYWlsdXJlc4gBARIWCgZub3RpZnkYBSADKAlSBm5vdGlmeUIVChNfY2F0Y2hfdXBfd2luZG93X21zQhcKFV9wYXVzZV9hZnRlcl9mYWlsdXJlcyLHAQoMU2NoZWR1bGVTcGVjEhIKBG5hbWUYASABKAlSBG5hbWUSIAoLZGVzY3JpcHRpb24YAiABKAlSC2Rlc2NyaXB0aW9uEioKBHJ1bGUYAyABKAsyFi5iYXRvbi52MS5TY2hlZHVsZVJ1bGVSBHJ1bGUSMAoGcG9saWN5GAQgASgLMhguYmF0b24udjEuU2NoZWR1bGVQb2xpY3lSBnBvbGljeRIjCgNqb2IYBSABKAsyES5iYXRvbi52MS5Kb2JTcGVjUgNqb2IingEKFUFwcGx5U2NoZWR1bGVzUmVxdWVzdBIWCgZzb3VyY2UYASABKAlSBnNvdXJjZRIYCgd2ZXJzaW9uGAIgASgJUgd2ZXJzaW9uEjQKCXNjaGVkdWxlcxgDIAMoCzIWLmJhdG9uLnYxLlNjaGVkdWxlU3BlY1IJc2NoZWR1bGVzEh0KCmlzX3BydW5pbmcYBCABKAhSCWlzUHJ1bmluZyJRChZBcHBseVNjaGVkdWxlc1Jlc3BvbnNlEjcKCXNjaGVkdWxlcxgBIAMoCzIZLmJhdG9uLnYxLkFwcGxpZWRTY2hlZHVsZVIJc2NoZWR1bGVzIj0KD0FwcGxpZWRTY2hlZHVsZRISCgRuYW1lGAEgASgJUgRuYW1lEhYKBnJlc3VsdBgCIAEoCVIGcmVzdWx0Ml0KD1NjaGVkdWxlU2VydmljZRJKCgVBcHBseRIfLmJhdG9uLnYxLkFwcGx5U2NoZWR1bGVzUmVxdWVzdBogLmJhdG9uLnYxLkFwcGx5U2NoZWR1bGVzUmVzcG9uc2ViBnByb3RvMwqLBwoUYmF0b24vdjEvdmFsdWUucHJvdG8SCGJhdG9uLnYxIhcKFUdldFZhbHVlTGltaXRzUmVxdWVzdCKEAQoLVmFsdWVMaW1pdHMSKgoRcGF5bG9hZF9ieXRlc19tYXgYASABKAVSD3BheWxvYWRCeXRlc01heBImCg92YWx1ZV9ieXRlc19tYXgYAiABKAVSDXZhbHVlQnl0ZXNNYXgSIQoMaXNfc3VwcG9ydGVkGAMgASgIUgtpc1N1cHBvcnRlZCJ2ChNQdXRWYWx1ZVBhcnRSZXF1ZXN0Eg4KAmlkGAEgASgJUgJpZBIUCgVpbmRleBgCIAEoBVIFaW5kZXgSEgoEZGF0YRgDIAEoDFIEZGF0YRIaCgZqb2JfaWQYBCABKAlIAFIFam9iSWSIAQFCCQoHX2pvYl9pZCIWChRQdXRWYWx1ZVBhcnRSZXNwb25zZSI7ChNHZXRWYWx1ZVBhcnRSZXF1ZXN0Eg4KAmlkGAEgASgJUgJpZBIUCgVpbmRleBgCIAEoBVIFaW5kZXgiHwoJVmFsdWVQYXJ0EhIKBGRhdGEYASABKAxSBGRhdGEiegoUR2V0Q2hpbGRJbnB1dFJlcXVlc3QSFQoGcnVuX2lkGAEgASgJUgVydW5JZBIVCgZqb2JfaWQYAiABKAlSBWpvYklkEhIKBG5hbWUYAyABKAlSBG5hbWUSIAoLY29tcGVuc2F0ZXMYBCABKAlSC2NvbXBlbnNhdGVzIjEKCkNoaWxkSW5wdXQSGQoFaW5wdXQYASABKAlIAFIFaW5wdXSIAQFCCAoGX2lucHV0MqMCCgxWYWx1ZVNlcnZpY2USQwoJR2V0TGltaXRzEh8uYmF0b24udjEuR2V0VmFsdWVMaW1pdHNSZXF1ZXN0GhUuYmF0b24udjEuVmFsdWVMaW1pdHMSSAoHUHV0UGFydBIdLmJhdG9uLnYxLlB1dFZhbHVlUGFydFJlcXVlc3QaHi5iYXRvbi52MS5QdXRWYWx1ZVBhcnRSZXNwb25zZRI9CgdHZXRQYXJ0Eh0uYmF0b24udjEuR2V0VmFsdWVQYXJ0UmVxdWVzdBoTLmJhdG9uLnYxLlZhbHVlUGFydBJFCg1HZXRDaGlsZElucHV0Eh4uYmF0b24udjEuR2V0Q2hpbGRJbnB1dFJlcXVlc3QaFC5iYXRvbi52MS5DaGlsZElucHV0YgZwcm90bzMKlxQKF2JhdG9uL3YxL3dvcmtmbG93LnByb3RvEghiYXRvbi52MRoXYmF0b24vdjEvZnVuY3Rpb24ucHJvdG8aEmJhdG9uL3YxL2pvYi5wcm90bxofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byKTAQoIV29ya2Zsb3cSEgoEbmFtZRgBIAEoCVIEbmFtZRIYCgd2ZXJzaW9uGAIgASgFUgd2ZXJzaW9uEjkKCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgljcmVhdGVkQXQSHgoKZGVmaW5pdGlvbhgEIAEoCVIKZGVmaW5pdGlvbiKXAQoSUHV0V29ya2Zsb3dSZXF1ZXN0Eh4KCmRlZmluaXRpb24YASABKAlSCmRlZmluaXRpb24SHgoLaXNfbmV3X29ubHkYAiABKAhSCWlzTmV3T25seRI1CgdyZW1vdmVkGAMgASgLMhYuYmF0b24udjEuUmVtb3ZlZFN0ZXBzSABSB3JlbW92ZWSIAQFCCgoIX3JlbW92ZWQiJAoMUmVtb3ZlZFN0ZXBzEhQKBW5hbWVzGAEgAygJUgVuYW1lcyJcChNQdXRXb3JrZmxvd1Jlc3BvbnNlEi4KCHdvcmtmbG93GAEgASgLMhIuYmF0b24udjEuV29ya2Zsb3dSCHdvcmtmbG93EhUKBmlzX25ldxgCIAEoCFIFaXNOZXcizwQKD1N0YXJ0UnVuUmVxdWVzdBIaCgh3b3JrZmxvdxgBIAEoCVIId29ya2Zsb3cSHQoHdmVyc2lvbhgCIAEoBUgAUgd2ZXJzaW9uiAEBEh4KCmRlZmluaXRpb24YAyABKAlSCmRlZmluaXRpb24SFAoFaW5wdXQYBCABKAlSBWlucHV0EiUKDmNvcnJlbGF0aW9uX2lkGAUgASgJUg1jb3JyZWxhdGlvbklkEhIKBHRhZ3MYBiADKAlSBHRhZ3MSJwoPaWRlbXBvdGVuY3lfa2V5GAcgASgJUg5pZGVtcG90ZW5jeUtleRIoCgVsaW1pdBgIIAEoCzISLmJhdG9uLnYxLlJ1bkxpbWl0UgVsaW1pdBIbCgl3aGVuX2Z1bGwYCSABKAlSCHdoZW5GdWxsEiEKDHRyYWNlX3BhcmVudBgKIAEoCVILdHJhY2VQYXJlbnQSHgoIZGVsYXlfbXMYCyABKANIAVIHZGVsYXlNc4gBARIxCgZydW5fYXQYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgVydW5BdBIgCgl3YWl0ZWRfbXMYDSABKANIAlIId2FpdGVkTXOIAQESLgoIZGVib3VuY2UYDiABKAsyEi5iYXRvbi52MS5EZWJvdW5jZVIIZGVib3VuY2USIgoKdW5pcXVlX2tleRgPIAEoCUgDUgl1bmlxdWVLZXmIAQFCCgoIX3ZlcnNpb25CCwoJX2RlbGF5X21zQgwKCl93YWl0ZWRfbXNCDQoLX3VuaXF1ZV9rZXkiMgoIUnVuTGltaXQSEAoDa2V5GAEgASgJUgNrZXkSFAoFY291bnQYAiABKAVSBWNvdW50IkwKEFN0YXJ0UnVuUmVzcG9uc2USFQoGcnVuX2lkGAEgASgJUgVydW5JZBIhCgxpc19kdXBsaWNhdGUYAiABKAhSC2lzRHVwbGljYXRlIkEKEFN0YXJ0UnVuc1JlcXVlc3QSLQoEcnVucxgBIAMoCzIZLmJhdG9uLnYxLlN0YXJ0UnVuUmVxdWVzdFIEcnVucyJDChFTdGFydFJ1bnNSZXNwb25zZRIuCgRydW5zGAEgAygLMhouYmF0b24udjEuU3RhcnRSdW5SZXNwb25zZVIEcnVucyKlAQoQU2lnbmFsUnVuUmVxdWVzdBIVCgZydW5faWQYASABKAlSBXJ1bklkEhIKBG5hbWUYAiABKAlSBG5hbWUSGAoHcGF5bG9hZBgDIAEoCVIHcGF5bG9hZBIbCglzaWduYWxfaWQYBCABKAlSCHNpZ25hbElkEiEKCWV4ZWN1dGlvbhgFIAEoBUgAUglleGVjdXRpb26IAQFCDAoKX2V4ZWN1dGlvbiITChFTaWduYWxSdW5SZXNwb25zZSJLChZMaXN0U3RlcFJlY29yZHNSZXF1ZXN0EhUKBnJ1bl9pZBgBIAEoCVIFcnVuSWQSGgoIcmV2aXNpb24YAiABKAVSCHJldmlzaW9uIoABChdMaXN0U3RlcFJlY29yZHNSZXNwb25zZRIuCgdyZWNvcmRzGAEgAygLMhQuYmF0b24udjEuU3RlcFJlY29yZFIHcmVjb3JkcxIaCghyZXZpc2lvbhgCIAEoBVIIcmV2aXNpb24SGQoIaGFzX21vcmUYAyABKAhSB2hhc01vcmUiggEKClJ1bkFkZHJlc3MSFQoGcnVuX2lkGAEgASgJUgVydW5JZBIaCgh3b3JrZmxvdxgCIAEoCVIId29ya2Zsb3cSEAoDa2V5GAMgASgJUgNrZXkSLwoFc3RhcnQYBCABKAsyGS5iYXRvbi52MS5TdGFydFJ1blJlcXVlc3RSBXN0YXJ0IqIBChJTZW5kTWVzc2FnZVJlcXVlc3QSJAoCdG8YASABKAsyFC5iYXRvbi52MS5SdW5BZGRyZXNzUgJ0bxISCgRuYW1lGAIgASgJUgRuYW1lEhgKB3BheWxvYWQYAyABKAxSB3BheWxvYWQSDgoCaWQYBCABKAlSAmlkEhwKB3dhaXRfbXMYBSABKAVIAFIGd2FpdE1ziAEBQgoKCF93YWl0X21zIksKE1NlbmRNZXNzYWdlUmVzcG9uc2USFQoGcnVuX2lkGAEgASgJUgVydW5JZBIdCgppc19zdGFydGVkGAIgASgIUglpc1N0YXJ0ZWQyVQoPV29ya2Zsb3dTZXJ2aWNlEkIKA1B1dBIcLmJhdG9uLnYxLlB1dFdvcmtmbG93UmVxdWVzdBodLmJhdG9uLnYxLlB1dFdvcmtmbG93UmVzcG9uc2UysAIKClJ1blNlcnZpY2USRgoLU3RhcnRVbmlxdWUSGi5iYXRvbi52MS5TdGFydFJ1bnNSZXF1ZXN0GhsuYmF0b24udjEuU3RhcnRSdW5zUmVzcG9uc2USQQoGU2lnbmFsEhouYmF0b24udjEuU2lnbmFsUnVuUmVxdWVzdBobLmJhdG9uLnYxLlNpZ25hbFJ1blJlc3BvbnNlEkMKBFNlbmQSHC5iYXRvbi52MS5TZW5kTWVzc2FnZVJlcXVlc3QaHS5iYXRvbi52MS5TZW5kTWVzc2FnZVJlc3BvbnNlElIKC0xpc3RSZWNvcmRzEiAuYmF0b24udjEuTGlzdFN0ZXBSZWNvcmRzUmVxdWVzdBohLmJhdG9uLnYxLkxpc3RTdGVwUmVjb3Jkc1Jlc3BvbnNlYgZwcm90bzM="
-        )
-    )
+    _FILES = FileDescriptorSet.FromString(b64decode("Cv8BCh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvEg9nb29nbGUucHJvdG9idWYiOwoJVGltZXN0YW1wEhgKB3NlY29uZHMYASABKANSB3NlY29uZHMSFAoFbmFub3MYAiABKAVSBW5hbm9zQoUBChNjb20uZ29vZ2xlLnByb3RvYnVmQg5UaW1lc3RhbXBQcm90b1ABWjJnb29nbGUuZ29sYW5nLm9yZy9wcm90b2J1Zi90eXBlcy9rbm93bi90aW1lc3RhbXBwYvgBAaICA0dQQqoCHkdvb2dsZS5Qcm90b2J1Zi5XZWxsS25vd25UeXBlc2IGcHJvdG8zCpsUChJiYXRvbi92MS9qb2IucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvItAICgdKb2JTcGVjEhIKBHRhc2sYASABKAlSBHRhc2sSFAoFaW5wdXQYAiABKAxSBWlucHV0EiwKEmlucHV0X2NvbnRlbnRfdHlwZRgDIAEoCVIQaW5wdXRDb250ZW50VHlwZRIUCgVxdWV1ZRgEIAEoCVIFcXVldWUSHwoIcHJpb3JpdHkYBSABKAVIAFIIcHJpb3JpdHmIAQESHgoIZGVsYXlfbXMYBiABKANIAVIHZGVsYXlNc4gBARIxCgZydW5fYXQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgVydW5BdBImCgxtYXhfYXR0ZW1wdHMYCCABKAVIAlILbWF4QXR0ZW1wdHOIAQESKwoFcmV0cnkYCSABKAsyFS5iYXRvbi52MS5SZXRyeVBvbGljeVIFcmV0cnkSMQoSYXR0ZW1wdF90aW1lb3V0X21zGAogASgDSANSEGF0dGVtcHRUaW1lb3V0TXOIAQESLQoQcXVldWVfdGltZW91dF9tcxgLIAEoA0gEUg5xdWV1ZVRpbWVvdXRNc4gBARIkCgtkZWFkbGluZV9tcxgMIAEoA0gFUgpkZWFkbGluZU1ziAEBEjUKFGhlYXJ0YmVhdF90aW1lb3V0X21zGA0gASgDSAZSEmhlYXJ0YmVhdFRpbWVvdXRNc4gBARIrCg9jYW5jZWxfZ3JhY2VfbXMYDiABKANIB1INY2FuY2VsR3JhY2VNc4gBARISCgR0YWdzGA8gAygJUgR0YWdzEicKD2lkZW1wb3RlbmN5X2tleRgQIAEoCVIOaWRlbXBvdGVuY3lLZXkSHQoKdW5pcXVlX2tleRgRIAEoCVIJdW5pcXVlS2V5Eh8KC29uX2NvbmZsaWN0GBIgASgJUgpvbkNvbmZsaWN0EiEKDHRyYWNlX3BhcmVudBgTIAEoCVILdHJhY2VQYXJlbnQSJQoFd2FudHMYFCABKAsyDy5iYXRvbi52MS5XYW50c1IFd2FudHMSIAoJd2FpdGVkX21zGBUgASgDSAhSCHdhaXRlZE1ziAEBEi4KCGRlYm91bmNlGBYgASgLMhIuYmF0b24udjEuRGVib3VuY2VSCGRlYm91bmNlEiMKC2lzX2luX29yZGVyGBcgASgISAlSCWlzSW5PcmRlcogBARIjCgppZGVtcG90ZW50GBggASgISApSCmlkZW1wb3RlbnSIAQFCCwoJX3ByaW9yaXR5QgsKCV9kZWxheV9tc0IPCg1fbWF4X2F0dGVtcHRzQhUKE19hdHRlbXB0X3RpbWVvdXRfbXNCEwoRX3F1ZXVlX3RpbWVvdXRfbXNCDgoMX2RlYWRsaW5lX21zQhcKFV9oZWFydGJlYXRfdGltZW91dF9tc0ISChBfY2FuY2VsX2dyYWNlX21zQgwKCl93YWl0ZWRfbXNCDgoMX2lzX2luX29yZGVyQg0KC19pZGVtcG90ZW50Im8KCERlYm91bmNlEhAKA2tleRgBIAEoCVIDa2V5EhkKCGRlbGF5X21zGAIgASgDUgdkZWxheU1zEiUKDG1heF9kZWxheV9tcxgDIAEoA0gAUgptYXhEZWxheU1ziAEBQg8KDV9tYXhfZGVsYXlfbXMiiQIKBVdhbnRzEjkKCHJlcXVpcmVzGAEgAygLMh0uYmF0b24udjEuV2FudHMuUmVxdWlyZXNFbnRyeVIIcmVxdWlyZXMSNgoHcHJlZmVycxgCIAMoCzIcLmJhdG9uLnYxLldhbnRzLlByZWZlcnNFbnRyeVIHcHJlZmVycxIUCgVzbG90cxgDIAEoBVIFc2xvdHMaOwoNUmVxdWlyZXNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBGjoKDFByZWZlcnNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBIpIBCgtSZXRyeVBvbGljeRIaCghzdHJhdGVneRgBIAEoCVIIc3RyYXRlZ3kSHAoHYmFzZV9tcxgCIAEoA0gAUgZiYXNlTXOIAQESGgoGbWF4X21zGAMgASgDSAFSBW1heE1ziAEBEhYKBmppdHRlchgEIAEoCVIGaml0dGVyQgoKCF9iYXNlX21zQgkKB19tYXhfbXMiiwEKDlN1Ym1pdFJlc3BvbnNlEhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSIQoMaXNfZHVwbGljYXRlGAIgASgIUgtpc0R1cGxpY2F0ZRIUCgVzdGF0ZRgDIAEoCVIFc3RhdGUSHQoHd2FybmluZxgEIAEoCUgAUgd3YXJuaW5niAEBQgoKCF93YXJuaW5nIoQBChJTdWJtaXRNYW55UmVzcG9uc2USLAoEam9icxgBIAMoCzIYLmJhdG9uLnYxLlN1Ym1pdFJlc3BvbnNlUgRqb2JzEjQKB3JlZnVzZWQYAiABKAsyFS5iYXRvbi52MS5SZWZ1c2VkQnVsa0gAUgdyZWZ1c2VkiAEBQgoKCF9yZWZ1c2VkIi8KDlJlY292ZXJSZXF1ZXN0Eh0KCnJlcXVlc3RfaWQYASABKAlSCXJlcXVlc3RJZCI5ChZSZWxlYXNlUmVjZWlwdHNSZXF1ZXN0Eh8KC3JlcXVlc3RfaWRzGAEgAygJUgpyZXF1ZXN0SWRzIhkKF1JlbGVhc2VSZWNlaXB0c1Jlc3BvbnNlIoQBCgtSZWZ1c2VkQnVsaxIYCgdtZXNzYWdlGAEgASgJUgdtZXNzYWdlEigKBGpvYnMYAiADKAsyFC5iYXRvbi52MS5SZWZ1c2VkSm9iUgRqb2JzEiIKCmlzX29yZGVyZWQYAyABKAhIAFIJaXNPcmRlcmVkiAEBQg0KC19pc19vcmRlcmVkIlAKClJlZnVzZWRKb2ISFAoFaW5kZXgYASABKAVSBWluZGV4EhIKBGNvZGUYAiABKAlSBGNvZGUSGAoHbWVzc2FnZRgDIAEoCVIHbWVzc2FnZSJOCghKb2JFcnJvchISCgRjb2RlGAEgASgJUgRjb2RlEhgKB21lc3NhZ2UYAiABKAlSB21lc3NhZ2USFAoFc3RhY2sYAyABKAlSBXN0YWNrMqcBCgpKb2JTZXJ2aWNlEkEKB1JlY292ZXISGC5iYXRvbi52MS5SZWNvdmVyUmVxdWVzdBocLmJhdG9uLnYxLlN1Ym1pdE1hbnlSZXNwb25zZRJWCg9SZWxlYXNlUmVjZWlwdHMSIC5iYXRvbi52MS5SZWxlYXNlUmVjZWlwdHNSZXF1ZXN0GiEuYmF0b24udjEuUmVsZWFzZVJlY2VpcHRzUmVzcG9uc2ViBnByb3RvMwrHFAoXYmF0b24vdjEvZnVuY3Rpb24ucHJvdG8SCGJhdG9uLnYxGhJiYXRvbi92MS9qb2IucHJvdG8izgcKClN0ZXBSZWNvcmQSFgoGbnVtYmVyGAEgASgFUgZudW1iZXISEwoFYXRfbXMYAiABKANSBGF0TXMSEgoEbmFtZRgDIAEoCVIEbmFtZRISCgRraW5kGAQgASgJUgRraW5kEhQKBXN0YXRlGAUgASgJUgVzdGF0ZRIUCgVhZnRlchgGIAEoBVIFYWZ0ZXISFgoGdGFyZ2V0GAcgASgJUgZ0YXJnZXQSGgoIYXR0ZW1wdHMYCCABKAVSCGF0dGVtcHRzEh8KC2R1cmF0aW9uX21zGAkgASgDUgpkdXJhdGlvbk1zEhsKBm91dHB1dBgKIAEoDEgAUgZvdXRwdXSIAQESKAoFZXJyb3IYCyABKAsyEi5iYXRvbi52MS5Kb2JFcnJvclIFZXJyb3ISHwoLaXNfdW5kb2FibGUYDCABKAhSCmlzVW5kb2FibGUSIAoLY29tcGVuc2F0ZXMYDSABKAlSC2NvbXBlbnNhdGVzEhQKBXJvdW5kGA4gASgFUgVyb3VuZBIjCgtpc19pbl9kb3VidBgPIAEoCEgBUglpc0luRG91YnSIAQESHgoIaXNfYWRkZWQYECABKAhIAlIHaXNBZGRlZIgBARIjCgtpc19jbGVhbl91cBgRIAEoCEgDUglpc0NsZWFuVXCIAQESHQoHYXJyaXZhbBgSIAEoA0gEUgdhcnJpdmFsiAEBEhoKBmR1ZV9tcxgTIAEoA0gFUgVkdWVNc4gBARIgCgl3YWl0c19mb3IYGSABKAlIBlIId2FpdHNGb3KIAQESJgoMY29kZV92ZXJzaW9uGBogASgJSAdSC2NvZGVWZXJzaW9uiAEBEiIKCmlzX2tleWxlc3MYGyABKAhICFIJaXNLZXlsZXNziAEBEhkKBXJ1bGVzGBwgASgJSAlSBXJ1bGVziAEBEigKDWlzX2lkZW1wb3RlbnQYHSABKAhIClIMaXNJZGVtcG90ZW50iAEBEiwKEGlzX3VuZG9uZV9ieV9rZXkYHiABKAhIC1INaXNVbmRvbmVCeUtleYgBARIWCgZsb3NlcnMYHyADKAlSBmxvc2Vyc0IJCgdfb3V0cHV0Qg4KDF9pc19pbl9kb3VidEILCglfaXNfYWRkZWRCDgoMX2lzX2NsZWFuX3VwQgoKCF9hcnJpdmFsQgkKB19kdWVfbXNCDAoKX3dhaXRzX2ZvckIPCg1fY29kZV92ZXJzaW9uQg0KC19pc19rZXlsZXNzQggKBl9ydWxlc0IQCg5faXNfaWRlbXBvdGVudEITChFfaXNfdW5kb25lX2J5X2tleSLVAwoNTmV3U3RlcFJlY29yZBIsCgZyZWNvcmQYASABKAsyFC5iYXRvbi52MS5TdGVwUmVjb3JkUgZyZWNvcmQSHQoHcmVxdWVzdBgCIAEoDEgAUgdyZXF1ZXN0iAEBEiMKDWZpbGxzX3NlY3JldHMYAyABKAhSDGZpbGxzU2VjcmV0cxI0CghyZXR1cm5lZBgEIAMoCzIYLmJhdG9uLnYxLlJldHVybmVkU2lnbmFsUghyZXR1cm5lZBIsCg9pZGVtcG90ZW5jeV9rZXkYBSABKAlIAVIOaWRlbXBvdGVuY3lLZXmIAQESHQoHd2FybmluZxgGIAEoCUgCUgd3YXJuaW5niAEBEhsKBmxpbWl0cxgLIAEoCUgDUgZsaW1pdHOIAQESNgoHcmVsZWFzZRgMIAEoCzIXLmJhdG9uLnYxLlBlcm1pdFJlbGVhc2VIBFIHcmVsZWFzZYgBARImCgxzcGFyZXNfYmVndW4YDSABKAhIBVILc3BhcmVzQmVndW6IAQFCCgoIX3JlcXVlc3RCEgoQX2lkZW1wb3RlbmN5X2tleUIKCghfd2FybmluZ0IJCgdfbGltaXRzQgoKCF9yZWxlYXNlQg8KDV9zcGFyZXNfYmVndW4iLAoNUGVybWl0UmVsZWFzZRIbCgljbG9zZXNfbXMYASABKANSCGNsb3Nlc01zImkKDlJldHVybmVkU2lnbmFsEhIKBG5hbWUYASABKAlSBG5hbWUSGAoHcGF5bG9hZBgCIAEoDFIHcGF5bG9hZBIdCgdhcnJpdmFsGAMgASgDSABSB2Fycml2YWyIAQFCCgoIX2Fycml2YWwigQEKC0NoZWNrcG9pbnRzEjYKC2NoZWNrcG9pbnRzGAEgAygLMhQuYmF0b24udjEuQ2hlY2twb2ludFILY2hlY2twb2ludHMSLgoHd2FrZV91cBgCIAEoCzIQLmJhdG9uLnYxLldha2VVcEgAUgZ3YWtlVXCIAQFCCgoIX3dha2VfdXAiVQoGV2FrZVVwEhUKBnJ1bl9pZBgBIAEoCVIFcnVuSWQSFQoGam9iX2lkGAIgASgJUgVqb2JJZBIdCgphd2FpdGVkX21zGAMgASgFUglhd2FpdGVkTXMikgIKCkNoZWNrcG9pbnQSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhoKCHJldmlzaW9uGAMgASgFUghyZXZpc2lvbhIxCgdyZWNvcmRzGAQgAygLMhcuYmF0b24udjEuTmV3U3RlcFJlY29yZFIHcmVjb3JkcxIkCgthd2FpdHNfY2FsbBgFIAEoCEgAUgphd2FpdHNDYWxsiAEBEj0KDHBsYW5fcmVxdWVzdBgGIAEoCzIVLmJhdG9uLnYxLlBsYW5SZXF1ZXN0SAFSC3BsYW5SZXF1ZXN0iAEBQg4KDF9hd2FpdHNfY2FsbEIPCg1fcGxhbl9yZXF1ZXN0IkgKC1BsYW5SZXF1ZXN0EhcKB2lzX2tlcHQYASABKAhSBmlzS2VwdBIXCgR1bmRvGAIgASgJSABSBHVuZG+IAQFCBwoFX3VuZG8iQgoLUGxhbm5lZFVuZG8SEgoEc3RlcBgBIAEoCVIEc3RlcBIfCgtpc19yZWNvdmVyeRgCIAEoCFIKaXNSZWNvdmVyeSI9Cg5DaGVja3BvaW50QWNrcxIrCgRhY2tzGAEgAygLMhcuYmF0b24udjEuQ2hlY2twb2ludEFja1IEYWNrcyKGAgoNQ2hlY2twb2ludEFjaxIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQSGQoIaXNfc3RhbGUYAyABKAhSB2lzU3RhbGUSGgoIcmV2aXNpb24YBCABKAVSCHJldmlzaW9uEi4KB3JlY29yZHMYBSADKAsyFC5iYXRvbi52MS5TdGVwUmVjb3JkUgdyZWNvcmRzEhkKCGhhc19tb3JlGAYgASgIUgdoYXNNb3JlEhcKB2lzX2hlbGQYByABKAhSBmlzSGVsZBIpCgRwbGFuGAggAygLMhUuYmF0b24udjEuUGxhbm5lZFVuZG9SBHBsYW5iBnByb3RvMwqzBgoUYmF0b24vdjEvbGltaXQucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvItsDCghKb2JMaW1pdBISCgRuYW1lGAEgASgJUgRuYW1lEhQKBXF1ZXVlGAIgASgJUgVxdWV1ZRISCgR0YXNrGAMgASgJUgR0YXNrEhAKA2tleRgEIAEoCVIDa2V5EhkKBWNvdW50GAUgASgFSABSBWNvdW50iAEBEhgKB3Blcm1pdHMYBiABKAlSB3Blcm1pdHMSOQoKdXBkYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBSCXVwZGF0ZWRBdBImCgRrZXlzGAggAygLMhIuYmF0b24udjEuTGltaXRLZXlSBGtleXMSJQoEcmF0ZRgJIAEoCzIRLmJhdG9uLnYxLkpvYlJhdGVSBHJhdGUSFgoGd2VpZ2h0GAogASgJUgZ3ZWlnaHQSGwoJd2hlbl9mdWxsGAsgASgJUgh3aGVuRnVsbBIdCgdvcmRlcmVkGAwgASgISAFSB29yZGVyZWSIAQESIAoJd2hlbl9kZWFkGA0gASgJSAJSCHdoZW5EZWFkiAEBEhsKBmNvdW50cxgOIAEoCUgDUgZjb3VudHOIAQFCCAoGX2NvdW50QgoKCF9vcmRlcmVkQgwKCl93aGVuX2RlYWRCCQoHX2NvdW50cyJ8CgdKb2JSYXRlEhQKBWNvdW50GAEgASgFUgVjb3VudBIVCgZwZXJfbXMYAiABKANSBXBlck1zEhkKBWJ1cnN0GAMgASgFSABSBWJ1cnN0iAEBEh8KC2lzX3dpbmRvd2VkGAQgASgIUgppc1dpbmRvd2VkQggKBl9idXJzdCKLAQoITGltaXRLZXkSEAoDa2V5GAEgASgJUgNrZXkSFQoGaW5fdXNlGAIgASgFUgVpblVzZRIjCg13YWl0aW5nX2NvdW50GAMgASgFUgx3YWl0aW5nQ291bnQSIgoKYmxvY2tlZF9ieRgEIAEoCUgAUglibG9ja2VkQnmIAQFCDQoLX2Jsb2NrZWRfYnliBnByb3RvMwqNBAoVYmF0b24vdjEvc3RyZWFtLnByb3RvEghiYXRvbi52MRoSYmF0b24vdjEvam9iLnByb3RvIkEKDVN0cmVhbUFwcGVuZHMSMAoHYXBwZW5kcxgBIAMoCzIWLmJhdG9uLnYxLlN0cmVhbUFwcGVuZFIHYXBwZW5kcyLlAQoMU3RyZWFtQXBwZW5kEhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSGAoHYXR0ZW1wdBgCIAEoBVIHYXR0ZW1wdBIWCgZ3cml0ZXIYAyABKANSBndyaXRlchIaCghzZXF1ZW5jZRgEIAEoBVIIc2VxdWVuY2USEgoEc3RlcBgFIAEoCVIEc3RlcBIWCgZzdHJlYW0YBiABKAlSBnN0cmVhbRIWCgZjaHVua3MYByADKAxSBmNodW5rcxIfCghwcm9ncmVzcxgIIAEoDEgAUghwcm9ncmVzc4gBAUILCglfcHJvZ3Jlc3MiNQoKU3RyZWFtQWNrcxInCgRhY2tzGAEgAygLMhMuYmF0b24udjEuU3RyZWFtQWNrUgRhY2tzImwKCVN0cmVhbUFjaxIWCgZ3cml0ZXIYASABKANSBndyaXRlchIZCghpc19zdGFsZRgCIAEoCFIHaXNTdGFsZRIsCgdyZWZ1c2FsGAMgASgLMhIuYmF0b24udjEuSm9iRXJyb3JSB3JlZnVzYWxiBnByb3RvMwr0NQoVYmF0b24vdjEvd29ya2VyLnByb3RvEghiYXRvbi52MRoXYmF0b24vdjEvZnVuY3Rpb24ucHJvdG8aEmJhdG9uL3YxL2pvYi5wcm90bxoUYmF0b24vdjEvbGltaXQucHJvdG8aFWJhdG9uL3YxL3N0cmVhbS5wcm90bxofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byLmAwoNV29ya2VyTWVzc2FnZRInCgVoZWxsbxgBIAEoCzIPLmJhdG9uLnYxLkhlbGxvSABSBWhlbGxvEjAKCG91dGNvbWVzGAIgASgLMhIuYmF0b24udjEuT3V0Y29tZXNIAFIIb3V0Y29tZXMSNwoIcHJvZ3Jlc3MYAyABKAsyGS5iYXRvbi52MS5Qcm9ncmVzc1JlcG9ydHNIAFIIcHJvZ3Jlc3MSKAoEbG9ncxgEIAEoCzISLmJhdG9uLnYxLkxvZ0JhdGNoSABSBGxvZ3MSMwoJaGVhcnRiZWF0GAUgASgLMhMuYmF0b24udjEuSGVhcnRiZWF0SABSCWhlYXJ0YmVhdBInCgVkcmFpbhgGIAEoCzIPLmJhdG9uLnYxLkRyYWluSABSBWRyYWluEjkKC2NoZWNrcG9pbnRzGAcgASgLMhUuYmF0b24udjEuQ2hlY2twb2ludHNIAFILY2hlY2twb2ludHMSQAoOc3RyZWFtX2FwcGVuZHMYCSABKAsyFy5iYXRvbi52MS5TdHJlYW1BcHBlbmRzSABSDXN0cmVhbUFwcGVuZHMSIgoKbGVudF9zbG90cxgIIAEoBUgBUglsZW50U2xvdHOIAQFCCQoHbWVzc2FnZUINCgtfbGVudF9zbG90cyL0AwoNU2VydmVyTWVzc2FnZRItCgd3ZWxjb21lGAEgASgLMhEuYmF0b24udjEuV2VsY29tZUgAUgd3ZWxjb21lEioKBGpvYnMYAiABKAsyFC5iYXRvbi52MS5MZWFzZWRKb2JzSABSBGpvYnMSOgoMb3V0Y29tZXNfYWNrGAMgASgLMhUuYmF0b24udjEuT3V0Y29tZXNBY2tIAFILb3V0Y29tZXNBY2sSLAoEc3RvcBgEIAEoCzIWLmJhdG9uLnYxLlN0b3BBdHRlbXB0c0gAUgRzdG9wEj0KDWhlYXJ0YmVhdF9hY2sYBSABKAsyFi5iYXRvbi52MS5IZWFydGJlYXRBY2tIAFIMaGVhcnRiZWF0QWNrEi0KB2dvb2RieWUYBiABKAsyES5iYXRvbi52MS5Hb29kYnllSABSB2dvb2RieWUSJwoFZHJhaW4YByABKAsyDy5iYXRvbi52MS5EcmFpbkgAUgVkcmFpbhJDCg9jaGVja3BvaW50X2Fja3MYCCABKAsyGC5iYXRvbi52MS5DaGVja3BvaW50QWNrc0gAUg5jaGVja3BvaW50QWNrcxI3CgtzdHJlYW1fYWNrcxgJIAEoCzIULmJhdG9uLnYxLlN0cmVhbUFja3NIAFIKc3RyZWFtQWNrc0IJCgdtZXNzYWdlIj0KCkF0dGVtcHRSZWYSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0InEKC0hlbGRBdHRlbXB0EhUKBmpvYl9pZBgBIAEoCVIFam9iSWQSGAoHYXR0ZW1wdBgCIAEoBVIHYXR0ZW1wdBIiCgpydW5uaW5nX21zGAMgASgDSABSCXJ1bm5pbmdNc4gBAUINCgtfcnVubmluZ19tcyLxBgoFSGVsbG8SGwoJd29ya2VyX2lkGAEgASgJUgh3b3JrZXJJZBISCgRuYW1lGAIgASgJUgRuYW1lEi4KBXRhc2tzGAMgAygLMhguYmF0b24udjEuVGFza0RlZmluaXRpb25SBXRhc2tzEhYKBnF1ZXVlcxgEIAMoCVIGcXVldWVzEhQKBXNsb3RzGAUgASgFUgVzbG90cxIaCghwcmVmZXRjaBgGIAEoBVIIcHJlZmV0Y2gSMwoGbGFiZWxzGAcgAygLMhsuYmF0b24udjEuSGVsbG8uTGFiZWxzRW50cnlSBmxhYmVscxISCgRob3N0GAggASgJUgRob3N0EhAKA3BpZBgJIAEoBVIDcGlkEhAKA3NkaxgKIAEoCVIDc2RrEhkKCGxlYXNlX21zGAsgASgDUgdsZWFzZU1zEikKBGhlbGQYDCADKAsyFS5iYXRvbi52MS5IZWxkQXR0ZW1wdFIEaGVsZBIeCgpjb25uZWN0aW9uGA0gASgFUgpjb25uZWN0aW9uEk8KEmF1dG9tYXRpY19wcmVmZXRjaBgOIAEoCzIbLmJhdG9uLnYxLkF1dG9tYXRpY1ByZWZldGNoSABSEWF1dG9tYXRpY1ByZWZldGNoiAEBEkYKDWNvZGVfdmVyc2lvbnMYDyADKAsyIS5iYXRvbi52MS5IZWxsby5Db2RlVmVyc2lvbnNFbnRyeVIMY29kZVZlcnNpb25zEiQKC2tub3dzX3J1bGVzGBAgASgISAFSCmtub3dzUnVsZXOIAQESNAoHc291cmNlcxgRIAEoCzIVLmJhdG9uLnYxLlRhc2tTb3VyY2VzSAJSB3NvdXJjZXOIAQESMAoRa2VlcHNfZGVmaW5pdGlvbnMYEiABKAhIA1IQa2VlcHNEZWZpbml0aW9uc4gBARo5CgtMYWJlbHNFbnRyeRIQCgNrZXkYASABKAlSA2tleRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWU6AjgBGj8KEUNvZGVWZXJzaW9uc0VudHJ5EhAKA2tleRgBIAEoCVIDa2V5EhQKBXZhbHVlGAIgASgJUgV2YWx1ZToCOAFCFQoTX2F1dG9tYXRpY19wcmVmZXRjaEIOCgxfa25vd3NfcnVsZXNCCgoIX3NvdXJjZXNCFAoSX2tlZXBzX2RlZmluaXRpb25zIqcBCgtUYXNrU291cmNlcxI6CgdieV90YXNrGAEgAygLMiEuYmF0b24udjEuVGFza1NvdXJjZXMuQnlUYXNrRW50cnlSBmJ5VGFzaxIhCgxpc190ZW50YXRpdmUYAiABKAhSC2lzVGVudGF0aXZlGjkKC0J5VGFza0VudHJ5EhAKA2tleRgBIAEoCVIDa2V5EhQKBXZhbHVlGAIgASgJUgV2YWx1ZToCOAEiPQoRQXV0b21hdGljUHJlZmV0Y2gSKAoEbG9zdBgBIAMoCzIULmJhdG9uLnYxLkF0dGVtcHRSZWZSBGxvc3QizgYKDlRhc2tEZWZpbml0aW9uEhIKBG5hbWUYASABKAlSBG5hbWUSIAoLZGVzY3JpcHRpb24YAiABKAlSC2Rlc2NyaXB0aW9uEiYKDG1heF9hdHRlbXB0cxgDIAEoBUgAUgttYXhBdHRlbXB0c4gBARIrCgVyZXRyeRgEIAEoCzIVLmJhdG9uLnYxLlJldHJ5UG9saWN5UgVyZXRyeRIxChJhdHRlbXB0X3RpbWVvdXRfbXMYBSABKANIAVIQYXR0ZW1wdFRpbWVvdXRNc4gBARItChBxdWV1ZV90aW1lb3V0X21zGAYgASgDSAJSDnF1ZXVlVGltZW91dE1ziAEBEiQKC2RlYWRsaW5lX21zGAcgASgDSANSCmRlYWRsaW5lTXOIAQESNQoUaGVhcnRiZWF0X3RpbWVvdXRfbXMYCCABKANIBFISaGVhcnRiZWF0VGltZW91dE1ziAEBEisKD2NhbmNlbF9ncmFjZV9tcxgJIAEoA0gFUg1jYW5jZWxHcmFjZU1ziAEBEiEKDGlucHV0X3NjaGVtYRgKIAEoDFILaW5wdXRTY2hlbWESOQoKdXBkYXRlZF9hdBgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBSCXVwZGF0ZWRBdBIUCgVxdWV1ZRgMIAEoCVIFcXVldWUSKgoGbGltaXRzGA4gAygLMhIuYmF0b24udjEuSm9iTGltaXRSBmxpbWl0cxIWCgZub3RpZnkYDSADKAlSBm5vdGlmeRIlCgV3YW50cxgPIAEoCzIPLmJhdG9uLnYxLldhbnRzUgV3YW50cxIuCgViYXRjaBgQIAEoCzITLmJhdG9uLnYxLlRhc2tCYXRjaEgGUgViYXRjaIgBARIjCgppZGVtcG90ZW50GBEgASgISAdSCmlkZW1wb3RlbnSIAQFCDwoNX21heF9hdHRlbXB0c0IVChNfYXR0ZW1wdF90aW1lb3V0X21zQhMKEV9xdWV1ZV90aW1lb3V0X21zQg4KDF9kZWFkbGluZV9tc0IXChVfaGVhcnRiZWF0X3RpbWVvdXRfbXNCEgoQX2NhbmNlbF9ncmFjZV9tc0IICgZfYmF0Y2hCDQoLX2lkZW1wb3RlbnQiVwoJVGFza0JhdGNoEhIKBHNpemUYASABKAVSBHNpemUSFwoHd2FpdF9tcxgCIAEoBVIGd2FpdE1zEhUKA2tleRgDIAEoCUgAUgNrZXmIAQFCBgoEX2tleSKqBAoHV2VsY29tZRIWCgZzZXJ2ZXIYASABKAlSBnNlcnZlchIZCghsZWFzZV9tcxgCIAEoA1IHbGVhc2VNcxIyChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKANSE2hlYXJ0YmVhdEludGVydmFsTXMSKgoFc3RhbGUYBCADKAsyFC5iYXRvbi52MS5BdHRlbXB0UmVmUgVzdGFsZRIqChFtZXNzYWdlX2J5dGVzX21heBgFIAEoA1IPbWVzc2FnZUJ5dGVzTWF4EioKEXBheWxvYWRfYnl0ZXNfbWF4GAYgASgDUg9wYXlsb2FkQnl0ZXNNYXgSOwoaaWRsZV9oZWFydGJlYXRfaW50ZXJ2YWxfbXMYByABKANSF2lkbGVIZWFydGJlYXRJbnRlcnZhbE1zEh8KCGZlYXR1cmVzGAggASgJSABSCGZlYXR1cmVziAEBEisKD3ZhbHVlX2J5dGVzX21heBgMIAEoBUgBUg12YWx1ZUJ5dGVzTWF4iAEBEi0KEGRlZmF1bHRfbGVhc2VfbXMYDSABKAVIAlIOZGVmYXVsdExlYXNlTXOIAQESNgoJbmFtZXNha2VzGA4gASgLMhMuYmF0b24udjEuTmFtZXNha2VzSANSCW5hbWVzYWtlc4gBAUILCglfZmVhdHVyZXNCEgoQX3ZhbHVlX2J5dGVzX21heEITChFfZGVmYXVsdF9sZWFzZV9tc0IMCgpfbmFtZXNha2VzIj0KCU5hbWVzYWtlcxIwCgluYW1lc2FrZXMYASADKAsyEi5iYXRvbi52MS5OYW1lc2FrZVIJbmFtZXNha2VzImYKCE5hbWVzYWtlEhIKBHRhc2sYASABKAlSBHRhc2sSFgoGc291cmNlGAIgASgJUgZzb3VyY2USFgoGd29ya2VyGAMgASgJUgZ3b3JrZXISFgoGcXVldWVzGAQgAygJUgZxdWV1ZXMiNQoKTGVhc2VkSm9icxInCgRqb2JzGAEgAygLMhMuYmF0b24udjEuTGVhc2VkSm9iUgRqb2JzItcGCglMZWFzZWRKb2ISFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhIKBHRhc2sYAyABKAlSBHRhc2sSFAoFcXVldWUYBCABKAlSBXF1ZXVlEhQKBWlucHV0GAUgASgMUgVpbnB1dBIsChJpbnB1dF9jb250ZW50X3R5cGUYBiABKAlSEGlucHV0Q29udGVudFR5cGUSGgoIcHJpb3JpdHkYByABKAVSCHByaW9yaXR5EiEKDG1heF9hdHRlbXB0cxgIIAEoBVILbWF4QXR0ZW1wdHMSIwoNZmFpbHVyZV9jb3VudBgJIAEoBVIMZmFpbHVyZUNvdW50EjkKCmNyZWF0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgljcmVhdGVkQXQSEgoEdGFncxgLIAMoCVIEdGFncxIhCgx0cmFjZV9wYXJlbnQYDCABKAlSC3RyYWNlUGFyZW50Ei4KB3NlY3JldHMYDSABKAsyFC5iYXRvbi52MS5Kb2JTZWNyZXRzUgdzZWNyZXRzEhQKBXNsb3RzGA4gASgFUgVzbG90cxItChByZXN1bHRfYnl0ZXNfbWF4GA8gASgFSABSDnJlc3VsdEJ5dGVzTWF4iAEBEhoKBnJ1bl9pZBgQIAEoCUgBUgVydW5JZIgBARIsCg9pZGVtcG90ZW5jeV9rZXkYESABKAlIAlIOaWRlbXBvdGVuY3lLZXmIAQESJAoLaGFzX3N0cmVhbXMYEiABKAhIA1IKaGFzU3RyZWFtc4gBARIeCghiYXRjaF9pZBgTIAEoCUgEUgdiYXRjaElkiAEBEisKD2xhY2tzX2JhdGNoX2tleRgUIAEoCEgFUg1sYWNrc0JhdGNoS2V5iAEBEioKD2lzX2F0X21vc3Rfb25jZRgVIAEoCEgGUgxpc0F0TW9zdE9uY2WIAQFCEwoRX3Jlc3VsdF9ieXRlc19tYXhCCQoHX3J1bl9pZEISChBfaWRlbXBvdGVuY3lfa2V5Qg4KDF9oYXNfc3RyZWFtc0ILCglfYmF0Y2hfaWRCEgoQX2xhY2tzX2JhdGNoX2tleUISChBfaXNfYXRfbW9zdF9vbmNlIjsKCkpvYlNlY3JldHMSLQoHc2VjcmV0cxgBIAMoCzITLmJhdG9uLnYxLkpvYlNlY3JldFIHc2VjcmV0cyI1CglKb2JTZWNyZXQSEgoEbmFtZRgBIAEoCVIEbmFtZRIUCgV2YWx1ZRgCIAEoCVIFdmFsdWUiVQoIT3V0Y29tZXMSGgoIc2VxdWVuY2UYASABKANSCHNlcXVlbmNlEi0KCG91dGNvbWVzGAIgAygLMhEuYmF0b24udjEuT3V0Y29tZVIIb3V0Y29tZXMisQMKB091dGNvbWUSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhIKBGtpbmQYAyABKAlSBGtpbmQSGwoGcmVzdWx0GAQgASgMSABSBnJlc3VsdIgBARIoCgVlcnJvchgFIAEoCzISLmJhdG9uLnYxLkpvYkVycm9yUgVlcnJvchIeCghkZWxheV9tcxgGIAEoA0gBUgdkZWxheU1ziAEBEh8KC2R1cmF0aW9uX21zGAcgASgDUgpkdXJhdGlvbk1zEiMKDWNsb3Nlc19saW1pdHMYCCABKAhSDGNsb3Nlc0xpbWl0cxImCgxpc191bnN0YXJ0ZWQYCSABKAhIAlILaXNVbnN0YXJ0ZWSIAQESIwoLaXNfaW5fZG91YnQYCiABKAhIA1IJaXNJbkRvdWJ0iAEBEiAKCWlzX3NoYXJlZBgLIAEoCEgEUghpc1NoYXJlZIgBAUIJCgdfcmVzdWx0QgsKCV9kZWxheV9tc0IPCg1faXNfdW5zdGFydGVkQg4KDF9pc19pbl9kb3VidEIMCgpfaXNfc2hhcmVkIpEBCgtPdXRjb21lc0FjaxIaCghzZXF1ZW5jZRgBIAEoA1IIc2VxdWVuY2USKgoFc3RhbGUYAiADKAsyFC5iYXRvbi52MS5BdHRlbXB0UmVmUgVzdGFsZRIoCg1lYXJsaWVyX2NvdW50GAMgASgFSABSDGVhcmxpZXJDb3VudIgBAUIQCg5fZWFybGllcl9jb3VudCJFCg9Qcm9ncmVzc1JlcG9ydHMSMgoHcmVwb3J0cxgBIAMoCzIYLmJhdG9uLnYxLlByb2dyZXNzUmVwb3J0UgdyZXBvcnRzItsBCg5Qcm9ncmVzc1JlcG9ydBIVCgZqb2JfaWQYASABKAlSBWpvYklkEhgKB2F0dGVtcHQYAiABKAVSB2F0dGVtcHQSGQoFdmFsdWUYAyABKAxIAFIFdmFsdWWIAQESLAoPaXNfdHJhbnNmZXJyaW5nGAQgASgISAFSDmlzVHJhbnNmZXJyaW5niAEBEiIKCmlzX292ZXJkdWUYBSABKAhIAlIJaXNPdmVyZHVliAEBQggKBl92YWx1ZUISChBfaXNfdHJhbnNmZXJyaW5nQg0KC19pc19vdmVyZHVlIjgKCExvZ0JhdGNoEiwKB2VudHJpZXMYASADKAsyEi5iYXRvbi52MS5Mb2dFbnRyeVIHZW50cmllcyKvAQoITG9nRW50cnkSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EioKAmF0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcFICYXQSFAoFbGV2ZWwYBCABKAlSBWxldmVsEhgKB21lc3NhZ2UYBSABKAlSB21lc3NhZ2USFgoGZmllbGRzGAYgASgMUgZmaWVsZHMiWgoJSGVhcnRiZWF0EhoKCHNlcXVlbmNlGAEgASgDUghzZXF1ZW5jZRIiCgpibG9ja2VkX21zGAIgASgDSABSCWJsb2NrZWRNc4gBAUINCgtfYmxvY2tlZF9tcyJFCgxIZWFydGJlYXRBY2sSGgoIc2VxdWVuY2UYASABKANSCHNlcXVlbmNlEhkKCGxlYXNlX21zGAIgASgDUgdsZWFzZU1zIgcKBURyYWluIkEKDFN0b3BBdHRlbXB0cxIxCghhdHRlbXB0cxgBIAMoCzIVLmJhdG9uLnYxLlN0b3BBdHRlbXB0UghhdHRlbXB0cyLHAQoLU3RvcEF0dGVtcHQSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgFUgdhdHRlbXB0EhYKBnJlYXNvbhgDIAEoCVIGcmVhc29uEhkKCGdyYWNlX21zGAQgASgDUgdncmFjZU1zEhgKB21lc3NhZ2UYBSABKAlSB21lc3NhZ2USKAoNaG9sZHNfcGVybWl0cxgGIAEoCEgAUgxob2xkc1Blcm1pdHOIAQFCEAoOX2hvbGRzX3Blcm1pdHMiIQoHR29vZGJ5ZRIWCgZyZWFzb24YASABKAlSBnJlYXNvbjJQCg1Xb3JrZXJTZXJ2aWNlEj8KB0Nvbm5lY3QSFy5iYXRvbi52MS5Xb3JrZXJNZXNzYWdlGhcuYmF0b24udjEuU2VydmVyTWVzc2FnZSgBMAFiBnByb3RvMwqWBQoUYmF0b24vdjEvYWRtaW4ucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvIhQKEkxpc3RTZXJ2ZXJzUmVxdWVzdCJBChNMaXN0U2VydmVyc1Jlc3BvbnNlEioKB3NlcnZlcnMYASADKAsyEC5iYXRvbi52MS5TZXJ2ZXJSB3NlcnZlcnMimwMKBlNlcnZlchIOCgJpZBgBIAEoCVICaWQSEgoEbmFtZRgCIAEoCVIEbmFtZRIYCgd2ZXJzaW9uGAMgASgJUgd2ZXJzaW9uEjkKCnN0YXJ0ZWRfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUglzdGFydGVkQXQSOQoKcmVuZXdlZF9hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBSCXJlbmV3ZWRBdBIhCgx3b3JrZXJfY291bnQYBiABKAVSC3dvcmtlckNvdW50EhkKCGlzX2FsaXZlGAcgASgIUgdpc0FsaXZlEhIKBHRlcm0YCCABKANSBHRlcm0SHwoLaXNfZHJhaW5pbmcYCSABKAhSCmlzRHJhaW5pbmcSIQoMZ3JwY19hZGRyZXNzGAogASgJUgtncnBjQWRkcmVzcxIhCgxodHRwX2FkZHJlc3MYCyABKAlSC2h0dHBBZGRyZXNzEiQKDmNsb2NrX2FoZWFkX21zGAwgASgDUgxjbG9ja0FoZWFkTXMyVAoNU2VydmVyU2VydmljZRJDCgRMaXN0EhwuYmF0b24udjEuTGlzdFNlcnZlcnNSZXF1ZXN0Gh0uYmF0b24udjEuTGlzdFNlcnZlcnNSZXNwb25zZWIGcHJvdG8zCsYHChhiYXRvbi92MS9hcHBfZXZlbnQucHJvdG8SCGJhdG9uLnYxInAKC0VtaXRSZXF1ZXN0EhQKBWV2ZW50GAEgASgJUgVldmVudBIYCgdwYXlsb2FkGAIgASgMUgdwYXlsb2FkEg4KAmlkGAMgASgJUgJpZBIhCgx0cmFjZV9wYXJlbnQYBCABKAlSC3RyYWNlUGFyZW50IpwBCg9FbWl0dGVkQXBwRXZlbnQSDgoCaWQYASABKAlSAmlkEiEKDGlzX2R1cGxpY2F0ZRgCIAEoCFILaXNEdXBsaWNhdGUSKQoQc3Vic2NyaWJlcl9jb3VudBgDIAEoBVIPc3Vic2NyaWJlckNvdW50EisKEXF1YXJhbnRpbmVkX2NvdW50GAQgASgFUhBxdWFyYW50aW5lZENvdW50IsgBChNBcHBTdWJzY3JpcHRpb25TcGVjEhQKBWV2ZW50GAEgASgJUgVldmVudBIXCgR0YXNrGAIgASgJSABSBHRhc2uIAQESHwoId29ya2Zsb3cYAyABKAlIAVIId29ya2Zsb3eIAQESGwoGZmlsdGVyGAQgASgJSAJSBmZpbHRlcogBARIZCgVpbnB1dBgFIAEoDEgDUgVpbnB1dIgBAUIHCgVfdGFza0ILCglfd29ya2Zsb3dCCQoHX2ZpbHRlckIICgZfaW5wdXQiyQEKHEFwcGx5QXBwU3Vic2NyaXB0aW9uc1JlcXVlc3QSFgoGc291cmNlGAEgASgJUgZzb3VyY2USGAoHdmVyc2lvbhgCIAEoCVIHdmVyc2lvbhJDCg1zdWJzY3JpcHRpb25zGAMgAygLMh0uYmF0b24udjEuQXBwU3Vic2NyaXB0aW9uU3BlY1INc3Vic2NyaXB0aW9ucxIUCgV0YXNrcxgEIAMoCVIFdGFza3MSHAoJd29ya2Zsb3dzGAUgAygJUgl3b3JrZmxvd3MiOwodQXBwbHlBcHBTdWJzY3JpcHRpb25zUmVzcG9uc2USGgoId2FybmluZ3MYASADKAlSCHdhcm5pbmdzMrIBCg9BcHBFdmVudFNlcnZpY2USOAoERW1pdBIVLmJhdG9uLnYxLkVtaXRSZXF1ZXN0GhkuYmF0b24udjEuRW1pdHRlZEFwcEV2ZW50EmUKEkFwcGx5U3Vic2NyaXB0aW9ucxImLmJhdG9uLnYxLkFwcGx5QXBwU3Vic2NyaXB0aW9uc1JlcXVlc3QaJy5iYXRvbi52MS5BcHBseUFwcFN1YnNjcmlwdGlvbnNSZXNwb25zZWIGcHJvdG8zCvYMChdiYXRvbi92MS9zY2hlZHVsZS5wcm90bxIIYmF0b24udjEaEmJhdG9uL3YxL2pvYi5wcm90byLfAwoMU2NoZWR1bGVSdWxlEhIKBGNyb24YASADKAlSBGNyb24SGAoHZGlhbGVjdBgCIAEoCVIHZGlhbGVjdBIwCgVldmVyeRgDIAEoCzIaLmJhdG9uLnYxLlNjaGVkdWxlSW50ZXJ2YWxSBWV2ZXJ5Eg4KAmF0GAQgAygJUgJhdBIbCgl0aW1lX3pvbmUYBSABKAlSCHRpbWVab25lEiMKDXNraXBwZWRfdGltZXMYBiABKAlSDHNraXBwZWRUaW1lcxIjCg1kb3VibGVkX3RpbWVzGAcgASgJUgxkb3VibGVkVGltZXMSNQoJY2FsZW5kYXJzGAggASgLMhcuYmF0b24udjEuUnVsZUNhbGVuZGFyc1IJY2FsZW5kYXJzEhkKCHN0YXJ0X2F0GAkgASgJUgdzdGFydEF0EhUKBmVuZF9hdBgKIAEoCVIFZW5kQXQSIgoKdGlja19jb3VudBgLIAEoBUgAUgl0aWNrQ291bnSIAQESIAoJc3ByZWFkX21zGAwgASgDSAFSCHNwcmVhZE1ziAEBEiwKBmN1c3RvbRgNIAEoCzIULmJhdG9uLnYxLkN1c3RvbVJ1bGVSBmN1c3RvbUINCgtfdGlja19jb3VudEIMCgpfc3ByZWFkX21zIjoKCkN1c3RvbVJ1bGUSEgoEa2luZBgBIAEoCVIEa2luZBIYCgdvcHRpb25zGAIgASgJUgdvcHRpb25zIlAKEFNjaGVkdWxlSW50ZXJ2YWwSHwoLaW50ZXJ2YWxfbXMYASABKANSCmludGVydmFsTXMSGwoJYW5jaG9yX2F0GAIgASgJUghhbmNob3JBdCJwCg1SdWxlQ2FsZW5kYXJzEhsKCWxlYXZlX291dBgBIAMoCVIIbGVhdmVPdXQSEgoEa2VlcBgCIAMoCVIEa2VlcBIuChRpc19tb3ZlZF90b19uZXh0X2RheRgDIAEoCFIQaXNNb3ZlZFRvTmV4dERheSL2AQoOU2NoZWR1bGVQb2xpY3kSGAoHb3ZlcmxhcBgBIAEoCVIHb3ZlcmxhcBIZCghjYXRjaF91cBgCIAEoCVIHY2F0Y2hVcBIwChJjYXRjaF91cF93aW5kb3dfbXMYAyABKANIAFIPY2F0Y2hVcFdpbmRvd01ziAEBEjUKFHBhdXNlX2FmdGVyX2ZhaWx1cmVzGAQgASgFSAFSEnBhdXNlQWZ0ZXJGYWlsdXJlc4gBARIWCgZub3RpZnkYBSADKAlSBm5vdGlmeUIVChNfY2F0Y2hfdXBfd2luZG93X21zQhcKFV9wYXVzZV9hZnRlcl9mYWlsdXJlcyLHAQoMU2NoZWR1bGVTcGVjEhIKBG5hbWUYASABKAlSBG5hbWUSIAoLZGVzY3JpcHRpb24YAiABKAlSC2Rlc2NyaXB0aW9uEioKBHJ1bGUYAyABKAsyFi5iYXRvbi52MS5TY2hlZHVsZVJ1bGVSBHJ1bGUSMAoGcG9saWN5GAQgASgLMhguYmF0b24udjEuU2NoZWR1bGVQb2xpY3lSBnBvbGljeRIjCgNqb2IYBSABKAsyES5iYXRvbi52MS5Kb2JTcGVjUgNqb2IingEKFUFwcGx5U2NoZWR1bGVzUmVxdWVzdBIWCgZzb3VyY2UYASABKAlSBnNvdXJjZRIYCgd2ZXJzaW9uGAIgASgJUgd2ZXJzaW9uEjQKCXNjaGVkdWxlcxgDIAMoCzIWLmJhdG9uLnYxLlNjaGVkdWxlU3BlY1IJc2NoZWR1bGVzEh0KCmlzX3BydW5pbmcYBCABKAhSCWlzUHJ1bmluZyJRChZBcHBseVNjaGVkdWxlc1Jlc3BvbnNlEjcKCXNjaGVkdWxlcxgBIAMoCzIZLmJhdG9uLnYxLkFwcGxpZWRTY2hlZHVsZVIJc2NoZWR1bGVzIj0KD0FwcGxpZWRTY2hlZHVsZRISCgRuYW1lGAEgASgJUgRuYW1lEhYKBnJlc3VsdBgCIAEoCVIGcmVzdWx0Ml0KD1NjaGVkdWxlU2VydmljZRJKCgVBcHBseRIfLmJhdG9uLnYxLkFwcGx5U2NoZWR1bGVzUmVxdWVzdBogLmJhdG9uLnYxLkFwcGx5U2NoZWR1bGVzUmVzcG9uc2ViBnByb3RvMwqLBwoUYmF0b24vdjEvdmFsdWUucHJvdG8SCGJhdG9uLnYxIhcKFUdldFZhbHVlTGltaXRzUmVxdWVzdCKEAQoLVmFsdWVMaW1pdHMSKgoRcGF5bG9hZF9ieXRlc19tYXgYASABKAVSD3BheWxvYWRCeXRlc01heBImCg92YWx1ZV9ieXRlc19tYXgYAiABKAVSDXZhbHVlQnl0ZXNNYXgSIQoMaXNfc3VwcG9ydGVkGAMgASgIUgtpc1N1cHBvcnRlZCJ2ChNQdXRWYWx1ZVBhcnRSZXF1ZXN0Eg4KAmlkGAEgASgJUgJpZBIUCgVpbmRleBgCIAEoBVIFaW5kZXgSEgoEZGF0YRgDIAEoDFIEZGF0YRIaCgZqb2JfaWQYBCABKAlIAFIFam9iSWSIAQFCCQoHX2pvYl9pZCIWChRQdXRWYWx1ZVBhcnRSZXNwb25zZSI7ChNHZXRWYWx1ZVBhcnRSZXF1ZXN0Eg4KAmlkGAEgASgJUgJpZBIUCgVpbmRleBgCIAEoBVIFaW5kZXgiHwoJVmFsdWVQYXJ0EhIKBGRhdGEYASABKAxSBGRhdGEiegoUR2V0Q2hpbGRJbnB1dFJlcXVlc3QSFQoGcnVuX2lkGAEgASgJUgVydW5JZBIVCgZqb2JfaWQYAiABKAlSBWpvYklkEhIKBG5hbWUYAyABKAlSBG5hbWUSIAoLY29tcGVuc2F0ZXMYBCABKAlSC2NvbXBlbnNhdGVzIjEKCkNoaWxkSW5wdXQSGQoFaW5wdXQYASABKAlIAFIFaW5wdXSIAQFCCAoGX2lucHV0MqMCCgxWYWx1ZVNlcnZpY2USQwoJR2V0TGltaXRzEh8uYmF0b24udjEuR2V0VmFsdWVMaW1pdHNSZXF1ZXN0GhUuYmF0b24udjEuVmFsdWVMaW1pdHMSSAoHUHV0UGFydBIdLmJhdG9uLnYxLlB1dFZhbHVlUGFydFJlcXVlc3QaHi5iYXRvbi52MS5QdXRWYWx1ZVBhcnRSZXNwb25zZRI9CgdHZXRQYXJ0Eh0uYmF0b24udjEuR2V0VmFsdWVQYXJ0UmVxdWVzdBoTLmJhdG9uLnYxLlZhbHVlUGFydBJFCg1HZXRDaGlsZElucHV0Eh4uYmF0b24udjEuR2V0Q2hpbGRJbnB1dFJlcXVlc3QaFC5iYXRvbi52MS5DaGlsZElucHV0YgZwcm90bzMKlxQKF2JhdG9uL3YxL3dvcmtmbG93LnByb3RvEghiYXRvbi52MRoXYmF0b24vdjEvZnVuY3Rpb24ucHJvdG8aEmJhdG9uL3YxL2pvYi5wcm90bxofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byKTAQoIV29ya2Zsb3cSEgoEbmFtZRgBIAEoCVIEbmFtZRIYCgd2ZXJzaW9uGAIgASgFUgd2ZXJzaW9uEjkKCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgljcmVhdGVkQXQSHgoKZGVmaW5pdGlvbhgEIAEoCVIKZGVmaW5pdGlvbiKXAQoSUHV0V29ya2Zsb3dSZXF1ZXN0Eh4KCmRlZmluaXRpb24YASABKAlSCmRlZmluaXRpb24SHgoLaXNfbmV3X29ubHkYAiABKAhSCWlzTmV3T25seRI1CgdyZW1vdmVkGAMgASgLMhYuYmF0b24udjEuUmVtb3ZlZFN0ZXBzSABSB3JlbW92ZWSIAQFCCgoIX3JlbW92ZWQiJAoMUmVtb3ZlZFN0ZXBzEhQKBW5hbWVzGAEgAygJUgVuYW1lcyJcChNQdXRXb3JrZmxvd1Jlc3BvbnNlEi4KCHdvcmtmbG93GAEgASgLMhIuYmF0b24udjEuV29ya2Zsb3dSCHdvcmtmbG93EhUKBmlzX25ldxgCIAEoCFIFaXNOZXcizwQKD1N0YXJ0UnVuUmVxdWVzdBIaCgh3b3JrZmxvdxgBIAEoCVIId29ya2Zsb3cSHQoHdmVyc2lvbhgCIAEoBUgAUgd2ZXJzaW9uiAEBEh4KCmRlZmluaXRpb24YAyABKAlSCmRlZmluaXRpb24SFAoFaW5wdXQYBCABKAlSBWlucHV0EiUKDmNvcnJlbGF0aW9uX2lkGAUgASgJUg1jb3JyZWxhdGlvbklkEhIKBHRhZ3MYBiADKAlSBHRhZ3MSJwoPaWRlbXBvdGVuY3lfa2V5GAcgASgJUg5pZGVtcG90ZW5jeUtleRIoCgVsaW1pdBgIIAEoCzISLmJhdG9uLnYxLlJ1bkxpbWl0UgVsaW1pdBIbCgl3aGVuX2Z1bGwYCSABKAlSCHdoZW5GdWxsEiEKDHRyYWNlX3BhcmVudBgKIAEoCVILdHJhY2VQYXJlbnQSHgoIZGVsYXlfbXMYCyABKANIAVIHZGVsYXlNc4gBARIxCgZydW5fYXQYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wUgVydW5BdBIgCgl3YWl0ZWRfbXMYDSABKANIAlIId2FpdGVkTXOIAQESLgoIZGVib3VuY2UYDiABKAsyEi5iYXRvbi52MS5EZWJvdW5jZVIIZGVib3VuY2USIgoKdW5pcXVlX2tleRgPIAEoCUgDUgl1bmlxdWVLZXmIAQFCCgoIX3ZlcnNpb25CCwoJX2RlbGF5X21zQgwKCl93YWl0ZWRfbXNCDQoLX3VuaXF1ZV9rZXkiMgoIUnVuTGltaXQSEAoDa2V5GAEgASgJUgNrZXkSFAoFY291bnQYAiABKAVSBWNvdW50IkwKEFN0YXJ0UnVuUmVzcG9uc2USFQoGcnVuX2lkGAEgASgJUgVydW5JZBIhCgxpc19kdXBsaWNhdGUYAiABKAhSC2lzRHVwbGljYXRlIkEKEFN0YXJ0UnVuc1JlcXVlc3QSLQoEcnVucxgBIAMoCzIZLmJhdG9uLnYxLlN0YXJ0UnVuUmVxdWVzdFIEcnVucyJDChFTdGFydFJ1bnNSZXNwb25zZRIuCgRydW5zGAEgAygLMhouYmF0b24udjEuU3RhcnRSdW5SZXNwb25zZVIEcnVucyKlAQoQU2lnbmFsUnVuUmVxdWVzdBIVCgZydW5faWQYASABKAlSBXJ1bklkEhIKBG5hbWUYAiABKAlSBG5hbWUSGAoHcGF5bG9hZBgDIAEoCVIHcGF5bG9hZBIbCglzaWduYWxfaWQYBCABKAlSCHNpZ25hbElkEiEKCWV4ZWN1dGlvbhgFIAEoBUgAUglleGVjdXRpb26IAQFCDAoKX2V4ZWN1dGlvbiITChFTaWduYWxSdW5SZXNwb25zZSJLChZMaXN0U3RlcFJlY29yZHNSZXF1ZXN0EhUKBnJ1bl9pZBgBIAEoCVIFcnVuSWQSGgoIcmV2aXNpb24YAiABKAVSCHJldmlzaW9uIoABChdMaXN0U3RlcFJlY29yZHNSZXNwb25zZRIuCgdyZWNvcmRzGAEgAygLMhQuYmF0b24udjEuU3RlcFJlY29yZFIHcmVjb3JkcxIaCghyZXZpc2lvbhgCIAEoBVIIcmV2aXNpb24SGQoIaGFzX21vcmUYAyABKAhSB2hhc01vcmUiggEKClJ1bkFkZHJlc3MSFQoGcnVuX2lkGAEgASgJUgVydW5JZBIaCgh3b3JrZmxvdxgCIAEoCVIId29ya2Zsb3cSEAoDa2V5GAMgASgJUgNrZXkSLwoFc3RhcnQYBCABKAsyGS5iYXRvbi52MS5TdGFydFJ1blJlcXVlc3RSBXN0YXJ0IqIBChJTZW5kTWVzc2FnZVJlcXVlc3QSJAoCdG8YASABKAsyFC5iYXRvbi52MS5SdW5BZGRyZXNzUgJ0bxISCgRuYW1lGAIgASgJUgRuYW1lEhgKB3BheWxvYWQYAyABKAxSB3BheWxvYWQSDgoCaWQYBCABKAlSAmlkEhwKB3dhaXRfbXMYBSABKAVIAFIGd2FpdE1ziAEBQgoKCF93YWl0X21zIksKE1NlbmRNZXNzYWdlUmVzcG9uc2USFQoGcnVuX2lkGAEgASgJUgVydW5JZBIdCgppc19zdGFydGVkGAIgASgIUglpc1N0YXJ0ZWQyVQoPV29ya2Zsb3dTZXJ2aWNlEkIKA1B1dBIcLmJhdG9uLnYxLlB1dFdvcmtmbG93UmVxdWVzdBodLmJhdG9uLnYxLlB1dFdvcmtmbG93UmVzcG9uc2UysAIKClJ1blNlcnZpY2USRgoLU3RhcnRVbmlxdWUSGi5iYXRvbi52MS5TdGFydFJ1bnNSZXF1ZXN0GhsuYmF0b24udjEuU3RhcnRSdW5zUmVzcG9uc2USQQoGU2lnbmFsEhouYmF0b24udjEuU2lnbmFsUnVuUmVxdWVzdBobLmJhdG9uLnYxLlNpZ25hbFJ1blJlc3BvbnNlEkMKBFNlbmQSHC5iYXRvbi52MS5TZW5kTWVzc2FnZVJlcXVlc3QaHS5iYXRvbi52MS5TZW5kTWVzc2FnZVJlc3BvbnNlElIKC0xpc3RSZWNvcmRzEiAuYmF0b24udjEuTGlzdFN0ZXBSZWNvcmRzUmVxdWVzdBohLmJhdG9uLnYxLkxpc3RTdGVwUmVjb3Jkc1Jlc3BvbnNlYgZwcm90bzM="))
     globals().update({made.__name__: made for made in GetMessages(_FILES.file).values()})
