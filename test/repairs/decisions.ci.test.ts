@@ -46,10 +46,14 @@ const parent = durable({
 });
 const locked = durable({
   name: "locked",
-  run: (order: string, ctx) =>
-    act(ctx, order, "lock")
-      .then(() => ship(ctx, order))
-      .finally(() => ctx.cleanup(() => act(ctx, order, "unlock"))),
+  async run(order: string, ctx) {
+    try {
+      await act(ctx, order, "lock");
+      await ship(ctx, order);
+    } finally {
+      await ctx.cleanup(() => act(ctx, order, "unlock"));
+    }
+  },
 });
 const routed = durable({
   name: "routed",
@@ -169,6 +173,25 @@ describe("a retry that could repeat or lose an effect", () => {
       assert.equal((await runs.wait(id)).state, "succeeded");
       assert.deepEqual(effects.get(top), ["reserve", "charge", "release", "reserve"]);
     });
+
+  it("warns when a graph goes on behind its finally steps", async () => {
+    const { runs } = baton.client;
+    const free = { workflow: "pay", input: "free" };
+    failedOnce.add(free.input);
+    const steps = {
+      lock: free,
+      work: { workflow: "pay", input: "declined in a graph", needs: ["lock"] },
+    };
+    const { id } = await runs.start(
+      { definition: { name: "g", steps, finally: { unlock: free } } },
+      null,
+    );
+    await runs.wait(id);
+
+    await runs.retry(id);
+
+    assert.match((await runs.wait(id)).warnings.join(), /unlock .* reversed lock/);
+  });
 
   it("pauses before another path passes an effect, and goes on without a deployment", async () => {
     const [{ runs }, id] = [baton.client, await failed("routed", "path")];

@@ -51,7 +51,11 @@ export function runShop(ctx: WorkflowContext, plan: ShopPlan, network: Network):
           throw error;
         });
       case "finally":
-        return runAll(one.body).finally(() => ctx.cleanup(() => act(one.act)));
+        try {
+          return await runAll(one.body);
+        } finally {
+          await ctx.cleanup(() => act(one.act));
+        }
     }
   };
   return runAll(plan.body);

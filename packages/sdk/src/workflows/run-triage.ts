@@ -69,7 +69,8 @@ export interface RunTriage {
   changeMany(
     kind: "retry" | "cancel" | "pause" | "resume",
     filter: RunFilter,
-    options?: RetryOptions & {
+    options?: {
+      readonly decisions?: RetryOptions["decisions"];
       readonly reason?: string | undefined;
       readonly isDryRun?: boolean | undefined;
     },

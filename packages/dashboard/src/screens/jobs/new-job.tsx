@@ -122,7 +122,7 @@ function Kept({
   );
 }
 
-function keptText(name: string, value: object | string | number): string {
+function keptText(name: string, value: object | string | number | boolean): string {
   if (typeof value === "number") return name.endsWith("Ms") ? durationText(value) : String(value);
   if (typeof value === "string") return value;
   if (Array.isArray(value)) return value.join(", ");

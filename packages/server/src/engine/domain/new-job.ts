@@ -3,7 +3,7 @@ import { hasOpaque } from "@baton/sdk/internal";
 
 import { fingerprintsOf, type Fingerprints } from "../../base/json/fingerprints.ts";
 import type { SpecProblem } from "../../base/names.ts";
-import { isAtMostOnce } from "./at-most-once.ts";
+import { isAtMostOnce } from "./outcomes/at-most-once.ts";
 import { jobOptions, STATUS_TASK, SYSTEM_QUEUE, type JobOptions } from "./check-spec.ts";
 import type { Share } from "./fair-share.ts";
 import type { Permits, PermitsOfJob } from "./job-limit.ts";

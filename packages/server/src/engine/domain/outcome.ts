@@ -1,6 +1,6 @@
 /** What follows from the outcome of an attempt. Pure: the caller brings the policy and the random number. */
 import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
-import { doubtOf, isRefusal } from "./at-most-once.ts";
+import { doubtOf, isRefusal } from "./outcomes/at-most-once.ts";
 import { jitterOf, type Membership } from "./batches/membership.ts";
 import type { FinalState, JobError, Outcome } from "./job.ts";
 import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "./retry.ts";

@@ -8,7 +8,7 @@ import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import { isAtMostOnce } from "../domain/at-most-once.ts";
+import { isAtMostOnce } from "../domain/outcomes/at-most-once.ts";
 import { checkDefinition } from "../domain/check-spec.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import * as laneStore from "../store/lane.ts";

@@ -1,7 +1,7 @@
 /** Statements about queues, tasks and lanes. */
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import { isAtMostOnce } from "../domain/at-most-once.ts";
+import { isAtMostOnce } from "../domain/outcomes/at-most-once.ts";
 import type { QueueView } from "../domain/views/queue-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import { ANYWHERE } from "../domain/wants.ts";

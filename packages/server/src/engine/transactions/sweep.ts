@@ -1,7 +1,7 @@
 /** What the clock brings about: due jobs, expired jobs, lost workers. Safe to run on every server at the same time. */
 import { ALL, type Among } from "../../db/among.ts";
 import { isolate } from "../../db/isolate.ts";
-import { isAtMostOnce } from "../domain/at-most-once.ts";
+import { isAtMostOnce } from "../domain/outcomes/at-most-once.ts";
 import { lanesAtMostOnce } from "../store/lane.ts";
 import { setAsideNote } from "../store/set-aside.ts";
 import type { Database } from "../../db/db.ts";

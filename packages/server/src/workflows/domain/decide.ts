@@ -14,7 +14,7 @@ import { cancel, repair, repeat, restart, retryForParent } from "./decider/comma
 import { undoAll, withdrawEntry } from "./decider/compensate.ts";
 import { countRunning } from "./decider/count-running.ts";
 import { prepareDoubt } from "./decider/doubts.ts";
-import { planRetry } from "./decider/plan-retry.ts";
+import { planRetry, warnOfCleanUp } from "./decider/plan-retry.ts";
 import { advanceResolving, resolve, showUnresolved } from "./decider/resolve.ts";
 import { NOT_YET, RunDraft } from "./decider/run-draft.ts";
 import { UnknownValue } from "./decider/run-values.ts";
@@ -150,12 +150,12 @@ function take(run: RunDraft, happening: Happening): void {
     case "undone":
       return undoAll(run);
     case "retried":
-      run.plan = planRetry(run, () => repair(run, happening));
+      run.plan = planRetry(run, () => warnOfCleanUp(run, () => repair(run, happening)));
       return;
     case "redriven":
     case "rerun":
     case "skipped":
-      return repair(run, happening);
+      return warnOfCleanUp(run, () => repair(run, happening));
     case "resolved":
       return resolve(run, happening);
     case "checkpointed":

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import type { Transaction } from "../../db/transaction.ts";
-import { isRefusal } from "../../engine/domain/at-most-once.ts";
+import { isRefusal } from "../../engine/domain/outcomes/at-most-once.ts";
 import { attemptsFailed } from "../../engine/store/jobs/job-change.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";

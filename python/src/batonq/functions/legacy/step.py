@@ -24,8 +24,6 @@ class LegacyStep(FutureStep):
     on_abandon: Callable[[LegacyStep], bool]
     #: `undeclared`: created after a stop. `presumed`: a stop has found it reacting to a failure.
     cleanup: Literal["declared", "undeclared", "presumed"] | None = None
-    #: The step whose end has made the function create it.
-    cause = "(start)"
     #: It was open when its function raised. It runs to its end, and then raises `Cancelled`.
     may_finish = False
     #: `lost`: nothing can use its result. `maybe`: it has lost a race, and can still be awaited.

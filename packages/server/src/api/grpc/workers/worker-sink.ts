@@ -17,7 +17,7 @@ import type {
   StoppedAttempt,
   WorkerSink,
 } from "../../../engine/dispatch/workers/worker-session.ts";
-import { isAtMostOnce } from "../../../engine/domain/at-most-once.ts";
+import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import { inputToBytes } from "../jobs/input-bytes.ts";
 

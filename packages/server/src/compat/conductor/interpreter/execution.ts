@@ -4,7 +4,7 @@ import { z } from "zod";
 import { cutText } from "../../../base/cut-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
-import { isAtMostOnce } from "../../../engine/domain/at-most-once.ts";
+import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
 import { isWithoutDefinition } from "../../../engine/domain/new-job.ts";
 import type { RunHost, WorkPlace } from "../../../workflows/domain/interpreter.ts";
 import type { Side } from "../../../workflows/domain/journal.ts";

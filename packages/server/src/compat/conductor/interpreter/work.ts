@@ -1,7 +1,7 @@
 /** Starts the work of scheduled tasks, and takes its results. */
 import { checkName, checkWorkName } from "../../../base/names.ts";
 import { mayNameSecrets } from "../../../base/secret-text.ts";
-import { isDoubt } from "../../../engine/domain/at-most-once.ts";
+import { isDoubt } from "../../../engine/domain/outcomes/at-most-once.ts";
 import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/domain/new-job.ts";
 import type { JobTarget } from "../../../engine/domain/job-target.ts";
 import { handed } from "../../../workflows/domain/decider/wait.ts";

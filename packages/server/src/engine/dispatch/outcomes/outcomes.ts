@@ -2,7 +2,7 @@
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
-import { isAtMostOnce } from "../../domain/at-most-once.ts";
+import { isAtMostOnce } from "../../domain/outcomes/at-most-once.ts";
 import type { JobOptions } from "../../domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../domain/job.ts";
 import {

@@ -3,7 +3,7 @@ import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
 import { newJobId, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
-import { isAtMostOnce } from "../../domain/at-most-once.ts";
+import { isAtMostOnce } from "../../domain/outcomes/at-most-once.ts";
 import { checkSpec, maxAttemptsOf } from "../../domain/check-spec.ts";
 import type { PermitsOfJob } from "../../domain/job-limit.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";

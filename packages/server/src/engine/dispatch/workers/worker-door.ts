@@ -9,7 +9,7 @@ import {
 import { LOCAL_ADMINISTRATOR, type Caller, type Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
-import { isAtMostOnce } from "../../domain/at-most-once.ts";
+import { isAtMostOnce } from "../../domain/outcomes/at-most-once.ts";
 import { declarationsOf } from "../../domain/batches/declaration.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";

@@ -3,7 +3,7 @@ import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { IN_DOUBT } from "../../domain/at-most-once.ts";
+import { IN_DOUBT } from "../../domain/outcomes/at-most-once.ts";
 import type { JobError, JobState } from "../../domain/job.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
 import { insertJobEvents } from "../event.ts";

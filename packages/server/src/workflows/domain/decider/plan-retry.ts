@@ -1,5 +1,6 @@
 /** Says what a retry does, by comparing the run before and after it. */
 import type { PlannedStep } from "../repairs/retry-plan.ts";
+import { reversalText, warn } from "../repairs/unresolved.ts";
 import { StepStates } from "../run-state.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { compensationKey, keyOf, nameOf, placeOf } from "./keys.ts";
@@ -49,6 +50,27 @@ export function planRetry(run: RunDraft, retry: () => void): readonly PlannedSte
       };
     });
   });
+}
+
+/** A repair keeps the steps that have succeeded, although `finally` may have released what they took. */
+export function warnOfCleanUp(run: RunDraft, repair: () => void): void {
+  const { steps, finallyFrom } = run.program;
+  const before = new StepStates(run.steps.toString());
+  repair();
+  const hasWorked = (step: number): boolean =>
+    before.get(step) === "succeeded" &&
+    run.stepAt(step).compensates === undefined &&
+    ["job", "run", "each"].includes(run.stepAt(step).action.kind);
+  const body = steps.slice(0, finallyFrom);
+  const cleanUp = steps.find((_, step) => step >= finallyFrom && hasWorked(step));
+  const kept = body.findLast((_, step) => hasWorked(step) && run.steps.get(step) === "succeeded");
+  if (
+    cleanUp &&
+    kept &&
+    !hasLeftovers(run.state) &&
+    body.some((_, step) => before.get(step) !== run.steps.get(step))
+  )
+    warn(run.state, reversalText(cleanUp.name, kept.name));
 }
 
 function plannedCompensations(run: RunDraft): readonly PlannedStep[] {

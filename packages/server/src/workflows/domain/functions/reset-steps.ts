@@ -4,7 +4,7 @@ import { ACCEPTED } from "@baton/sdk/internal";
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { RefusedChange } from "../decision.ts";
 import type { PlannedStep } from "../repairs/retry-plan.ts";
-import { setUnresolved, warn } from "../repairs/unresolved.ts";
+import { reversalText, setUnresolved, warn } from "../repairs/unresolved.ts";
 import { causesOf } from "./affected-steps.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
@@ -81,12 +81,8 @@ export function resetSteps(
         : undefined,
     });
   }
-  const [reaction, earlier] = plan.overruled ?? [];
-  if (reaction && earlier)
-    warn(
-      run.state,
-      `Step ${reaction.name} had reacted to the failure. If it has reversed ${earlier.name} or an earlier step, the rerun goes on without that effect.`,
-    );
+  const [reaction, kept] = plan.overruled ?? [];
+  if (reaction && kept) warn(run.state, reversalText(reaction.name, kept.name));
   // They were undone before the function came back to them.
   for (const { name, compensates = "", state, isDismissed } of discarded) {
     const earlier = name === compensationOf(compensates) && run.facts.resets.get(compensates);

@@ -56,6 +56,10 @@ export function unresolvedText({ unresolved = [], unresolvedCount = 0 }: RunNoti
   return `Unresolved steps: ${names.join(", ")}${rest > 0 ? ` and ${rest} more` : ""}.`;
 }
 
+export function reversalText(reaction: string, kept: string): string {
+  return `Step ${reaction} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
+}
+
 /** Keeps the latest warnings, each once. */
 export function warn(state: RunNotices, text: string): void {
   state.warnings = [...new Set([...(state.warnings ?? []), shortened(text)])].slice(-WARNINGS_MAX);

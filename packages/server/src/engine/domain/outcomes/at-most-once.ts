@@ -5,7 +5,7 @@
  * rollback does not take it away. The task's definition also covers older jobs. And a worker's declaration counts for the task until
  * the worker is gone, because a worker with other code can replace the definition.
  */
-import type { JobError } from "./job.ts";
+import type { JobError } from "../job.ts";
 
 export const IN_DOUBT = "in_doubt";
 
