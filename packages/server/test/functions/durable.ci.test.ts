@@ -61,7 +61,7 @@ describe("durable on a server", () => {
     assert.deepEqual([state, unresolved, undone], ["failed", [], ["begun"]]);
   });
 
-  it("pauses a retry for an undeclared rename behind a new failure, until the rollback", async () => {
+  it("pauses a retry for an undeclared rename behind a new failure, until an operator accepts the path", async () => {
     const { runs } = baton.client;
     const effects: string[] = [];
     const version =
@@ -73,7 +73,7 @@ describe("durable on a server", () => {
           () => false,
         );
         if (!isHeld && step === "charge") return ctx.step("mail", () => effects.push("mail"));
-        await ctx.step(step, () => effects.push(step));
+        await ctx.step(step, () => effects.push(step), { idempotent: true });
         throw new Fatal("no address");
       };
     const { id, name, worker } = await start(version("charge"), { codeVersion: "1" });
@@ -85,6 +85,7 @@ describe("durable on a server", () => {
     await pausedOrEnded(id);
     await next.stop();
     await deploy(name, version("charge"), { codeVersion: "1" });
+    await runs.retry(id, { decisions: [{ step: "charge", answer: "happened" }] });
 
     assert.deepEqual([(await runs.wait(id)).state, effects], ["succeeded", ["charge", "mail"]]);
   });

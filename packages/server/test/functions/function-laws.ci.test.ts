@@ -31,14 +31,18 @@ describe("a durable function on a server", () => {
     const seen: string[] = [];
     const pay = task({
       name: "pay",
-      run: (id: string, ctx) => seen.push(`${ctx.idempotencyKey} ${ctx.fence.jobId} ${id}`),
+      run: (id: string, ctx) => void seen.push(`${ctx.idempotencyKey} ${ctx.fence.jobId} ${id}`),
     });
     await baton.worker({ tasks: [pay] });
     const { id } = await start(async (ctx) => {
       await ctx.step("reserve", () => 1, { compensate: () => 0 });
-      await ctx.call("pay", pay, await ctx.uuid());
+      await ctx.call("pay", pay, await ctx.uuid(), { idempotent: true });
       const approved = ctx.approval("review");
-      await ctx.step("link", () => baton.client.runs.approvalLink(ctx.run.id, "review"));
+      await ctx.step(
+        "link",
+        async () => void (await baton.client.runs.approvalLink(ctx.run.id, "review")),
+        { idempotent: true },
+      );
       const received = [(await approved).comment, await ctx.waitFor("paid")];
       return ctx.step("ship", () => (seen.length > 1 ? received : lose()), { maxAttempts: 1 });
     });
@@ -192,7 +196,9 @@ describe("a durable function on a server", () => {
     const keys = new Set<string>();
     const version = (name: string) => async (_input: unknown, ctx: WorkflowContext) => {
       await ctx.step("reserve", () => 1, { compensate: () => 0 });
-      await ctx.step(name, ({ idempotencyKey }) => keys.add(idempotencyKey).size);
+      await ctx.step(name, ({ idempotencyKey }) => keys.add(idempotencyKey).size, {
+        idempotent: true,
+      });
       if (name === "charge") throw new Fatal("a bug");
     };
     const { id, made, worker } = await start((ctx) => version("charge")(null, ctx));

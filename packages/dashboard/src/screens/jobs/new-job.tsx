@@ -124,7 +124,7 @@ function Kept({
 
 function keptText(name: string, value: object | string | number | boolean): string {
   if (typeof value === "number") return name.endsWith("Ms") ? durationText(value) : String(value);
-  if (typeof value === "string") return value;
+  if (typeof value !== "object") return String(value);
   if (Array.isArray(value)) return value.join(", ");
   return Object.entries(value)
     .map(([key, part]) => `${key} ${part}`)
