@@ -1,5 +1,6 @@
 """Interprets a shop's plan, as test/repairs/shop-function.ts does."""
 
+import asyncio
 import json
 from functools import partial
 
@@ -38,6 +39,10 @@ class Shop:
     async def run(self, block):
         for one in block:
             match one["kind"]:
+                case "act" if one.get("hasSibling"):
+                    both = self.act(one), self.ctx.sleep("sibling", 0.3)
+                    for error in filter(None, await asyncio.gather(*both, return_exceptions=True)):
+                        raise error
                 case "act" if one["what"] != "deposit" or not self.plan.get("dropsDeposit"):
                     await self.act(one)
                 case "sleep":

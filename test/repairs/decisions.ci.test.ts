@@ -152,7 +152,9 @@ describe("a retry that could repeat or lose an effect", () => {
     }
     ids.push(await failed("pay", "declined too", [filter.tag]));
 
-    await runs.changeMany("retry", filter, { decisions: [{ step: "charge", answer: "happened" }] });
+    await runs.changeMany("retry", filter, {
+      decisions: [{ step: "charge", answer: "happened", result: null }],
+    });
 
     for (const id of ids) assert.equal((await runs.wait(id)).state, "succeeded");
     for (const order of ["lost", "declined", "declined too"])

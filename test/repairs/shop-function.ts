@@ -36,6 +36,11 @@ export function runShop(ctx: WorkflowContext, plan: ShopPlan, network: Network):
     switch (one.kind) {
       case "act":
         if (one.what === "deposit" && plan.dropsDeposit) return undefined;
+        if (one.hasSibling) {
+          const both = [act(one), ctx.sleep("sibling", 300)];
+          await Promise.allSettled(both);
+          return Promise.all(both);
+        }
         return act(one).catch((error: unknown) => {
           if (!one.isOptional || !(error instanceof StepFailed)) throw error;
         });

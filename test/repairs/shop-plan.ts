@@ -10,6 +10,8 @@ export interface Act extends Pick<Request, "verb" | "what"> {
   readonly isCompensated?: boolean;
   /** The function catches its failure. */
   readonly isOptional?: boolean;
+  /** Its failure is thrown only after a slower branch has ended. */
+  readonly hasSibling?: boolean;
 }
 
 export type Statement =
@@ -50,7 +52,7 @@ export function generateShop(draw: Draw): ShopPlan {
     ...maybe(() => ({ kind: "sleep", name: "rest" })),
     ...maybe(() => needed("wire")),
     ...maybe(payAll),
-    needed("ship"),
+    needed("ship", { hasSibling: draw(3) === 2 }),
   ];
   if (draw(3) === 2) {
     const unlock = act("unlock", { verb: "release", what: "lock" });

@@ -194,6 +194,11 @@ class ShopStory {
     const answers = { held: "happened", absent: "not_happened", release: "again", list } as const;
     const found = this.#business.lookUp(idempotencyKey);
     // A list without a result has nothing to keep.
-    return { step, answer: found === "list" && !hasSucceeded ? "not_happened" : answers[found] };
+    const result = found === "held" && !hasSucceeded ? "null" : undefined;
+    return {
+      step,
+      result,
+      answer: found === "list" && !hasSucceeded ? "not_happened" : answers[found],
+    };
   }
 }

@@ -24,9 +24,9 @@ export const DANGER_TEXTS: Readonly<
       "Say that it happened only if the function will do the same work in the same order. Otherwise restart the run.",
   },
   reaction: {
-    fact: "It has reacted to the failure, as a cleanup or a refund does.",
+    fact: "It may have reacted to the failure, as a cleanup or a refund does.",
     advice:
-      "If it must run whenever the function comes to it, as an unlock must, run it again. If you say that it happened, it never runs again.",
+      "For an unlock or a refund, choose again: it runs only if the function comes to it. Ordinary work happened, and never runs again.",
   },
   maybe_reversed: {
     fact: "A reaction to the failure may have reversed it.",

@@ -64,7 +64,7 @@ export class Story {
         ...{ answer, result: result && JSON.stringify(result) },
       }));
     for (const run of runs.slice(1).filter(({ end }) => end?.state !== "succeeded"))
-      Object.assign(run.state.function ?? {}, { fromParent: decisionsOf(run) });
+      Object.assign(run.state.function ?? {}, { fromParent: { decisions: decisionsOf(run) } });
     if (this.#command(root, { kind: "retried", decisions: decisionsOf(root) })) return true;
     if (this.events.at(-1)?.includes("could repeat")) this.faults.push("asked twice");
     return false;

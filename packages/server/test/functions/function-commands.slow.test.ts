@@ -10,6 +10,13 @@ import { TestedBaton } from "./a-baton.ts";
 
 type Code = (ctx: WorkflowContext) => Promise<unknown>;
 
+const RELEASE_AGAIN = {
+  decisions: [
+    { step: "release", answer: "again" },
+    { step: "*", answer: "happened" },
+  ],
+} as const;
+
 describe("the run of a durable function", () => {
   const baton = new TestedBaton();
 
@@ -64,10 +71,10 @@ describe("the run of a durable function", () => {
       "undo charge 0",
       "undo reserve 0",
     ]);
-    await baton.client.runs.retry(id);
+    await baton.client.runs.retry(id, RELEASE_AGAIN);
     await baton.client.runs.signal(id, { name: "go" });
     assert.equal(await endOf(id), "succeeded");
-    assert.deepEqual(effects, ["reserve 1", "charge 1", "release 0"]);
+    assert.deepEqual(effects, ["reserve 1", "charge 1", "release 1"]);
   });
 
   it("compensates a step and a call that succeed after the cancellation, and starts nothing further", async () => {
@@ -133,10 +140,10 @@ describe("the run of a durable function", () => {
     assert.deepEqual(effects.splice(0).toSorted(), ["invoice 0", "pack 0", "release 0", "ship 0"]);
     broken.clear();
 
-    await baton.client.runs.retry(id);
+    await baton.client.runs.retry(id, RELEASE_AGAIN);
 
     assert.equal(await endOf(id), "succeeded");
-    assert.deepEqual(effects, ["mail 0", "print 0", "release 0"]);
+    assert.deepEqual(effects, ["mail 0", "print 0", "release 1"]);
   });
 
   it("finishes its compensations before a retry runs any step again", async () => {

@@ -150,7 +150,8 @@ describe("generated functions", () => {
           `select head::json ->> 'name' as name from baton.function_record where run_id = $1 and head like '%"isUndoable":true%'`,
           [id],
         );
-        await baton.client.runs.retry(id);
+        // These steps only compute.
+        await baton.client.runs.retry(id, { decisions: [{ step: "*", answer: "not_happened" }] });
         const { state, output, error } = await baton.client.runs.wait(id);
 
         const about = `seed ${SEED}: ${JSON.stringify(input)}`;

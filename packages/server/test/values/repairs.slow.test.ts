@@ -66,6 +66,8 @@ describe("a run with opaque values", () => {
       const { runs } = server.connect({ namespace, codec: second });
 
       await runs.retry(run.id);
+      assert.equal((await runs.wait(run.id)).state, text === nextText ? "succeeded" : "failed");
+      await runs.retry(run.id, { decisions: [{ step: "charge@*", answer: "again" }] });
 
       assert.equal((await runs.wait(run.id)).output, nextText);
       assert.deepEqual(effects, [

@@ -156,11 +156,12 @@ async function repairIn(
 ): Promise<Effects> {
   const { parts, namespaceId, runId } = run;
   const { row, program, repair } = await admitRepair(tx, run, repairOf, by);
-  const questions = repair.kind === "retried" ? await planChildren(tx, row, repair) : [];
+  const { questions = [], retry } =
+    repair.kind === "retried" ? await planChildren(tx, row, repair) : {};
   if (questions.length > 0) throw new RefusedChange(undecidedText(questions));
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
-  const effects = await advanceRuns(tx, parts, [row], () => [repair]);
+  const effects = await advanceRuns(tx, parts, [row], () => [retry ?? repair]);
   if (repair.kind === "rerun" || repair.kind === "skipped") {
     const still = failedStepsOf((await runFull(tx, namespaceId, runId))?.state ?? {}, program);
     await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
@@ -221,15 +222,16 @@ export async function planRetry(
   const { parts } = run;
   let plan: DecidedRun["plan"] = [];
   await refusable(run, async (tx) => {
-    const { repair, ...locked } = await admitRepair(
+    const { row, program } = await admitRepair(tx, run, () => retry, by);
+    const below = await planChildren(tx, row, { ...retry, isDryRun: true });
+    const { plan: own } = await decideRun(
       tx,
-      run,
-      () => ({ ...retry, isDryRun: true }),
-      by,
+      parts,
+      { row, program },
+      [below.retry],
+      batchBudget(),
     );
-    const questions = await planChildren(tx, locked.row, retry);
-    const { plan: own } = await decideRun(tx, parts, locked, [repair], batchBudget());
-    plan = own && [...questions, ...own];
+    plan = own && [...below.questions, ...own];
     throw new UnchangedRun();
   });
   return plan;

@@ -4,9 +4,8 @@
  */
 import type { Transaction } from "../../db/transaction.ts";
 import { valuesOwn } from "../../engine/store/value-owner.ts";
-import { RefusedChange } from "../domain/decision.ts";
 import { resetsOf, stepsOf } from "../domain/functions/history.ts";
-import { RepairPlan, type RepairRequest } from "../domain/functions/repair-plan.ts";
+import { RepairPlan } from "../domain/functions/repair-plan.ts";
 import { questionsOf } from "../domain/functions/reset-steps.ts";
 import { stepKeyOf } from "../domain/functions/function-draft.ts";
 import { decisionsOf, nameInChild } from "../domain/repairs/decisions.ts";
@@ -22,59 +21,91 @@ import type { RunRow } from "../store/run.ts";
 /** Each takes a read of its history. */
 const CHILDREN_MAX = 1_000;
 
+type Row = Pick<RunRow, "id" | "state" | "generation">;
+
+interface Continued {
+  readonly row: Row;
+  /** The functions above it. */
+  readonly callerIds: readonly string[];
+  readonly hasReaction: boolean;
+}
+
 /**
  * Gives each function its decisions. Call it before the retry, which can revive them.
  *
- * @returns the steps that still need one @throws RefusedChange
+ * @returns the steps that still need one, and the retry for the run itself @throws RefusedChange
  */
 export async function planChildren(
   tx: Transaction,
   top: RunRow,
   retry: Retry,
-): Promise<readonly PlannedStep[]> {
-  const { id: runId, namespace_id: namespaceId } = top;
-  const states = new StepStates(top.state.steps ?? "");
-  const functions = await runFunctionsBelow(tx, runId, CHILDREN_MAX);
-  const isGraph = top.state.function === undefined;
-  if (functions.length === 0 || (!isGraph && !(top.state.isClosed && top.state.ending))) return [];
-  const reached = new Set<string | undefined>();
-  const planOf = async (
-    { id, state: { function: own } }: Pick<RunRow, "id" | "state">,
-    decisionFor: RepairRequest["decisionFor"],
-  ): Promise<RepairPlan> => {
+): Promise<{ readonly questions: readonly PlannedStep[]; readonly retry: Retry }> {
+  const planOf = async ({ id, state }: Row, hasOuterReaction = false): Promise<RepairPlan> => {
     const records = await recordListForDecider(tx, id);
     const history = { steps: stepsOf(records), resets: resetsOf(records) };
-    const plan = new RepairPlan(history, { isAll: own?.isOutdated, decisionFor });
-    for (const [, childId] of own?.continued ?? []) reached.add(childId);
-    for (const step of plan.discarded)
-      if (!plan.hasNewKey(step) && plan.decisions.get(step)?.answer !== "happened")
-        reached.add(step.workId);
-    return plan;
-  };
-  if (!isGraph) await planOf(top, decisionsOf(retry));
-  const questions: (readonly PlannedStep[])[] = [];
-  for (const { id, caller_id: callerId, call_id: callId, top_step: step } of functions) {
-    const isRetried =
-      isGraph && ["failed", "cancelled"].includes(states.get(unpackStep(step).step));
-    if (!reached.has(callId) && !(isRetried && callerId === runId)) continue;
-    const row = await runFull(tx, namespaceId, id);
-    const own = row?.state.function;
-    if (row === undefined || own === undefined) continue;
-    if (!reached.has(id) && (await runIsSuperseded(tx, id))) continue;
-    const plan = await planOf(row, decisionsOf(retry, id)).catch((error: unknown) => {
-      throw error instanceof RefusedChange
-        ? new RefusedChange(`In the child run ${id}: ${error.message}`)
-        : error;
+    const decisionFor = decisionsOf(retry, id === top.id ? undefined : id);
+    return new RepairPlan(history, {
+      isAll: state.function?.isOutdated,
+      decisionFor,
+      hasOuterReaction,
     });
+  };
+  const runs = await continuedFunctions(tx, top, planOf);
+  const aboveReaction = new Set(
+    runs.values().flatMap((one) => (one.hasReaction ? one.callerIds : [])),
+  );
+  const questions: (readonly PlannedStep[])[] = [];
+  for (const [id, { row, callerIds }] of runs) {
+    if (id === top.id) continue;
+    const hasOuterReaction =
+      aboveReaction.has(id) || callerIds.some((one) => runs.get(one)?.hasReaction);
+    const plan = await planOf(row, hasOuterReaction);
     const asked = questionsOf(plan, (name, round) => stepKeyOf(id, row.generation, name, round));
     questions.push(asked.map((one) => ({ ...one, step: nameInChild(one.step, id) })));
-    if (plan.decisions.size === 0) continue;
-    own.fromParent = [...new Set(plan.decisions.values())];
+    const decisions = [...new Set(plan.decisions.values())];
+    if (decisions.length === 0) continue;
     await valuesOwn(
       tx,
-      own.fromParent.map(({ result: input }) => ({ id, input })),
+      decisions.map(({ result: input }) => ({ id, input })),
     );
-    await runFinishedStateSet(tx, id, JSON.stringify(row.state));
+    const own = { ...row.state.function, fromParent: { decisions, hasOuterReaction } };
+    await runFinishedStateSet(tx, id, JSON.stringify({ ...row.state, function: own }));
   }
-  return questions.flat();
+  const isExposed = runs.has(top.id) && aboveReaction.has(top.id);
+  return {
+    questions: questions.flat(),
+    retry: isExposed ? { ...retry, hasOuterReaction: true } : retry,
+  };
+}
+
+/** By id, with the run itself if it is a function that has any. */
+async function continuedFunctions(
+  tx: Transaction,
+  top: RunRow,
+  planOf: (row: Row) => Promise<RepairPlan>,
+): Promise<ReadonlyMap<string, Continued>> {
+  const found = new Map<string, Continued>();
+  const below = await runFunctionsBelow(tx, top.id, CHILDREN_MAX);
+  const isGraph = top.state.function === undefined;
+  if (below.length === 0 || (!isGraph && !(top.state.isClosed && top.state.ending))) return found;
+  const called = new Set<string | undefined>();
+  const add = async (row: Row, callerIds: readonly string[]): Promise<void> => {
+    const plan = await planOf(row);
+    found.set(row.id, { row, callerIds, hasReaction: plan.hasReaction });
+    for (const [, childId] of row.state.function?.continued ?? []) called.add(childId);
+    for (const step of plan.discarded)
+      if (!plan.hasNewKey(step) && plan.decisions.get(step)?.answer !== "happened")
+        called.add(step.workId);
+  };
+  if (!isGraph) await add(top, []);
+  const states = new StepStates(top.state.steps ?? "");
+  for (const { id, caller_id: callerId, call_id: callId, top_step: step } of below) {
+    const isRetried =
+      isGraph && ["failed", "cancelled"].includes(states.get(unpackStep(step).step));
+    if (!called.has(callId) && !(isRetried && callerId === top.id)) continue;
+    const row = await runFull(tx, top.namespace_id, id);
+    if (row !== undefined && (called.has(id) || !(await runIsSuperseded(tx, id))))
+      await add(row, [callerId, ...(found.get(callerId)?.callerIds ?? [])]);
+  }
+  return found;
 }

@@ -4,10 +4,13 @@ import { ACCEPTED } from "@baton/sdk/internal";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { RefusedChange } from "../decision.ts";
 import {
+  carriedSteps,
   FAILURE,
+  inOrder,
   isAction,
   isDone,
   isFinal,
+  isInDoubt,
   isMarker,
   MARKERS_OF_ENDS,
   STOP,
@@ -25,13 +28,10 @@ export interface Affected {
   readonly reactions: Set<RecordedStep>;
   /** They have started after a step that runs again. */
   readonly outdated: Set<RecordedStep>;
-  /** These three, compensations, and the markers of the end. */
+  /** The function has thrown an error of its own, at a point that the records do not show. */
+  readonly hasThrown: boolean;
+  /** The three sets, compensations, and the markers of the end. */
   readonly all: Set<RecordedStep>;
-}
-
-/** By the numbers of their last records. */
-export function inOrder(steps: Steps): readonly RecordedStep[] {
-  return [...steps.values()].toSorted((a, b) => a.number - b.number);
 }
 
 /** The steps whose failures have ended the function. */
@@ -40,21 +40,6 @@ export function causesOf(steps: Steps): ReadonlySet<string> {
   const summary = readJson(output);
   const causes: unknown = isJsonObject(summary) && summary["causes"];
   return new Set([target, ...(Array.isArray(causes) ? causes.map(String) : [])]);
-}
-
-/**
- * The steps that an earlier repair has kept behind one that ran again, and their followers. Their `after` can be lower than the numbers
- * of steps that precede them in the code.
- */
-export function carriedSteps(steps: Steps): ReadonlySet<RecordedStep> {
-  const placed = new Set([0]);
-  const carried = new Set<RecordedStep>();
-  for (const step of inOrder(steps)) {
-    if (isMarker(step.name) || step.state === "skipped" || placed.has(step.after ?? 0))
-      placed.add(step.number);
-    else carried.add(step);
-  }
-  return carried;
 }
 
 /** The steps that were open at a stop and do not record their starts. They may have run, unless they had to wait for an effect ahead. */
@@ -107,6 +92,7 @@ export function affectedSteps(
     unfinished: new Set(),
     reactions: new Set(),
     outdated: new Set(),
+    hasThrown: failedAt === Infinity && byName.has(FAILURE),
     all: new Set(),
   };
   const numbers = new Set<number>();
@@ -131,8 +117,14 @@ export function affectedSteps(
       (state !== "succeeded" && numbers.has(lostAt.get(name) ?? -1));
     const isUnfinished =
       causes.has(name) || isHiddenFailure || isCutOff || step.isAborted === true || !isFinal(step);
+    // After `allSettled`, a reaction follows the branch that has ended last, just as the next step of that branch would.
+    const isLateEffect =
+      after >= failedAt && isAction(step) && (isDone(step) || (isInDoubt(step) && !isUnfinished));
     const isReaction =
-      after >= stoppedAt || reacting.has(after) || (accepted.has(after) && number > failedAt);
+      isLateEffect ||
+      after >= stoppedAt ||
+      reacting.has(after) ||
+      (accepted.has(after) && number > failedAt);
     const isOutdated =
       after >= repeatedFrom ||
       (numbers.has(after) && !isReaction) ||
@@ -153,7 +145,7 @@ export function affectedSteps(
     // The work that a cleanup has followed may run again without its lock.
     if (isReaction || (isOutdated && step.isCleanUp === true)) found.reactions.add(step);
     // An error without a cause can stem from any failure that the function has caught.
-    const mayBeCause = state === "failed" && failedAt === Infinity && byName.has(FAILURE);
+    const mayBeCause = state === "failed" && found.hasThrown;
     if (isReaction || mayBeCause || (isUnfinished && number >= failedAt)) reacting.add(number);
     if (isFinal(step)) latestStart = Math.max(latestStart, after);
   }

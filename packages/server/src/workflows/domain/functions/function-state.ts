@@ -1,6 +1,6 @@
 /** What the run of a durable function keeps in its state. Finished steps are only in its history. */
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { RetryDecision } from "../repairs/retry-plan.ts";
+import type { Retry } from "../repairs/retry-plan.ts";
 import type { UnresolvedStep } from "../repairs/unresolved.ts";
 import type { RecordHead } from "./history.ts";
 
@@ -34,7 +34,7 @@ export interface FunctionState {
   /** Decisions that hold when a retry makes the same request again. */
   decisions?: KeptDecision[] | undefined;
   /** From the retry of a run above it, until its parent continues it. */
-  fromParent?: readonly RetryDecision[] | undefined;
+  fromParent?: Pick<Retry, "decisions" | "hasOuterReaction"> | undefined;
   /** Of the buffered signals, by name. See `ReceivedSignal`. */
   arrivals?: Record<string, number[]> | undefined;
   lastArrival?: number | undefined;

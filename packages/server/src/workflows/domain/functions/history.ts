@@ -103,6 +103,8 @@ export interface RecordHead {
   readonly returned?: readonly number[] | undefined;
   /** Of a skipped compensation: the effect of its step stays. */
   readonly isDismissed?: boolean | undefined;
+  /** An operator has given its result. */
+  readonly isDecided?: boolean | undefined;
   /** That of its job. Absent: the id of the job, as with workers that send none. */
   readonly key?: string | undefined;
   /** Its job or child run. */
@@ -186,12 +188,36 @@ export function resetsOf(records: readonly StepRecord[]): ReadonlyMap<string, St
   return new Map(records.flatMap((one) => (one.state === "reset" ? [[one.name, one]] : [])));
 }
 
+/** By the numbers of their last records. */
+export function inOrder(steps: ReadonlyMap<string, RecordedStep>): readonly RecordedStep[] {
+  return [...steps.values()].toSorted((a, b) => a.number - b.number);
+}
+
+/**
+ * The steps that an earlier repair has kept behind one that ran again, and their followers. Their `after` can be lower than the numbers
+ * of steps that precede them in the code.
+ */
+export function carriedSteps(steps: ReadonlyMap<string, RecordedStep>): ReadonlySet<RecordedStep> {
+  const placed = new Set([0]);
+  const carried = new Set<RecordedStep>();
+  for (const step of inOrder(steps)) {
+    if (isMarker(step.name) || step.state === "skipped" || placed.has(step.after ?? 0))
+      placed.add(step.number);
+    else carried.add(step);
+  }
+  return carried;
+}
+
 /** What the worker of a function that has ended must run. */
 export function planOf(
   records: readonly StepRecord[],
   request: PlanRequest,
 ): readonly PlannedUndo[] {
-  const steps = new Map<string, StepRecord>([...resetsOf(records), ...stepsOf(records)]);
+  const [resets, recorded] = [resetsOf(records), stepsOf(records)];
+  const steps = new Map<string, StepRecord>([...resets, ...recorded]);
+  // They are undone in the order of the code, not of their records.
+  for (const step of resets.size > 0 ? carriedSteps(recorded) : [])
+    steps.set(step.name, { ...step, number: step.number + records.length });
   return planCompensations(steps, isInDoubt, request);
 }
 

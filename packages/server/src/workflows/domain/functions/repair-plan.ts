@@ -7,15 +7,17 @@ import { baseOf, type Danger } from "@baton/sdk/internal";
 import { RefusedChange } from "../decision.ts";
 import type { DecisionFor } from "../repairs/decisions.ts";
 import type { RetryDecision } from "../repairs/retry-plan.ts";
-import {
-  affectedSteps,
-  carriedSteps,
-  inOrder,
-  unrecordedStarts,
-  type Affected,
-} from "./affected-steps.ts";
+import { affectedSteps, causesOf, unrecordedStarts, type Affected } from "./affected-steps.ts";
 import type { FunctionFacts } from "./function-draft.ts";
-import { compensationOf, isAction, isDone, isInDoubt, type RecordedStep } from "./history.ts";
+import {
+  carriedSteps,
+  compensationOf,
+  inOrder,
+  isAction,
+  isDone,
+  isInDoubt,
+  type RecordedStep,
+} from "./history.ts";
 
 export interface RepairRequest {
   /** It and its followers repeat their effects, without a question. */
@@ -23,6 +25,8 @@ export interface RepairRequest {
   readonly skipped?: RecordedStep | undefined;
   /** The run has another input. */
   readonly isAll?: boolean | undefined;
+  /** A run above or below it has reacted to the failure. */
+  readonly hasOuterReaction?: boolean | undefined;
   readonly hasSucceeded?: boolean;
   /** Whether a wait has lost what it had received. */
   readonly isVoid?: (step: RecordedStep) => boolean;
@@ -37,6 +41,8 @@ export class RepairPlan {
   readonly decisions = new Map<RecordedStep, RetryDecision>();
   /** Their records go, and they run if the function comes to them. */
   readonly discarded: ReadonlySet<RecordedStep>;
+  /** Whether one of its steps may have reversed others. */
+  hasReaction = false;
   readonly #history: Pick<FunctionFacts, "steps" | "resets">;
   readonly #request: RepairRequest;
   readonly #unrecorded: ReadonlySet<RecordedStep>;
@@ -135,12 +141,15 @@ export class RepairPlan {
   }
 
   #ask(): void {
-    const { all, reactions, outdated } = this.#affected;
+    const { all, reactions, outdated, hasThrown } = this.#affected;
     const { skipped, decisionFor } = this.#request;
     const effects = this.steps.filter(
       (one) => this.#hasEffect(one) && !this.isRerun(one) && one !== skipped,
     );
-    const hasReaction = effects.some((one) => reactions.has(one));
+    this.hasReaction = effects.some(
+      (one, index) => reactions.has(one) || (hasThrown && index > 0 && outdated.has(one)),
+    );
+    const hasReaction = this.hasReaction || this.#request.hasOuterReaction === true;
     const laterEffect = this.#followerAmong(effects);
     const dangerOf = (step: RecordedStep): Danger | undefined => {
       if (reactions.has(step)) return "reaction";
@@ -219,6 +228,11 @@ export class RepairPlan {
         throw new RefusedChange(`Step ${name} was undone, so its effect cannot be kept.`);
       if (result !== undefined && isDone(step))
         throw new RefusedChange(`Step ${name} has a result already. Leave out the new one.`);
+      const needsResult = !isDone(step) && step.isUndoable === true && step.isUndoneByKey !== true;
+      if (answer === "happened" && needsResult && result === undefined)
+        throw new RefusedChange(
+          `The compensation of ${name} needs its result. Give that, or null if it has none.`,
+        );
       const isRead = answer === "again" && hasResult(step) && !this.undone.has(step);
       const later = isRead && this.dangers.get(step) !== "reaction" ? laterEffect(step) : undefined;
       if (later !== undefined)
@@ -228,6 +242,14 @@ export class RepairPlan {
     }
     const reversed = withDanger("maybe_reversed").find((one) => isDone(one) && this.hasNewKey(one));
     const reactions = withDanger("reaction");
+    // A loop has gone on after a failure. If the failed item now takes further steps, they get the numbers of later items.
+    const kept = reactions.filter((one) => this.#stays(one));
+    const numbered = kept.find((one) => this.#isNumbered(one));
+    const names = [...kept.map(({ name }) => name), ...causesOf(this.#history.steps)];
+    if (numbered && new Set(names.map(baseOf)).size > 1)
+      throw new RefusedChange(
+        `Steps such as ${numbered.name} have followed the failure, and only their positions identify them, so their results could go to other work. Start a new run for the work that is left.`,
+      );
     if (reversed && reactions.length > 0 && reactions.every((one) => this.#stays(one)))
       throw new RefusedChange(
         `Step ${reversed.name} takes effect again, but ${reactions[0]?.name} could never reverse it again. Run that step again too.`,

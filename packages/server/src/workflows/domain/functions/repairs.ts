@@ -5,12 +5,14 @@ import type { Repair } from "../run-state.ts";
 import { decisionFinder, decisionsOf, namesOwnStep, undecidedText } from "../repairs/decisions.ts";
 import type { Retry } from "../repairs/retry-plan.ts";
 import { setUnresolved, warn } from "../repairs/unresolved.ts";
-import { carriedSteps, inOrder } from "./affected-steps.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import { FUNCTION_NAME, waitsOf } from "./function-state.ts";
 import {
+  carriedSteps,
   compensationOf,
+  inOrder,
+  isInDoubt,
   FAILURE,
   isAction,
   isDone,
@@ -23,7 +25,7 @@ import {
   type RecordedStep,
 } from "./history.ts";
 import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
-import { accept, questionsOf, reset, resetSteps } from "./reset-steps.ts";
+import { accept, questionsOf, recordResult, reset, resetSteps } from "./reset-steps.ts";
 import { holdsForwarded } from "./signals.ts";
 
 /** Only a deployment cures these, and then a retry has nothing to repeat. */
@@ -59,7 +61,11 @@ export function repair(run: FunctionDraft, command: Repair): void {
   revive(run);
   if (leftovers.length > 0) finishCompensations(run, leftovers, command, named);
   else if (command.kind === "retried")
-    planAndReset(run, { decisionFor: decisionsOf(command) }, command.isDryRun);
+    planAndReset(
+      run,
+      { decisionFor: decisionsOf(command), hasOuterReaction: command.hasOuterReaction },
+      command.isDryRun,
+    );
   else
     planAndReset(run, {
       ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
@@ -84,13 +90,14 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
   if (isClosed !== true || (ending === undefined && !isAll)) return;
   const steps = inOrder(run.facts.steps);
   const { signals } = run.state;
-  const decisionFor = decisionsOf({ decisions: run.own.fromParent }, run.facts.id);
+  const { decisions, hasOuterReaction } = run.own.fromParent ?? {};
+  const decisionFor = decisionsOf({ decisions }, run.facts.id);
   try {
     const leftovers = leftoversOf(run, steps);
     if (leftovers.length === 0) requireRepairable(run);
     revive(run);
     if (leftovers.length > 0) finishCompensations(run, leftovers, { kind: "retried" }, undefined);
-    else planAndReset(run, { decisionFor });
+    else planAndReset(run, { decisionFor, hasOuterReaction });
   } catch (error) {
     if (!(error instanceof RefusedChange)) throw error;
     [run.records.length, run.state.signals, run.held] = [0, signals, []];
@@ -123,6 +130,7 @@ export function resolve(
         ? `Only another attempt of ${name} could give its compensation a result, and it is not declared idempotent. Look its key up at the provider, undo it by hand, and dismiss it.`
         : `The records of ${name} were discarded. Undo it by hand, and dismiss it.`,
     );
+  if (action === "undo") requireRepeatable(facts.steps.get(compensationOf(name)));
   for (const step of facts.steps.values())
     // The provider would answer the old key of a compensation as before.
     if (step.compensates === name && (!isDone(step) || isUnsettled(step)))
@@ -205,7 +213,7 @@ function requireProgress(run: FunctionDraft, steps: readonly RecordedStep[], cod
       `A retry has repeated no step: the function had caught the failure of ${failed.name}. To repeat that step, use rerun.`,
     );
   throw new RefusedChange(
-    `A retry would repeat nothing: the function has caught the failure of ${failed.name}, and thrown an error without it as its cause. Use rerun with that step, or with ${FUNCTION_NAME} if the code has changed.`,
+    `A retry would repeat nothing: the function has caught the failure of ${failed.name}, and thrown an error without it as its cause. Retry with the decision to run that step again. Use rerun with ${FUNCTION_NAME} if the code has changed.`,
   );
 }
 
@@ -225,7 +233,7 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
   // Every repair deletes the timer of the run's timeout.
   const { timeoutAtMs: dueMs, ending } = run.state;
   if (dueMs !== undefined) run.timers.push({ step: 0, what: "run_timeout", dueMs });
-  if (command.kind === "retried" && ending === undefined) return acceptUnreached(run, command);
+  if (command.kind === "retried" && ending === undefined) return continuePaused(run, command);
   if (command.kind !== "skipped" || named === undefined || isFinal(named))
     throw new RefusedChange("The function has not ended. Wait for its end, or cancel it first.");
   const [step] = waitsOf(run.own).find(([, { name }]) => name === named.name) ?? [];
@@ -235,24 +243,53 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
   run.settle(step, { state: "skipped", isInDoubt: named.kind === "task" || undefined });
 }
 
-/** Continues a run that has paused because its code does not come back to these effects. */
-function acceptUnreached(run: FunctionDraft, { decisions = [] }: Retry): void {
+/** Continues a run that has paused because its code does not come back to these effects, or cannot read a given result. */
+function continuePaused(run: FunctionDraft, { decisions = [] }: Retry): void {
   const { steps, resets, isMismatched } = run.facts;
   if (decisions.length === 0) throw new UnchangedRun();
   const find = decisionFinder(decisions);
   const open = resets
     .values()
     .filter(({ name, isInDoubt }) => isInDoubt === true && !steps.has(name));
-  const named = [...open, ...carriedSteps(steps)].filter(
+  const named = [...open, ...steps.values().filter(isDone)].filter(
     (one) => isAction(one) && find(one.name)?.answer === "happened",
   );
-  if (!isMismatched || named.length === 0)
+  if (!isMismatched || resets.size === 0 || named.length === 0)
     throw new RefusedChange("The function has not ended, and waits for none of these decisions.");
   for (const { name } of named) {
-    accept(run, name);
+    const { result } = find(name) ?? {};
+    if (result === undefined) accept(run, name);
+    else replaceResult(run, name, result);
     run.plan.push({ step: name, action: "keep", isNewKey: false });
   }
   [run.own.probe, run.isResumed] = [undefined, true];
+}
+
+function replaceResult(run: FunctionDraft, name: string, result: string): void {
+  const { steps } = run.facts;
+  const step = steps.get(name);
+  if (step?.isDecided !== true || steps.values().some(({ after }) => after === step.number))
+    throw new RefusedChange(
+      `The result of ${name} cannot change: only one that was given in a retry can, until a step follows it.`,
+    );
+  recordResult(run, step, result);
+  run.tell({ name: FAILURE, kind: "failure", state: "reset" });
+  run.own.epoch += 1;
+}
+
+/** A compensation that is a task with `idempotent: false`. */
+function mayHaveRunOnce(
+  undo: RecordedStep | undefined,
+): undo is RecordedStep & { readonly kind: "task" } {
+  const isUndo = undo?.kind === "task" && undo.name === compensationOf(undo.compensates ?? "");
+  return isUndo && undo.isIdempotent === false && !isDone(undo) && isInDoubt(undo);
+}
+
+function requireRepeatable(undo: RecordedStep | undefined): void {
+  if (mayHaveRunOnce(undo))
+    throw new RefusedChange(
+      `Step ${undo.name} may have taken effect, and is not idempotent. Skip it if it has, and otherwise rerun it.`,
+    );
 }
 
 /** The names of the steps whose compensations are due or have begun, and are not complete. */
@@ -292,8 +329,11 @@ function finishCompensations(
       "The run's compensations are not complete. Retry it, or skip those that fail.",
     );
   const { steps, resets } = run.facts;
-  for (const step of steps.values())
-    if (step.compensates !== undefined && !isDone(step)) reset(run, step, false);
+  for (const step of steps.values()) {
+    if (named === undefined) requireRepeatable(step);
+    const mayRun = step === named || !mayHaveRunOnce(step);
+    if (step.compensates !== undefined && !isDone(step) && mayRun) reset(run, step, false);
+  }
   for (const step of leftovers) {
     const name = compensationOf(step);
     const idempotencyKey = run.keyOf(name, resets.get(name)?.round);

@@ -103,19 +103,38 @@ export function resetSteps(
 function keepEffects(run: FunctionDraft, { decisions, dangers }: RepairPlan): void {
   for (const [step, { answer, result: output }] of decisions) {
     if (answer !== "happened") continue;
-    const { name, kind, target, after, key, workId, isUndoable, isUndoneByKey, isIdempotent } =
-      step;
+    const { name } = step;
     run.plan.push({ step: name, action: "keep", isNewKey: false });
     if (dangers.get(step) === "reaction") accept(run, name, FAILURE);
-    if (isDone(step)) continue;
-    run.forgetWork(name);
-    run.tell({ name, kind, state: "reset", round: step.round });
-    const declared = { isUndoable, isUndoneByKey, isIdempotent, isCleanUp: step.isCleanUp };
-    run.tell({ name, kind, target, after, key, workId, ...declared, state: "succeeded", output });
+    if (!isDone(step)) recordResult(run, step, output);
   }
   // Workers expect the code to reach at once what is recorded after the last reset.
   if (decisions.size > 0 && !run.facts.steps.has(FAILURE))
     run.tell({ name: FAILURE, kind: "failure", state: "reset" });
+}
+
+/** A reset must follow it. */
+export function recordResult(
+  run: FunctionDraft,
+  step: RecordedStep,
+  output: string | undefined,
+): void {
+  const { name, kind, target, after, key, workId, isUndoable, isUndoneByKey, isIdempotent } = step;
+  run.forgetWork(name);
+  run.tell({ name, kind, state: "reset", round: step.round });
+  const declared = { isUndoable, isUndoneByKey, isIdempotent, isCleanUp: step.isCleanUp };
+  run.tell({
+    name,
+    kind,
+    target,
+    after,
+    key,
+    workId,
+    ...declared,
+    isDecided: true,
+    state: "succeeded",
+    output,
+  });
 }
 
 /** Lets the function go on without coming back to a step whose effect stays. @param target absent: only until the next repair */

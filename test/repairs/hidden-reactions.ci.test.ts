@@ -1,0 +1,127 @@
+/** Retries in which the records of one run do not show what has reacted to its failure. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { durable, Fatal, task, type RetryDecision, type WorkflowContext } from "@baton/sdk";
+
+import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+
+type Code = (ctx: WorkflowContext) => Promise<unknown>;
+
+describe("a retry after a refund", () => {
+  const baton = new TestedBaton();
+  let [effects, isDown, count] = [new Array<string>(), true, 0];
+  const act = (ctx: WorkflowContext, name: string, options: object = { idempotent: true }) =>
+    ctx.step(name, () => void effects.push(name), options);
+  const undoable = (name: string) => ({ compensate: () => void effects.push(`undo ${name}`) });
+  const ship: Code = (ctx) =>
+    ctx.step("ship", () =>
+      isDown ? Promise.reject(new Fatal("down")) : void effects.push("ship"),
+    );
+  const orRefund = (ctx: WorkflowContext, work: Promise<unknown>) =>
+    work.catch(async (error: unknown) => {
+      await act(ctx, "refund");
+      throw error;
+    });
+  const callChild: Code = (ctx) => ctx.call("child", { workflow: `child-${count}` }, null);
+  const refund = task({
+    name: "refund",
+    idempotent: false,
+    run: () => Promise.reject(new Error(`lost ${effects.push("refund")}`)),
+  });
+
+  async function failed(parent: Code, child: Code = parent): Promise<string> {
+    [effects, isDown, count] = [[], true, count + 1];
+    const workflows = Object.entries({ parent, child }).map(([name, code]) =>
+      durable({ name: `${name}-${count}`, run: (_: unknown, ctx) => code(ctx) }),
+    );
+    await baton.worker({ workflows, tasks: [refund] });
+    const { id } = await baton.client.runs.wait(
+      (await baton.client.runs.start(`parent-${count}`, null)).id,
+    );
+    isDown = false;
+    return id;
+  }
+
+  const book: Code = async (ctx) => {
+    if (await ctx.step("book", () => isDown, { compensate: () => 0 })) throw new Error("sold out");
+    await ship(ctx);
+  };
+  const shapes: Record<string, [Code, Code?]> = {
+    "by its parent": [
+      (ctx) => orRefund(ctx, callChild(ctx)),
+      (ctx) => act(ctx, "pay").then(() => ship(ctx)),
+    ],
+    "by its child": [
+      (ctx) => act(ctx, "pay").then(() => callChild(ctx)),
+      (ctx) => orRefund(ctx, ship(ctx)),
+    ],
+    "for an error of the function's own": [
+      (ctx) => act(ctx, "pay").then(() => orRefund(ctx, book(ctx))),
+    ],
+  };
+  for (const [title, codes] of Object.entries(shapes))
+    it(`asks about a payment that was refunded ${title}`, async () => {
+      const [{ runs }, id] = [baton.client, await failed(...codes)];
+      const decisions: RetryDecision[] = [
+        { step: "pay*", answer: "not_happened" },
+        { step: "refund*", answer: "again" },
+      ];
+
+      await runs.retry(id, { decisions });
+
+      assert.deepEqual(
+        [(await runs.wait(id)).state, effects.join()],
+        ["succeeded", "pay,refund,pay,ship"],
+      );
+    });
+
+  it("gives the results of later items to no item that had failed", async () => {
+    const id = await failed(async (ctx) => {
+      const errors: unknown[] = [];
+      for (const isDeclined of [true, false])
+        await ctx
+          .step("pay", () => isDeclined && Promise.reject(new Fatal("declined")))
+          .then(
+            () => act(ctx, "mail"),
+            (error: unknown) => errors.push(error),
+          );
+      throw new AggregateError(errors);
+    });
+
+    await assert.rejects(
+      baton.client.runs.retry(id, { decisions: [{ step: "*", answer: "happened" }] }),
+      /only their positions/,
+    );
+  });
+
+  it("repeats no refund in doubt that is not idempotent", async () => {
+    const compensate = { call: refund, input: () => null };
+    const [{ runs }, id] = [
+      baton.client,
+      await failed((ctx) => act(ctx, "pay", { compensate }).then(() => ship(ctx))),
+    ];
+
+    await assert.rejects(runs.retry(id), /pay.compensate may have taken effect/);
+    await assert.rejects(runs.undo(id, "pay"), /pay.compensate may have taken effect/);
+    await runs.skip(id, "pay.compensate");
+
+    assert.deepEqual([(await runs.wait(id)).unresolved, effects], [[], ["pay", "refund"]]);
+  });
+
+  it("undoes a step that an operator has decided about before the steps that precede it", async () => {
+    const { runs } = baton.client;
+    const id = await failed(async (ctx) => {
+      await act(ctx, "hold", undoable("hold"));
+      await ctx.step("pay", () => Promise.reject(new Error("lost")), undoable("pay"));
+      throw new Fatal("sold out");
+    });
+    const decision = { step: "pay", answer: "happened" } as const;
+    await assert.rejects(runs.retry(id, { decisions: [decision] }), /needs its result/);
+
+    await runs.retry(id, { decisions: [{ ...decision, result: 1 }] });
+
+    await runs.wait(id);
+    assert.equal(effects.join(), "hold,undo hold,hold,undo pay,undo hold");
+  });
+});
