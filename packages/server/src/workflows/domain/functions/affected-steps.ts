@@ -52,11 +52,15 @@ export function unrecordedStarts(
     (one) => isAction(one) && !steps.has(ACCEPTED + one.name),
   );
   const isBehind = resets.values().some((one) => one.isInDoubt === true && !steps.has(one.name));
-  const hasWaited = (step: RecordedStep): boolean =>
-    isBehind ||
-    carried.some(
-      (one) => isDone(one) && (!carried.includes(step) || (one.after ?? 0) >= (step.after ?? 0)),
-    );
+  const byNumber = new Map(steps.values().map((one) => [one.number, one]));
+  const hasWaited = (step: RecordedStep): boolean => {
+    if (isBehind || carried.length === 0) return isBehind;
+    const path = new Set([step]);
+    for (const { after = 0 } of path) path.add(byNumber.get(after) ?? step);
+    // The path of a carried step begins at a kept record, which those before it have led to.
+    const from = carried.includes(step) ? ([...path].at(-1)?.number ?? 0) : 0;
+    return carried.some((one) => isDone(one) && one.number > from && !path.has(one));
+  };
   return new Set(
     steps.values().filter((step) => {
       const { kind, state, number, after = 0, isUndoable, isIdempotent } = step;
