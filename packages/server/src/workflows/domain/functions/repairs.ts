@@ -210,7 +210,7 @@ function requireProgress(run: FunctionDraft, steps: readonly RecordedStep[], cod
   if (run.facts.isSameCode !== true)
     return warn(
       run.state,
-      `A retry has repeated no step: the function had caught the failure of ${failed.name}. To repeat that step, retry with the decision to run it again.`,
+      `A retry has repeated no step: the function had caught the failure of ${failed.name}. To repeat that step, use rerun.`,
     );
   throw new RefusedChange(
     `A retry would repeat nothing: the function has caught the failure of ${failed.name}, and thrown an error without it as its cause. Retry with the decision to run that step again. Use rerun with ${FUNCTION_NAME} if the code has changed.`,
