@@ -39,7 +39,18 @@ export function causesOf(steps: Steps): ReadonlySet<string> {
   const { target = "", output = "null" } = steps.get(FAILURE) ?? {};
   const summary = readJson(output);
   const causes: unknown = isJsonObject(summary) && summary["causes"];
-  return new Set([target, ...(Array.isArray(causes) ? causes.map(String) : [])]);
+  // Without a cause, the target is the last failure that the code has seen. A stop can come just after the replay of a caught one.
+  const [{ number = -1 } = {}, stop] = [steps.get(target), steps.get(STOP)];
+  const wasCaught =
+    stop &&
+    Array.isArray(causes) &&
+    steps
+      .values()
+      .some((one) => !isMarker(one.name) && one.after === number && one.number < stop.number);
+  return new Set([
+    ...(wasCaught ? [] : [target]),
+    ...(Array.isArray(causes) ? causes.map(String) : []),
+  ]);
 }
 
 /** The steps that were open at a stop and do not record their starts. They may have run, unless they had to wait for an effect ahead. */
@@ -101,7 +112,7 @@ export function affectedSteps(
   };
   const numbers = new Set<number>();
   const reacting = new Set<number>();
-  // A reaction that is kept gives its result at once, so the next one names that old record.
+  // A step that is kept gives its result at once, so a reaction behind it names that old record.
   const accepted = new Set(
     steps.flatMap(({ name, number }) =>
       byName.get(ACCEPTED + name)?.target === FAILURE ? number : [],
@@ -128,7 +139,7 @@ export function affectedSteps(
       isLateEffect ||
       after >= stoppedAt ||
       reacting.has(after) ||
-      (accepted.has(after) && number > failedAt);
+      ((accepted.has(after) || step.isCleanUp === true) && number > failedAt);
     const isOutdated =
       after >= repeatedFrom ||
       (numbers.has(after) && !isReaction) ||
