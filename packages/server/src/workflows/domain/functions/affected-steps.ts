@@ -39,14 +39,10 @@ export function causesOf(steps: Steps): ReadonlySet<string> {
   const { target = "", output = "null" } = steps.get(FAILURE) ?? {};
   const summary = readJson(output);
   const causes: unknown = isJsonObject(summary) && summary["causes"];
-  // Without a cause, the target is the last failure that the code has seen. A stop can come just after the replay of a caught one.
-  const [{ number = -1 } = {}, stop] = [steps.get(target), steps.get(STOP)];
+  // Without a cause, the target is the last failure that the code has seen. A stop can come just after the replay of a kept one.
+  const last = steps.get(target);
   const wasCaught =
-    stop &&
-    Array.isArray(causes) &&
-    steps
-      .values()
-      .some((one) => !isMarker(one.name) && one.after === number && one.number < stop.number);
+    last && steps.has(STOP) && Array.isArray(causes) && carriedSteps(steps).has(last);
   return new Set([
     ...(wasCaught ? [] : [target]),
     ...(Array.isArray(causes) ? causes.map(String) : []),
