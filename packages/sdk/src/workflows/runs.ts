@@ -157,7 +157,7 @@ export interface Runs extends RunTriage, RunMessages {
   approve(id: string, step: string, decision?: ApprovalDecision): Promise<void>;
   /** Begins a run anew, whatever its state is. @param input in place of its own. @throws BatonError run_not_found */
   restart(id: string, input?: unknown): Promise<void>;
-  /** Runs failed and cancelled steps again, and those behind them. A succeeded run stays as it is. @throws BatonError run_not_found; change_refused if steps need decisions */
+  /** Runs failed and cancelled steps again, and those behind them; a function may need `{ decisions }`. A succeeded run stays as it is. @throws BatonError run_not_found; change_refused if steps need decisions */
   retry(id: string): Promise<void>;
   retry(id: string, options: RetryOptions): Promise<void>;
   /**

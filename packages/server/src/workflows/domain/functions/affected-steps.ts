@@ -93,6 +93,10 @@ export function affectedSteps(
   const numberOf = (name: string): number => byName.get(name)?.number ?? Infinity;
   const stoppedAt = Math.min(numberOf(STOP), numberOf(UNWIND));
   const failedAt = Math.min(stoppedAt, ...[...causes].map(numberOf));
+  // A kept failure has an older record than the steps that ran again before it.
+  const isKeptCause = [...carried].some(({ number }) => number === failedAt);
+  const seenAt =
+    (isKeptCause ? steps.find(({ after }) => after === failedAt)?.number : undefined) ?? failedAt;
   const reactedTo = new Set(
     steps.flatMap(({ name, after, compensates }) => (isMarker(name) || compensates ? [] : after)),
   );
@@ -130,7 +134,7 @@ export function affectedSteps(
       causes.has(name) || isHiddenFailure || isCutOff || step.isAborted === true || !isFinal(step);
     // After `allSettled`, a reaction follows the branch that has ended last, just as the next step of that branch would.
     const isLateEffect =
-      after >= failedAt && isAction(step) && (isDone(step) || (isInDoubt(step) && !isUnfinished));
+      after >= seenAt && isAction(step) && (isDone(step) || (isInDoubt(step) && !isUnfinished));
     const isReaction =
       isLateEffect ||
       after >= stoppedAt ||

@@ -200,7 +200,9 @@ export class RepairPlan {
   #kept(): ReadonlySet<RecordedStep> {
     const { all, unfinished, reactions } = this.#affected;
     const kept = new Set<RecordedStep>();
-    const leading = new Set<number | undefined>();
+    const { steps, resets } = this.#history;
+    const open = resets.values().filter((one) => one.isInDoubt === true && !steps.has(one.name));
+    const leading = new Set(open.map(({ target = "" }) => steps.get(target)?.number));
     for (const step of this.steps.toReversed()) {
       const { answer } = this.decisions.get(step) ?? {};
       if (answer === "happened" && isDone(step)) kept.add(step);
@@ -210,7 +212,7 @@ export class RepairPlan {
       if (isCaught && leading.has(step.number) && !isWanted) kept.add(step);
     }
     for (const undo of this.steps) {
-      const step = this.#history.steps.get(undo.compensates ?? "");
+      const step = steps.get(undo.compensates ?? "");
       if (step && this.undone.has(step) && (kept.has(step) || !all.has(step))) kept.add(undo);
     }
     return kept;
