@@ -20,7 +20,7 @@ import { generateShop, withoutDeposit, withRenames, type ShopPlan } from "./shop
 type MakeWorker = (plan: ShopPlan, network: Network & Teller) => Pick<Task, "run"> | undefined;
 
 const TURNS_MAX = 5_000;
-/** The last one has no outage or incident, and must succeed. */
+/** From this one on, there is no outage or incident. */
 const PASSES = 4;
 const EVENTS = ["in_doubt", "outdated", "reaction", "maybe_reversed", "numbered", "paused"];
 
@@ -89,7 +89,7 @@ class ShopStory {
     using stack = new DisposableStack();
     stack.use(site.ownTime());
     stack.defer(() => site.deploy());
-    let lastEnd: string | undefined;
+    let cancelCount = 0;
     for (let pass = 1; business.faults.length === 0; pass += 1) {
       const isTroubled = pass === 1 || (pass < PASSES && draw(2) === 1);
       business.outages = new Map(draw(2) === 1 ? [["coupon", "refused"]] : []);
@@ -98,17 +98,16 @@ class ShopStory {
           oneOf(draw, ["ship", ...this.#plan.wanted]),
           oneOf(draw, ["refused", "lost"] as const),
         );
-      const wasCancelled = lastEnd === "cancelled";
       await this.#runToEnd(isTroubled && draw(3) === 2 ? draw(80) : -1);
       const { end } = site.root;
       business.log.push(`(${end?.state}: ${end?.error?.message})`);
       if (end?.state === "succeeded") business.audit();
       if (end === undefined || end.state === "succeeded") break;
-      // A cancel can interrupt a `catch` block, which the retry then finishes.
-      if (!isTroubled && !wasCancelled) business.faults.push("failed without a cause");
+      // A cancel can interrupt a `catch` block, which one later retry finishes.
+      if (!isTroubled && (cancelCount -= 1) < 0) business.faults.push("failed without a cause");
       if (draw(2) === 1) business.payees = business.payees.toReversed();
       if (draw(3) === 2) this.#change(withRenames(draw, this.#plan));
-      lastEnd = end.state;
+      if (end.state === "cancelled") cancelCount += 1;
       this.#retry();
     }
     return business;
