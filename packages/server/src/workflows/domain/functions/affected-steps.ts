@@ -15,6 +15,7 @@ import {
   MARKERS_OF_ENDS,
   STOP,
   UNWIND,
+  unreachedEffects,
   type RecordedStep,
   type StepRecord,
 } from "./history.ts";
@@ -58,7 +59,7 @@ export function unrecordedStarts(
   const carried = [...carriedSteps(steps)].filter(
     (one) => isAction(one) && !steps.has(ACCEPTED + one.name),
   );
-  const isBehind = resets.values().some((one) => one.isInDoubt === true && !steps.has(one.name));
+  const isBehind = unreachedEffects(steps, resets).length > 0;
   const byNumber = new Map(steps.values().map((one) => [one.number, one]));
   const hasWaited = (step: RecordedStep): boolean => {
     if (isBehind || carried.length === 0) return isBehind;

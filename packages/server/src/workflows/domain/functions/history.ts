@@ -178,6 +178,14 @@ export function owedCompensations(
   );
 }
 
+/** The resets of steps whose effects may stay, and to which the function has not come back. */
+export function unreachedEffects(
+  steps: ReadonlyMap<string, RecordHead>,
+  resets: ReadonlyMap<string, StepRecord>,
+): readonly StepRecord[] {
+  return [...resets.values()].filter((one) => one.isInDoubt === true && !steps.has(one.name));
+}
+
 /** The idempotency key that the handler of a called task has got. */
 export function jobKeyOf({ kind, key, workId }: RecordHead): string | undefined {
   return kind === "task" ? (key ?? workId) : undefined;

@@ -19,6 +19,7 @@ import {
   owedCompensations,
   resetsOf,
   stepsOf,
+  unreachedEffects,
   type RecordedStep,
   type StepRecord,
 } from "./history.ts";
@@ -78,8 +79,8 @@ function warnOfBypassed(
   records: readonly StepRecord[],
   steps: ReadonlyMap<string, RecordedStep>,
 ): void {
-  const names = [...resetsOf(records).values()].flatMap((one) =>
-    one.isInDoubt === true && one.isUndoable !== true && !steps.has(one.name) ? one.name : [],
+  const names = unreachedEffects(steps, resetsOf(records)).flatMap((one) =>
+    one.isUndoable === true ? [] : one.name,
   );
   if (names.length > 0)
     warn(

@@ -16,6 +16,7 @@ import {
   isAction,
   isDone,
   isInDoubt,
+  unreachedEffects,
   type RecordedStep,
 } from "./history.ts";
 
@@ -187,7 +188,7 @@ export class RepairPlan {
   /** Gives the name of one of these effects that may depend on a step's result. Those that an earlier repair has left open count too. */
   #followerAmong(effects: readonly RecordedStep[]): (step: RecordedStep) => string | undefined {
     const { steps, resets } = this.#history;
-    const open = resets.values().find((one) => one.isInDoubt === true && !steps.has(one.name));
+    const [open] = unreachedEffects(steps, resets);
     const last = effects.toSorted((a, b) => (a.after ?? 0) - (b.after ?? 0)).at(-1);
     const carried = effects.findLast((one) => this.#carried.has(one));
     return (step) => {
@@ -201,7 +202,7 @@ export class RepairPlan {
     const { all, unfinished, reactions } = this.#affected;
     const kept = new Set<RecordedStep>();
     const { steps, resets } = this.#history;
-    const open = resets.values().filter((one) => one.isInDoubt === true && !steps.has(one.name));
+    const open = unreachedEffects(steps, resets);
     const leading = new Set(open.map(({ target = "" }) => steps.get(target)?.number));
     for (const step of this.steps.toReversed()) {
       const { answer } = this.decisions.get(step) ?? {};

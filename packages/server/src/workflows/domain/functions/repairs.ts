@@ -22,6 +22,7 @@ import {
   owedCompensations,
   STOP,
   TOO_LARGE,
+  unreachedEffects,
   type RecordedStep,
 } from "./history.ts";
 import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
@@ -248,9 +249,7 @@ function continuePaused(run: FunctionDraft, { decisions = [] }: Retry): void {
   const { steps, resets, isMismatched } = run.facts;
   if (decisions.length === 0) throw new UnchangedRun();
   const find = decisionFinder(decisions);
-  const open = resets
-    .values()
-    .filter(({ name, isInDoubt }) => isInDoubt === true && !steps.has(name));
+  const open = unreachedEffects(steps, resets);
   const named = [...open, ...steps.values().filter(isDone)].filter(
     (one) => isAction(one) && find(one.name)?.answer === "happened",
   );
