@@ -26,8 +26,9 @@ class Runs:
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
             return json.loads(response.read() or "null")
 
-    def retry(self, run):
-        self.view(run, "/retry", b"{}")
+    def retry(self, run, **answers):
+        decisions = [{"step": step, "answer": answer} for step, answer in answers.items()]
+        self.view(run, "/retry", json.dumps({"decisions": decisions}).encode())
 
     def until(self, run, is_met):
         deadline = time.monotonic() + 120

@@ -74,7 +74,7 @@ def test_a_retry_repeats_what_a_failed_task_group_has_cancelled(runs):
     run = runs.start(order)
     assert runs.end(run).error.code == "declined"
     outage.clear()
-    runs.retry(run)
+    runs.retry(run, pack="happened", ship="not_happened", close="again")
 
     assert runs.end(run).state == "succeeded"
     assert effects == ["pack", "close", "ship", "close"]

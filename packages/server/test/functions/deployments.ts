@@ -98,7 +98,12 @@ export class Deployments {
       true,
     );
     const recorded = this.#firstRecord(id);
-    if (added !== undefined && recorded !== undefined && recorded < added)
+    // A retry can repeat the added step before a later one whose result it keeps.
+    const isRepeat = this.#story.site.root.records.some(
+      ({ name, state, number }) =>
+        name === `added ${kind}` && state === "succeeded" && number < (recorded ?? 0),
+    );
+    if (added !== undefined && recorded !== undefined && recorded < added && !isRepeat)
       this.#story.faults.push(`started in the past: ${kind} before ${id}`);
   }
 

@@ -125,7 +125,7 @@ interface PlannedStep {
 
 interface Decision {
   readonly step: string;
-  readonly answer: "happened" | "not_happened";
+  readonly answer: "happened" | "not_happened" | "again";
   readonly result?: object;
 }
 
@@ -133,6 +133,8 @@ interface Decision {
 export function decideByBooks(entries: readonly Entry[], plan: readonly PlannedStep[]): Decision[] {
   return plan.flatMap(({ step, action, idempotencyKey: key, danger, hasSucceeded }): Decision[] => {
     if (action !== "decide") return [];
+    // A child run has no key to look up, and goes on from where it is.
+    if (key === undefined && hasSucceeded !== true) return [{ step, answer: "again" }];
     const isCharged = entries.some((one) => one.kind === "charge" && one.key === key);
     if (isCharged && hasSucceeded !== true) return [{ step, answer: "happened", result: { key } }];
     const isUnlock = danger === "reaction" && step.includes("unlock");

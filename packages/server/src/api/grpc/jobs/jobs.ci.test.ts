@@ -503,7 +503,7 @@ describe("JobService.Redrive", () => {
       RedriveRequest.fromPartial({ jobId: JOB_ID }),
     );
 
-    assert.deepEqual(answer, { redrivenCount: 1, hasMore: false });
+    assert.deepEqual(answer, { redrivenCount: 1, hasMore: false, inDoubtCount: undefined });
     assert.deepEqual(asked, [JOB_ID]);
   });
 
@@ -517,7 +517,7 @@ describe("JobService.Redrive", () => {
       RedriveRequest.fromPartial({ filter: {} }),
     );
 
-    assert.deepEqual(answer, { redrivenCount: 9, hasMore: true });
+    assert.deepEqual(answer, { redrivenCount: 9, hasMore: true, inDoubtCount: undefined });
   });
 
   it("refuses a request about nothing", async () => {
