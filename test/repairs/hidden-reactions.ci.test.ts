@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { durable, Fatal, task, type RetryDecision, type WorkflowContext } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { until } from "../../packages/server/test/until.ts";
 
 type Code = (ctx: WorkflowContext) => Promise<unknown>;
 
@@ -47,7 +48,7 @@ describe("a retry after a refund", () => {
     if (await ctx.step("book", () => isDown, { compensate: () => 0 })) throw new Error("sold out");
     await ship(ctx);
   };
-  const shapes: Record<string, [Code, Code?]> = {
+  const shapes = {
     "by its parent": [
       (ctx) => orRefund(ctx, callChild(ctx)),
       (ctx) => act(ctx, "pay").then(() => ship(ctx)),
@@ -59,8 +60,8 @@ describe("a retry after a refund", () => {
     "for an error of the function's own": [
       (ctx) => act(ctx, "pay").then(() => orRefund(ctx, book(ctx))),
     ],
-  };
-  for (const [title, codes] of Object.entries(shapes))
+  } satisfies Record<string, [Code, Code?]>;
+  for (const [title, codes] of Object.entries<[Code, Code?]>(shapes))
     it(`asks about a payment that was refunded ${title}`, async () => {
       const [{ runs }, id] = [baton.client, await failed(...codes)];
       const decisions: RetryDecision[] = [
@@ -75,6 +76,93 @@ describe("a retry after a refund", () => {
         ["succeeded", "pay,refund,pay,ship"],
       );
     });
+
+  it("asks the same when the child is skipped, given a result, or retried by itself", async () => {
+    const { runs } = baton.client;
+    const ASKS = /pay: A reaction/;
+    const id = await failed(...shapes["by its child"]);
+    await assert.rejects(runs.skip(id, "child"), ASKS);
+    await assert.rejects(
+      runs.retry(id, { decisions: [{ step: "child", answer: "happened" }] }),
+      ASKS,
+    );
+    await runs.rerun(id, "child");
+    assert.match((await runs.wait(id)).warnings.join(), /has reacted to its failure/);
+
+    const { steps } = await runs.get(await failed(...shapes["by its parent"]));
+    const childId = steps.find(({ name }) => name === "child")?.childId ?? "";
+
+    await assert.rejects(runs.retry(childId), ASKS);
+    assert.match((await runs.planRetry(childId)).warnings.join(), /Its parent/);
+  });
+
+  it("finishes its compensations although a child needs a decision", async () => {
+    const compensate = () => (isDown ? Promise.reject(new Fatal("down")) : effects.push("undone"));
+    const id = await failed(
+      (ctx) => act(ctx, "hold", { compensate }).then(() => callChild(ctx)),
+      (ctx) => orRefund(ctx, ship(ctx)),
+    );
+
+    await baton.client.runs.retry(id);
+
+    await baton.client.runs.wait(id);
+    assert.deepEqual(effects, ["hold", "refund", "undone"]);
+  });
+
+  it("says beforehand which declared steps keep their keys behind an undone one", async () => {
+    const id = await failed(async (ctx) => {
+      await act(ctx, "lock");
+      await ctx.step("pack", () => "box", undoable("pack"));
+      await act(ctx, "unlock");
+      await ship(ctx);
+    });
+    const { warnings } = await baton.client.runs.planRetry(id);
+
+    await baton.client.runs.retry(id);
+
+    assert.match(warnings.join(), /If unlock has reversed lock.*pack may give another result/);
+    assert.deepEqual((await baton.client.runs.wait(id)).warnings, warnings);
+  });
+
+  it("reruns exactly what follows a step in the code, whatever a retry has kept", async () => {
+    const { runs } = baton.client;
+    const names = ["hold", "pay", "mail", "pack", "insure", "wire"];
+    for (const [index, from] of names.entries()) {
+      const id = await failed(async (ctx) => {
+        for (const name of names)
+          await act(ctx, name, ["mail", "wire"].includes(name) ? {} : undoable(name));
+        await ship(ctx);
+      });
+      await runs.retry(id, { decisions: [{ step: "*", answer: "happened" }] });
+      await runs.wait(id);
+      effects = [];
+
+      await runs.rerun(id, from);
+
+      await runs.wait(id);
+      assert.deepEqual(effects, [...names.slice(index), "ship"]);
+    }
+  });
+
+  it("pauses a loop over another list until an operator accepts its keys", async () => {
+    const { runs } = baton.client;
+    const id = await failed(async (ctx) => {
+      const claim = () => (isDown ? ["ann"] : ["ann", "bob"]);
+      for (const payee of await ctx.step("claim", claim, { compensate: () => 0 }))
+        await ctx.step("pay", () => void effects.push(payee), { idempotent: true });
+      await ship(ctx);
+    });
+    await runs.retry(id);
+    await until(async () => effects.includes("bob") || (await runs.get(id)).pause !== undefined);
+    assert.ok(!effects.includes("bob"));
+
+    await runs.retry(id, { decisions: [{ step: "pay*", answer: "happened" }] });
+
+    assert.deepEqual(
+      [(await runs.wait(id)).state, effects.slice(-2)],
+      ["succeeded", ["bob", "ship"]],
+    );
+  });
 
   it("gives the results of later items to no item that had failed", async () => {
     const id = await failed(async (ctx) => {

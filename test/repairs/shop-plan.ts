@@ -43,8 +43,9 @@ export function generateShop(draw: Draw): ShopPlan {
   const maybe = (make: () => Statement): Statement[] => (draw(2) === 1 ? [make()] : []);
   const payAll = (): Statement => {
     wanted.push(...PAYEES);
-    const list = act("list unpaid", { verb: "list" });
-    return { kind: "each", list, pay: act("pay"), isNamed: draw(2) === 1 };
+    const form = oneOf(draw, ["named", "named", "numbered", "numbered", "claimed"]);
+    const list = act("list unpaid", { verb: "list", isCompensated: form === "claimed" });
+    return { kind: "each", list, pay: act("pay"), isNamed: form === "named" };
   };
   let body: Statement[] = [
     ...maybe(() => needed("pack", { isCompensated: true })),

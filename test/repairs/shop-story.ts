@@ -22,7 +22,15 @@ type MakeWorker = (plan: ShopPlan, network: Network & Teller) => Pick<Task, "run
 const TURNS_MAX = 5_000;
 /** From this one on, there is no outage or incident. */
 const PASSES = 4;
-const EVENTS = ["in_doubt", "outdated", "reaction", "maybe_reversed", "numbered", "paused"];
+const EVENTS = [
+  "in_doubt",
+  "outdated",
+  "reaction",
+  "maybe_reversed",
+  "numbered",
+  "paused",
+  "other list",
+];
 
 /** @returns by broken law, how often and its first story; and what no story has reached */
 export async function judgeShops(count: number, makeWorker: MakeWorker = inTypeScript) {
@@ -119,6 +127,8 @@ class ShopStory {
       const { pause, end } = site.root;
       if (turn === TURNS_MAX) return void faults.push(`stuck: ${pause?.split("\n")[0]}`);
       if (turn === incidentTurn && end === undefined) this.#incident();
+      // The rest of the order is left to a new run, so this one must only not count as done.
+      if (pause?.includes("another list") === true) return void this.events.add("other list");
       if (pause !== undefined && turn % 500 === 499) this.#mend(pause);
       await site.turn();
     }

@@ -821,6 +821,8 @@ export type RetryPlan = {
   readonly stepCount: number;
   /** false for executions of Conductor: the retry would be accepted, but its steps are not listed. */
   readonly isKnown: boolean;
+  /** Dangers that need no decision. The retry adds them to the run. */
+  readonly warnings: readonly (string)[];
 };
 
 export type Role = {

@@ -21,7 +21,7 @@ export const DANGER_TEXTS: Readonly<
   numbered: {
     fact: "Only its position identifies it, and an earlier step runs again.",
     advice:
-      "Say that it happened only if the function will do the same work in the same order. Otherwise restart the run.",
+      "Say that it happened only if the function will do the same work in the same order. Otherwise start a run for the work that is left.",
   },
   reaction: {
     fact: "It may have reacted to the failure, as a cleanup or a refund does.",

@@ -235,7 +235,12 @@ describe("the retry of a Conductor execution", () => {
     const id = await response.text();
     await runs.cancel(id, { force: true });
 
-    assert.deepEqual(await runs.planRetry(id), { steps: [], stepCount: 0, isKnown: false });
+    assert.deepEqual(await runs.planRetry(id), {
+      steps: [],
+      stepCount: 0,
+      isKnown: false,
+      warnings: [],
+    });
 
     assert.equal((await runs.get(id)).state, "cancelled");
     await runs.retry(id);

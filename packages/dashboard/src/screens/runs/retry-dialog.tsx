@@ -9,7 +9,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { numberText } from "../../parts/count-text.ts";
 import { Confirm, Dialog } from "../../parts/dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
-import { Fault } from "../../parts/note.tsx";
+import { Fault, Note } from "../../parts/note.tsx";
 import { StepDecisions } from "./step-decisions.tsx";
 import dialog from "../../parts/dialog.module.css";
 
@@ -35,6 +35,9 @@ export function RetryDialog({ run, onClose }: RetryDialogProps) {
           <p>A retry could repeat or lose an effect. Decide about these steps first.</p>
         )}
         <StepDecisions steps={questions} decisions={decisions} onChange={setDecisions} />
+        {data?.warnings.map((text) => (
+          <Note key={text} look="warning" title={visibleText(text)} />
+        ))}
         {data !== undefined && <Plan {...data} />}
         {retry.error !== null && <Fault error={retry.error} title="The run was not retried" />}
         <Confirm

@@ -2,7 +2,7 @@
 import { baseOf, PATCH } from "./cursor.ts";
 import type { Failure } from "./failure.ts";
 import type { RecordedStep } from "./history.ts";
-import { howToAccept, type KeptEffects } from "./kept-effects.ts";
+import { howToAccept, shiftedLoop, type KeptEffects } from "./kept-effects.ts";
 import type { Replay } from "./replay.ts";
 import type { Step } from "./step.ts";
 
@@ -48,6 +48,8 @@ export class ClosedPast {
     const early = added.find((step) => step.turn < this.#closedTurn && !this.#replaces(step));
     const closing = history.steps.get(this.#closing ?? "");
     if (early !== undefined && closing !== undefined) return explain([closing], [early], "passed");
+    const shifted = shiftedLoop(this.#replay);
+    if (shifted !== undefined) return shifted;
     const [effect, step] = this.#effects.deadEnd() ?? [];
     return effect && step && `${explain([effect], [step], undefined)}\n${howToAccept(effect)}`;
   }

@@ -20,6 +20,8 @@ export class History {
   readonly resets = new Map<string, StepRecord>();
   /** Those steps as they last ran, without their outputs. */
   readonly discarded = new Map<string, RecordedStep>();
+  /** By step whose key or result a repair has kept, an earlier one that has since returned another list. */
+  readonly behindOtherList = new Map<string, string>();
   /** Of the code that has made the records. Workers of earlier releases report none. */
   readonly codeVersions = new Set<string>();
   /** Of the code that has last recorded a step. It has fitted all records before. */
@@ -43,6 +45,8 @@ export class History {
   readonly #knownTo = new Map<string, readonly string[]>();
   /** By discarded step, the number of its last record before its first reset. */
   readonly #firstEnds = new Map<string, number>();
+  /** The discarded results that may contain a list. */
+  readonly #lists = new Map<string, Buffer>();
   /** By the numbers of the records since the first repair. See `passedAt`. */
   readonly #passed = new Map<number, number>();
 
@@ -57,11 +61,15 @@ export class History {
     if (state === "waiting") this.waitingCount += 1;
     if (record.error?.code === "timed_out") this.timedOut.add(keyOwner(before ?? record));
     if (state === "reset") {
-      if (record.isInDoubt !== true) this.timedOut.delete(name);
+      if (record.isInDoubt !== true) {
+        this.timedOut.delete(name);
+        this.behindOtherList.delete(name);
+      }
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
       this.#repaired.to = record.number;
       if (before !== undefined && (hasBegun(before) || !this.discarded.has(name)))
         this.discarded.set(name, { ...before, output: undefined });
+      if (before?.output?.includes("[") === true) this.#lists.set(name, before.output);
       if (before !== undefined && !this.#firstEnds.has(name))
         this.#firstEnds.set(name, before.number);
       return;
@@ -70,6 +78,7 @@ export class History {
     if (this.lastReset > 0) {
       const own = this.#firstEnds.get(name) ?? 0;
       this.#passed.set(record.number, Math.max(own, this.passedAt(after)));
+      if (state === "succeeded" && !isMarker(name)) this.#noteList(record, own);
     }
     if (name === FAILURE || !isMarker(name)) this.reactedTo = Math.max(this.reactedTo, after);
   }
@@ -129,6 +138,17 @@ export class History {
     return (
       step.state === "succeeded" && !this.isCertain(step) && !this.steps.has(ACCEPTED + step.name)
     );
+  }
+
+  #noteList({ name, output }: StepRecord, firstEnd: number): void {
+    const earlier = this.#lists.get(name);
+    if (earlier === undefined || output?.equals(earlier) === true) return;
+    const open = [...this.discarded.values()].filter(
+      (one) => this.resets.get(one.name)?.isInDoubt === true && !this.steps.has(one.name),
+    );
+    const kept = [...this.steps.values()].filter((one) => this.isKeptAhead(one));
+    for (const one of [...open, ...kept])
+      if (one.after >= firstEnd && !isMarker(one.name)) this.behindOtherList.set(one.name, name);
   }
 
   #noteVersion(record: StepRecord, before: RecordedStep | undefined): void {

@@ -2,7 +2,8 @@
  * After a repair, the effects that were not undone lie ahead of the function. A new step that starts before the code has come back to
  * them may be one of them under another name, and so under another key.
  */
-import { ACCEPTED, isMarker } from "./fold-record.ts";
+import { baseOf } from "./cursor.ts";
+import { ACCEPTED, FAILURE, isMarker, STOP } from "./fold-record.ts";
 import { hasBegun, type RecordedStep } from "./history.ts";
 import type { Replay } from "./replay.ts";
 import { isAction, type Step } from "./step.ts";
@@ -83,4 +84,24 @@ export class KeptEffects {
 
 export function howToAccept({ name }: Effect): string {
   return `Only if the new path does not repeat its effect: baton runs retry RUN --happened ${JSON.stringify(name)}`;
+}
+
+/**
+ * Why the run must pause, if the steps of a loop share a name and its list has changed. No plan can see this beforehand: a loop that
+ * has failed at its first item looks like a single step.
+ */
+export function shiftedLoop({ history, cursor }: Replay): string | undefined {
+  const { behindOtherList, steps, discarded } = history;
+  if (behindOtherList.size === 0 || steps.has(STOP) || steps.has(FAILURE)) return undefined;
+  for (const [name, list] of behindOtherList) {
+    const [base, second] = [baseOf(name), `${baseOf(name)}~2`];
+    const isLoop = cursor.hasReached(second) || steps.has(second) || discarded.has(second);
+    const { kind = "" } = steps.get(name) ?? discarded.get(name) ?? {};
+    if (isLoop && isAction(kind) && !steps.has(ACCEPTED + name))
+      return (
+        `Step ${list} has returned another list than before the retry, so the key or result of ${name} may go to another item. Cancel the run, and start one for the work that is left.\n` +
+        `Only if the earlier items have kept their positions: baton runs retry RUN --happened ${JSON.stringify(`${base}*`)}`
+      );
+  }
+  return undefined;
 }

@@ -8,7 +8,7 @@ import { Fatal } from "../../jobs/control-errors.ts";
 import { messageOf } from "../../worker/job-error.ts";
 import { failureOf } from "../core/failure.ts";
 import { FAILURE, HALT, SECOND_STOP, STOP, UNWIND } from "../core/fold-record.ts";
-import { KeptEffects } from "../core/kept-effects.ts";
+import { KeptEffects, shiftedLoop } from "../core/kept-effects.ts";
 import type { History } from "../core/history.ts";
 import type { Intent } from "../core/scheduler.ts";
 import { isAction } from "../core/step.ts";
@@ -120,6 +120,8 @@ export class LegacyProgram implements Program {
     if (this.#options.undo !== undefined) return awaitsOther(replay) ? undefined : this.#undoOne();
     if (ending === undefined && replay.history.steps.has(FAILURE) && !awaitsOther(replay))
       return replay.reject(HAS_FAILED);
+    const shifted = shiftedLoop(replay);
+    if (shifted !== undefined) return replay.reject(shifted);
     return (
       (ending && this.#conclude(ending)) ??
       this.#reviewRetry() ??

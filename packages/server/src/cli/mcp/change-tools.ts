@@ -36,6 +36,7 @@ interface Target {
   readonly refusal?: string;
   /** The first ones of its retry. */
   readonly steps?: readonly object[];
+  readonly warnings?: readonly string[];
 }
 
 interface Action {
@@ -81,7 +82,12 @@ function retrying(given: z.infer<typeof Decisions>): Action {
         return { ...step, ...(danger && DANGER_TEXTS[danger]) };
       });
       const refusal = "It needs the user's decision about each step whose action is decide.";
-      return { ...run, steps, ...(steps.some(({ action }) => action === "decide") && { refusal }) };
+      return {
+        ...run,
+        steps,
+        ...(plan.warnings.length > 0 && { warnings: plan.warnings }),
+        ...(steps.some(({ action }) => action === "decide") && { refusal }),
+      };
     },
     apply: (client, id) => client.runs.retry(id, { decisions: decisionsOf(id) }),
   };

@@ -29,11 +29,13 @@ const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [
   { head: "IDEMPOTENCY KEY", cell: ({ idempotencyKey }) => idempotencyKey ?? "" },
 ];
 
-export function retryPlanText({ steps, stepCount, isKnown }: RetryPlan): string {
+export function retryPlanText({ steps, stepCount, isKnown, warnings }: RetryPlan): string {
   if (!isKnown) return "A retry would be accepted. Executions of Conductor do not list its steps.";
-  return stepCount === 0
-    ? "A retry would repeat no step."
-    : partText(PLAN_COLUMNS, steps, stepCount) + dangersText(steps);
+  const plan =
+    stepCount === 0
+      ? "A retry would repeat no step."
+      : partText(PLAN_COLUMNS, steps, stepCount) + dangersText(steps);
+  return [plan, ...warnings.map((text) => `Warning: ${printable(text)}`)].join("\n\n");
 }
 
 function actionText({ action, isNewKey, danger, hasSucceeded }: PlannedStep): string {

@@ -262,6 +262,9 @@ export const RetryPlan = resource(
       description:
         "false for executions of Conductor: the retry would be accepted, but its steps are not listed.",
     }),
+    warnings: Type.Array(Type.String(), {
+      description: "Dangers that need no decision. The retry adds them to the run.",
+    }),
   },
   { $id: "RetryPlan" },
 );

@@ -3,7 +3,7 @@ import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { unpackStep, type Program } from "./program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
-import type { Retry } from "./repairs/retry-plan.ts";
+import type { OuterReaction, Retry } from "./repairs/retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./repairs/unresolved.ts";
 import type { Mailbox } from "./messages/mailbox.ts";
 
@@ -125,7 +125,9 @@ export interface ChildEnd {
 }
 
 /** An operator's command that resets or continues steps. */
-export type Repair =
+export type Repair = RepairCommand & OuterReaction;
+
+type RepairCommand =
   | Retry
   /** @param step see `packStep` @param childId the run that goes on; absent for a job */
   | {

@@ -20,17 +20,19 @@ import { unresolvedText } from "../domain/repairs/unresolved.ts";
 import { runRemove } from "../store/run-remove.ts";
 import {
   changeRun,
-  commandRuns,
   pauseRun,
-  planRetry,
-  repairRun,
-  resolveStep,
-  restartRun,
   resumeRun,
   runNotFound,
   type ChangedRun,
-  type RunCommand,
 } from "../transactions/change-runs.ts";
+import {
+  commandRuns,
+  planRetry,
+  repairRun,
+  resolveStep,
+  type RunCommand,
+} from "../transactions/repairs/repair-run.ts";
+import { restartRun } from "../transactions/repairs/restart-run.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
@@ -243,7 +245,7 @@ export async function retryPlanOf(
   retry: Retry,
 ): Promise<RetryPlanView> {
   if (!isUuid(runId)) throw runNotFound(runId);
-  const plan = await withRetry(db, () =>
+  const { plan, warnings } = await withRetry(db, () =>
     planRetry({ db, parts, namespaceId, runId }, retry, caller),
   );
   const steps = plan ?? [];
@@ -251,6 +253,7 @@ export async function retryPlanOf(
     steps: steps.slice(0, PLANNED_STEPS_MAX),
     stepCount: steps.length,
     isKnown: plan !== undefined,
+    warnings: [...warnings],
   };
 }
 

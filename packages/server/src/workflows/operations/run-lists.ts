@@ -184,7 +184,8 @@ async function undecidedIn(
     const questions = steps.filter(({ action }) => action === "decide");
     return questions.length === 0 ? undefined : undecidedText(questions);
   } catch (error) {
-    return retry.decisions && refusalText(error);
+    const refusal = refusalText(error);
+    return retry.decisions === undefined ? undefined : refusal;
   }
 }
 

@@ -9,7 +9,7 @@ import type {
 } from "../domain/repairs/dismissal.ts";
 import { checkNoneEmpty, type RunFilter } from "../domain/run-filter.ts";
 import { unresolvedRead } from "../store/run-unresolved.ts";
-import { resolveStep } from "../transactions/change-runs.ts";
+import { resolveStep } from "../transactions/repairs/repair-run.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { apply } from "./run-changes.ts";
 import { CHANGED_MAX, listRuns, refusalText } from "./run-lists.ts";

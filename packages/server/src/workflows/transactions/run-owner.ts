@@ -9,7 +9,7 @@ import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts"
 import { runHold, runLock, type RunRow } from "../store/run.ts";
 import { attemptsTimedOut } from "../store/step-attempt.ts";
 import { advanceRuns, failRuns } from "./advance-runs.ts";
-import { repairRun } from "./change-runs.ts";
+import { repairRun } from "./repairs/repair-run.ts";
 import type { RunParts } from "./run-parts.ts";
 
 export function runOwner(parts: RunParts): JobOwner {

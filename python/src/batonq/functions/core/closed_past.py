@@ -8,7 +8,7 @@ from typing import Any
 
 from ...gen.wire import StepRecord
 from .cursor import PATCH, base_of
-from .kept_effects import KeptEffects, how_to_accept
+from .kept_effects import KeptEffects, how_to_accept, shifted_loop
 from .replay import Replay
 from .step import Step
 
@@ -55,6 +55,8 @@ class ClosedPast:
         for step in added:
             if step.turn < self._closed_turn and not self._replaces(step):
                 return _explain([history.of(self._closing).first], [step], may_be_renamed=False)
+        if shifted := shifted_loop(self._replay):
+            return shifted
         if dead_end := self._effects.dead_end():
             effect, step = dead_end
             return f"{_explain([effect.first], [step])}\n{how_to_accept(effect)}"

@@ -95,8 +95,12 @@ class History:
         self.resets: dict[str, StepRecord] = {}
         #: The steps that repairs have discarded, as they last ran.
         self.discarded: dict[str, Recorded] = {}
+        #: By step whose key or result a repair has kept, an earlier one with another list now.
+        self.behind_other_list: dict[str, str] = {}
         #: By discarded step, the number of its last record before its first reset.
         self._first_ends: dict[str, int] = {}
+        #: The discarded results that may contain a list.
+        self._lists: dict[str, bytes] = {}
         #: By the numbers of the records since the first repair. See `passed_at`.
         self._passed: dict[int, int] = {}
         #: Of the code that has made the records. Workers of earlier releases report none.
@@ -148,10 +152,13 @@ class History:
             self.last_reset = record.number
             if not record.is_in_doubt:
                 self.timed_out.discard(name)
+                self.behind_other_list.pop(name, None)
             if before:
                 del self.steps[name]
                 if before.has_begun or name not in self.discarded:
                     self.discarded[name] = before
+                if b"[" in before.last.output:
+                    self._lists[name] = before.last.output
                 self._first_ends.setdefault(name, before.number)
                 self._first_discarded = min(self._first_discarded, before.number)
             return False
@@ -161,6 +168,8 @@ class History:
         if self.last_reset:
             own = self._first_ends.get(name, 0)
             self._passed[record.number] = max(own, self.passed_at(step.after))
+            if record.state == "succeeded" and not is_marker(name):
+                self._note_list(record, own)
         if record.error.code == "timed_out":
             # A recovery is another attempt of the step that it recovers.
             owner = step.first.compensates
@@ -169,6 +178,18 @@ class History:
         if step.after > self.reacted_to and (name == FAILURE or not is_marker(name)):
             self.reacted_to = step.after
         return True
+
+    def _note_list(self, record: StepRecord, first_end: int) -> None:
+        if self._lists.get(record.name) in (None, record.output):
+            return
+        effects = [
+            one
+            for name, one in self.discarded.items()
+            if self.resets[name].is_in_doubt and name not in self.steps
+        ]
+        for one in (*effects, *filter(self.is_kept_ahead, self.steps.values())):
+            if one.after >= first_end and not is_marker(one.name):
+                self.behind_other_list[one.name] = record.name
 
     def _note_version(self, record: StepRecord, before: Recorded | None) -> None:
         if record.code_version:

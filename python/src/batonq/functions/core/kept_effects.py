@@ -8,7 +8,8 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from .history import ACCEPTED, IsCodeChanged, Recorded, is_marker
+from .cursor import base_of
+from .history import ACCEPTED, FAILURE, STOP, IsCodeChanged, Recorded, is_marker
 from .replay import Replay
 from .step import ACTIONS, Step
 
@@ -94,3 +95,26 @@ def how_to_accept(effect: Recorded) -> str:
     return (
         f"Only if the new path does not repeat its effect: baton runs retry RUN --happened {name}"
     )
+
+
+def shifted_loop(replay: Replay[Any]) -> str | None:
+    """Why the run must pause, if the steps of a loop share a name and its list has changed.
+
+    No plan can see this beforehand: a loop that has failed at its first item looks like one step.
+    """
+    history, steps = replay.history, replay.history.steps
+    if STOP in steps or FAILURE in steps:
+        return None
+    for name, source in history.behind_other_list.items():
+        second = f"{base_of(name)}~2"
+        is_loop = second in replay.cursor.reached or second in steps or second in history.discarded
+        kind = (steps.get(name) or history.discarded[name]).kind
+        if is_loop and kind in ACTIONS and ACCEPTED + name not in steps:
+            pattern = json.dumps(f"{base_of(name)}*", ensure_ascii=False)
+            return (
+                f"Step {source} has returned another list than before the retry, so the key or "
+                f"result of {name} may go to another item. Cancel the run, and start one for the "
+                "work that is left.\nOnly if the earlier items have kept their positions: "
+                f"baton runs retry RUN --happened {pattern}"
+            )
+    return None

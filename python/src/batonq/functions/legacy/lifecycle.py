@@ -10,7 +10,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from ..core.history import FAILURE, HALT, SECOND_STOP, STOP, UNWIND, History
-from ..core.kept_effects import KeptEffects
+from ..core.kept_effects import KeptEffects, shifted_loop
 from ..core.lifecycle import HAS_FAILED
 from ..core.scheduler import Intent
 from ..core.step import ACTIONS, Step
@@ -133,6 +133,9 @@ class LegacyProgram(Program):
             return True
         if is_behind:
             return self._reviewed_version != replay.version and self._review_code()
+        if not self.is_ending and (shifted := shifted_loop(replay)):
+            replay.reject(shifted)
+            return False
         self._added = None
         if self.options.undo:
             return self._close(undo_one(self._undoing))

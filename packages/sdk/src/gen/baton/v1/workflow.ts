@@ -529,6 +529,8 @@ export interface RetryPlan {
   stepCount: number;
   /** False for executions of Conductor: the retry would be accepted, but its steps are not listed. */
   isKnown: boolean;
+  /** Dangers that need no decision. The retry adds them to the run. */
+  warnings: string[];
 }
 
 export interface PlannedStep {
@@ -5268,7 +5270,7 @@ export const PlanRetryRequest: MessageFns<PlanRetryRequest> = {
 };
 
 function createBaseRetryPlan(): RetryPlan {
-  return { steps: [], stepCount: 0, isKnown: false };
+  return { steps: [], stepCount: 0, isKnown: false, warnings: [] };
 }
 
 export const RetryPlan: MessageFns<RetryPlan> = {
@@ -5281,6 +5283,9 @@ export const RetryPlan: MessageFns<RetryPlan> = {
     }
     if (message.isKnown !== false) {
       writer.uint32(24).bool(message.isKnown);
+    }
+    for (const v of message.warnings ?? []) {
+      writer.uint32(34).string(v!);
     }
     return writer;
   },
@@ -5322,6 +5327,14 @@ export const RetryPlan: MessageFns<RetryPlan> = {
             message.isKnown = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5342,6 +5355,7 @@ export const RetryPlan: MessageFns<RetryPlan> = {
     message.steps = object.steps?.map((e) => PlannedStep.fromPartial(e)) || [];
     message.stepCount = object.stepCount ?? 0;
     message.isKnown = object.isKnown ?? false;
+    message.warnings = object.warnings?.map((e) => e) || [];
     return message;
   },
 };

@@ -4,7 +4,7 @@ import { ACCEPTED } from "@baton/sdk/internal";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { RefusedChange } from "../decision.ts";
 import {
-  carriedSteps,
+  stepsKeptAhead,
   FAILURE,
   inOrder,
   isAction,
@@ -43,7 +43,7 @@ export function causesOf(steps: Steps): ReadonlySet<string> {
   // Without a cause, the target is the last failure that the code has seen. A stop can come just after the replay of a kept one.
   const last = steps.get(target);
   const wasCaught =
-    last && steps.has(STOP) && Array.isArray(causes) && carriedSteps(steps).has(last);
+    last && steps.has(STOP) && Array.isArray(causes) && stepsKeptAhead(steps).has(last);
   return new Set([
     ...(wasCaught ? [] : [target]),
     ...(Array.isArray(causes) ? causes.map(String) : []),
@@ -56,18 +56,18 @@ export function unrecordedStarts(
   resets: ReadonlyMap<string, StepRecord>,
 ): ReadonlySet<RecordedStep> {
   const stoppedAt = steps.get(STOP)?.number ?? 0;
-  const carried = [...carriedSteps(steps)].filter(
+  const keptAhead = [...stepsKeptAhead(steps)].filter(
     (one) => isAction(one) && !steps.has(ACCEPTED + one.name),
   );
   const isBehind = unreachedEffects(steps, resets).length > 0;
   const byNumber = new Map(steps.values().map((one) => [one.number, one]));
   const hasWaited = (step: RecordedStep): boolean => {
-    if (isBehind || carried.length === 0) return isBehind;
+    if (isBehind || keptAhead.length === 0) return isBehind;
     const path = new Set([step]);
     for (const { after = 0 } of path) path.add(byNumber.get(after) ?? step);
-    // The path of a carried step begins at a kept record, which those before it have led to.
-    const from = carried.includes(step) ? ([...path].at(-1)?.number ?? 0) : 0;
-    return carried.some((one) => isDone(one) && one.number > from && !path.has(one));
+    // The path of such a step begins at a kept record, which those before it have led to.
+    const from = keptAhead.includes(step) ? ([...path].at(-1)?.number ?? 0) : 0;
+    return keptAhead.some((one) => isDone(one) && one.number > from && !path.has(one));
   };
   return new Set(
     steps.values().filter((step) => {
@@ -84,18 +84,18 @@ export function unrecordedStarts(
   );
 }
 
-/** @param repeatedFrom the number of the first step that takes effect again @param isVoid its record cannot stay @throws RefusedChange */
+/** @param followsRepeated whether it follows a step that takes effect again */
 export function affectedSteps(
   byName: Steps,
-  repeatedFrom: number,
-  isVoid: (step: RecordedStep) => boolean,
+  followsRepeated: (step: RecordedStep) => boolean,
+  mustGo: (step: RecordedStep) => boolean,
 ): Affected {
-  const [steps, causes, carried] = [inOrder(byName), causesOf(byName), carriedSteps(byName)];
+  const [steps, causes, keptAhead] = [inOrder(byName), causesOf(byName), stepsKeptAhead(byName)];
   const numberOf = (name: string): number => byName.get(name)?.number ?? Infinity;
   const stoppedAt = Math.min(numberOf(STOP), numberOf(UNWIND));
   const failedAt = Math.min(stoppedAt, ...[...causes].map(numberOf));
   // A kept failure has an older record than the steps that ran again before it.
-  const isKeptCause = [...carried].some(({ number }) => number === failedAt);
+  const isKeptCause = [...keptAhead].some(({ number }) => number === failedAt);
   const seenAt =
     (isKeptCause ? steps.find(({ after }) => after === failedAt)?.number : undefined) ?? failedAt;
   const reactedTo = new Set(
@@ -142,16 +142,14 @@ export function affectedSteps(
       reacting.has(after) ||
       ((accepted.has(after) || step.isCleanUp === true) && number > failedAt);
     const isOutdated =
-      after >= repeatedFrom ||
-      (numbers.has(after) && !isReaction) ||
-      (repeatedFrom < Infinity && carried.has(step) && !accepted.has(number));
+      (followsRepeated(step) && !accepted.has(number)) || (numbers.has(after) && !isReaction);
     if (
       !isUnfinished &&
       !isReaction &&
       !isOutdated &&
       !isMarker(name) &&
       !step.compensates &&
-      !isVoid(step)
+      !mustGo(step)
     )
       continue;
     found.all.add(step);
@@ -165,15 +163,17 @@ export function affectedSteps(
     if (isReaction || mayBeCause || (isUnfinished && number >= failedAt)) reacting.add(number);
     if (isFinal(step)) latestStart = Math.max(latestStart, after);
   }
-  requireSameNumbers(steps, numbers);
   return found;
 }
 
 /**
  * Concurrent branches can use one name in turn. If a repair delays an earlier one of those steps, a later one that is kept would get
  * its number and run again, and its result would go to the other branch.
+ *
+ * @throws RefusedChange
  */
-function requireSameNumbers(steps: readonly RecordedStep[], discarded: ReadonlySet<number>): void {
+export function requireSameNumbers(steps: readonly RecordedStep[], { all }: Affected): void {
+  const discarded = new Set(all.values().map(({ number }) => number));
   const numbered = steps.map((step) => {
     const [, base = step.name, count = 1] = /^(.*)~(\d+)$/.exec(step.name) ?? [];
     return { step, base, count: Number(count) };
@@ -190,7 +190,7 @@ function requireSameNumbers(steps: readonly RecordedStep[], discarded: ReadonlyS
       )
     )
       throw new RefusedChange(
-        `Concurrent branches have steps named ${base}, which this would mix up. Restart the run instead.`,
+        `Concurrent branches have steps named ${base}, which this would mix up. Restart the run instead, which repeats all its steps.`,
       );
   }
 }

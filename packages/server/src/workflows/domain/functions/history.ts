@@ -17,6 +17,7 @@ import {
 
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { Approvers } from "../program.ts";
+import { ReplayOrder } from "./replay-order.ts";
 
 /** The limits of one history. A function that needs more continues as new. */
 export const RECORDS_MAX = 50_000;
@@ -137,6 +138,8 @@ export interface StepRecord extends NewRecord {
 /** A step as its records leave it. `number` and `atMs` are those of the last one. */
 export interface RecordedStep extends StepRecord {
   readonly startedMs: number;
+  /** See `ReplayOrder`. */
+  readonly afterName?: string | undefined;
 }
 
 export function isDone({ state }: Pick<RecordHead, "state">): boolean {
@@ -205,15 +208,17 @@ export function inOrder(steps: ReadonlyMap<string, RecordedStep>): readonly Reco
  * The steps that an earlier repair has kept behind one that ran again, and their followers. Their `after` can be lower than the numbers
  * of steps that precede them in the code.
  */
-export function carriedSteps(steps: ReadonlyMap<string, RecordedStep>): ReadonlySet<RecordedStep> {
+export function stepsKeptAhead(
+  steps: ReadonlyMap<string, RecordedStep>,
+): ReadonlySet<RecordedStep> {
   const placed = new Set([0]);
-  const carried = new Set<RecordedStep>();
+  const keptAhead = new Set<RecordedStep>();
   for (const step of inOrder(steps)) {
     if (isMarker(step.name) || step.state === "skipped" || placed.has(step.after ?? 0))
       placed.add(step.number);
-    else carried.add(step);
+    else keptAhead.add(step);
   }
-  return carried;
+  return keptAhead;
 }
 
 /** What the worker of a function that has ended must run. */
@@ -224,8 +229,9 @@ export function planOf(
   const [resets, recorded] = [resetsOf(records), stepsOf(records)];
   const steps = new Map<string, StepRecord>([...resets, ...recorded]);
   // They are undone in the order of the code, not of their records.
-  for (const step of resets.size > 0 ? carriedSteps(recorded) : [])
-    steps.set(step.name, { ...step, number: step.number + records.length });
+  const order = new ReplayOrder(recorded);
+  for (const step of recorded.values())
+    steps.set(step.name, { ...step, number: order.endOf(step) });
   return planCompensations(steps, isInDoubt, request);
 }
 
@@ -233,12 +239,14 @@ export function planOf(
 export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, RecordedStep> {
   const steps = new Map<string, RecordedStep>();
   const resets = new Map<string, StepRecord>();
+  const ends = new Map(records.filter(isFinal).map(({ number, name }) => [number, name]));
   const merge = (record: StepRecord, before: RecordedStep | undefined): RecordedStep => {
     const { name, atMs, durationMs = 0, error } = record;
     if (before === undefined) {
       const { round, isInDoubt: wasInDoubt } = resets.get(name) ?? {};
       const doubt = wasInDoubt && { isInDoubt: true };
-      return { ...record, ...doubt, startedMs: atMs - durationMs, round };
+      const afterName = ends.get(record.after ?? 0);
+      return { ...record, ...doubt, startedMs: atMs - durationMs, round, afterName };
     }
     const given = Object.fromEntries(Object.entries(record).filter(([, one]) => one !== undefined));
     const doubt = { isInDoubt: foldDoubt(record, before) };

@@ -7,10 +7,16 @@ import { baseOf, type Danger } from "@baton/sdk/internal";
 import { RefusedChange } from "../decision.ts";
 import type { DecisionFor } from "../repairs/decisions.ts";
 import type { RetryDecision } from "../repairs/retry-plan.ts";
-import { affectedSteps, causesOf, unrecordedStarts, type Affected } from "./affected-steps.ts";
+import { reversalText } from "../repairs/unresolved.ts";
+import {
+  affectedSteps,
+  causesOf,
+  requireSameNumbers,
+  unrecordedStarts,
+  type Affected,
+} from "./affected-steps.ts";
 import type { FunctionFacts } from "./function-draft.ts";
 import {
-  carriedSteps,
   compensationOf,
   inOrder,
   isAction,
@@ -19,6 +25,7 @@ import {
   unreachedEffects,
   type RecordedStep,
 } from "./history.ts";
+import { ReplayOrder } from "./replay-order.ts";
 
 export interface RepairRequest {
   /** It and its followers repeat their effects, without a question. */
@@ -29,8 +36,7 @@ export interface RepairRequest {
   /** A run above or below it has reacted to the failure. */
   readonly hasOuterReaction?: boolean | undefined;
   readonly hasSucceeded?: boolean;
-  /** Whether a wait has lost what it had received. */
-  readonly isVoid?: (step: RecordedStep) => boolean;
+  readonly hasLostSignal?: (step: RecordedStep) => boolean;
   readonly decisionFor: DecisionFor;
 }
 
@@ -47,15 +53,14 @@ export class RepairPlan {
   readonly #history: Pick<FunctionFacts, "steps" | "resets">;
   readonly #request: RepairRequest;
   readonly #unrecorded: ReadonlySet<RecordedStep>;
-  readonly #carried: ReadonlySet<RecordedStep>;
+  readonly #order: ReplayOrder;
   /** The names in the code of the steps that have succeeded, and take effect again by a decision. */
   readonly #renewedNames = new Set<string>();
   readonly #affected: Affected;
 
-  /** @throws RefusedChange */
   constructor(history: Pick<FunctionFacts, "steps" | "resets">, request: RepairRequest) {
     [this.#history, this.#request] = [history, request];
-    [this.steps, this.#carried] = [inOrder(history.steps), carriedSteps(history.steps)];
+    [this.steps, this.#order] = [inOrder(history.steps), new ReplayOrder(history.steps)];
     this.#unrecorded = unrecordedStarts(history.steps, history.resets);
     this.undone = new Set(
       this.steps.filter(({ name }) => {
@@ -71,26 +76,36 @@ export class RepairPlan {
       this.#ask();
     } while (this.decisions.size > decidedCount);
     this.discarded = this.#affected.all.difference(this.#kept());
-    if (this.undecided.length === 0) this.#requireConsistent();
   }
 
   get undecided(): readonly RecordedStep[] {
     return this.steps.filter((step) => this.dangers.has(step) && !this.decisions.has(step));
   }
 
-  /** A reaction that a rerun discards, and a kept step that it may have reversed. */
-  get overruled(): readonly [reaction: RecordedStep, earlier: RecordedStep] | undefined {
+  /** Dangers that need no decision: the operator has named a rerun, or steps are declared harmless to repeat. */
+  *warnings(): Generator<string> {
+    const order = this.#order;
     const effects = this.steps.filter((step) => this.#hasEffect(step));
     const reaction = effects.find((one) => this.#affected.reactions.has(one) && this.isRerun(one));
-    const earlier = effects.findLast((one) => !this.isRerun(one));
-    return reaction && earlier && [reaction, earlier];
+    const kept = effects.findLast((one) => !this.discarded.has(one) && !this.dangers.has(one));
+    if (reaction && kept) yield reversalText(reaction.name, kept.name);
+    const repeated = [...this.undone].filter((one) => this.discarded.has(one));
+    const before = (step: RecordedStep | undefined): readonly RecordedStep[] =>
+      repeated.filter((one) => step !== undefined && order.follows(step, one));
+    const last = this.hasReaction ? undefined : effects.findLast(isDone);
+    const inner = before(last).at(-1);
+    const first = inner && effects.findLast((one) => this.#stays(one) && order.follows(inner, one));
+    if (last && inner && first)
+      yield `Step ${inner.name} takes effect again after ${last.name} has. If ${last.name} has reversed ${first.name} or an earlier step, as an unlock does, rerun that step instead.`;
+    const keyed = effects.findLast((one) => this.#stays(one) && !this.dangers.has(one));
+    const source = before(keyed).findLast(hasResult);
+    if (keyed && source)
+      yield `Step ${source.name} may give another result, but ${keyed.name} keeps its key. If that result decides what ${keyed.name} does, its service may answer for the earlier work.`;
   }
 
   isRerun(step: RecordedStep): boolean {
     const { rerun } = this.#request;
-    if (rerun === undefined) return false;
-    const isKeptBehind = this.#carried.has(step) && !this.#carried.has(rerun);
-    return step === rerun || (step.after ?? 0) >= rerun.number || isKeptBehind;
+    return rerun !== undefined && (step === rerun || this.#order.follows(step, rerun));
   }
 
   /** Whether a discarded step takes effect again. A provider would answer its old key as before. */
@@ -124,20 +139,23 @@ export class RepairPlan {
   }
 
   #findAffected(): Affected {
-    const { rerun, isAll, hasSucceeded, isVoid } = this.#request;
+    const { rerun, isAll, hasSucceeded, hasLostSignal } = this.#request;
     const isRepeated = (step: RecordedStep): boolean =>
       step === rerun ||
       (this.undone.has(step) && hasSucceeded !== true) ||
       (this.decisions.get(step)?.answer ?? "happened") !== "happened";
     // What follows an unfinished step has reacted to it. Other branches do not depend on it.
-    const first = this.steps.find(
-      (one) => isRepeated(one) && (isDone(one) || !this.decisions.has(one)),
-    );
+    const from = this.steps
+      .filter((one) => isRepeated(one) && (isDone(one) || !this.decisions.has(one)))
+      .reduce((least, one) => Math.min(least, this.#order.endOf(one)), Infinity);
     return affectedSteps(
       this.#history.steps,
-      isAll === true ? 0 : (first?.number ?? Infinity),
+      (step) => isAll === true || this.#order.startOf(step) >= from,
       (step) =>
-        isRepeated(step) || (this.decisions.has(step) && !isDone(step)) || isVoid?.(step) === true,
+        isRepeated(step) ||
+        this.isRerun(step) ||
+        (this.decisions.has(step) && !isDone(step)) ||
+        hasLostSignal?.(step) === true,
     );
   }
 
@@ -189,12 +207,9 @@ export class RepairPlan {
   #followerAmong(effects: readonly RecordedStep[]): (step: RecordedStep) => string | undefined {
     const { steps, resets } = this.#history;
     const [open] = unreachedEffects(steps, resets);
-    const last = effects.toSorted((a, b) => (a.after ?? 0) - (b.after ?? 0)).at(-1);
-    const carried = effects.findLast((one) => this.#carried.has(one));
-    return (step) => {
-      if (last !== undefined && (last.after ?? 0) >= step.number) return last.name;
-      return ((carried === step ? undefined : carried) ?? open)?.name;
-    };
+    const order = this.#order;
+    const last = effects.toSorted((a, b) => order.startOf(a) - order.startOf(b)).at(-1);
+    return (step) => (last !== undefined && order.follows(last, step) ? last : open)?.name;
   }
 
   /** The results that an operator keeps, and the caught failures that have led to an effect: a card must not pay beside its fallback. */
@@ -219,7 +234,10 @@ export class RepairPlan {
     return kept;
   }
 
-  #requireConsistent(): void {
+  /** Call it before the plan is carried out. @throws RefusedChange */
+  requireConsistent(): void {
+    requireSameNumbers(this.steps, this.#affected);
+    if (this.undecided.length > 0) return;
     const laterEffect = this.#followerAmong(
       this.steps.filter((one) => this.#stays(one) && this.dangers.get(one) !== "reaction"),
     );

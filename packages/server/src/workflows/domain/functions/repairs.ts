@@ -6,10 +6,10 @@ import { decisionFinder, decisionsOf, namesOwnStep, undecidedText } from "../rep
 import type { Retry } from "../repairs/retry-plan.ts";
 import { setUnresolved, warn } from "../repairs/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
-import type { FunctionDraft } from "./function-draft.ts";
+import type { FunctionDraft, FunctionFacts } from "./function-draft.ts";
 import { FUNCTION_NAME, waitsOf } from "./function-state.ts";
 import {
-  carriedSteps,
+  stepsKeptAhead,
   compensationOf,
   inOrder,
   isInDoubt,
@@ -57,27 +57,34 @@ export function repair(run: FunctionDraft, command: Repair): void {
     );
   if (command.kind === "retried") requireNamedSteps(run, command);
   const { ending } = state;
-  const leftovers = leftoversOf(run, steps);
+  const leftovers = leftoversOf(run.facts);
   if (leftovers.length === 0) requireRepairable(run);
   revive(run);
   if (leftovers.length > 0) finishCompensations(run, leftovers, command, named);
-  else if (command.kind === "retried")
+  else
     planAndReset(
       run,
-      { decisionFor: decisionsOf(command), hasOuterReaction: command.hasOuterReaction },
-      command.isDryRun,
+      { ...requestOf(command, named), hasSucceeded: ending === undefined },
+      command.kind === "retried" && command.isDryRun,
     );
-  else
-    planAndReset(run, {
-      ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
-      hasSucceeded: ending === undefined,
-      decisionFor: () => undefined,
-    });
   if (command.kind === "retried") requireProgress(run, steps, ending?.error?.code);
   if (command.kind !== "skipped" || named === undefined) return;
   const { name, kind, target, after, compensates, isUndoable } = named;
   if (!run.records.some((record) => record.name === name)) reset(run, named, false);
   run.tell({ name, kind, target, after, compensates, isUndoable, state: "skipped" });
+}
+
+/** @param named the step of a rerun or skip @param childId of a run below the repaired one */
+export function requestOf(
+  command: Repair,
+  named: RecordedStep | undefined,
+  childId?: string,
+): RepairRequest {
+  return {
+    ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
+    decisionFor: decisionsOf(command.kind === "retried" ? command : {}, childId),
+    hasOuterReaction: command.hasOuterReaction,
+  };
 }
 
 /** Retries a run for its parent. One that cannot go on ends again as it did. @param isAll it has another input */
@@ -89,12 +96,11 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
     return stop(run, { state: "failed", error: { code: "change_refused", message } });
   }
   if (isClosed !== true || (ending === undefined && !isAll)) return;
-  const steps = inOrder(run.facts.steps);
   const { signals } = run.state;
   const { decisions, hasOuterReaction } = run.own.fromParent ?? {};
   const decisionFor = decisionsOf({ decisions }, run.facts.id);
   try {
-    const leftovers = leftoversOf(run, steps);
+    const leftovers = leftoversOf(run.facts);
     if (leftovers.length === 0) requireRepairable(run);
     revive(run);
     if (leftovers.length > 0) finishCompensations(run, leftovers, { kind: "retried" }, undefined);
@@ -167,8 +173,9 @@ function undoneByHand({ state, facts }: FunctionDraft, name = ""): string | unde
 
 /** @throws RefusedChange */
 function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = false): void {
-  const isVoid = (step: RecordedStep): boolean => holdsForwarded(run, step);
-  const plan = new RepairPlan(run.facts, { ...request, isVoid, isAll: run.own.isOutdated });
+  const hasLostSignal = (step: RecordedStep): boolean => holdsForwarded(run, step);
+  const plan = new RepairPlan(run.facts, { ...request, hasLostSignal, isAll: run.own.isOutdated });
+  plan.requireConsistent();
   const questions = questionsOf(plan, (name, round) => run.keyOf(name, round));
   if (questions.length > 0 && !isDryRun) throw new RefusedChange(undecidedText(questions));
   for (const question of questions) run.plan.push(question);
@@ -250,7 +257,7 @@ function continuePaused(run: FunctionDraft, { decisions = [] }: Retry): void {
   if (decisions.length === 0) throw new UnchangedRun();
   const find = decisionFinder(decisions);
   const open = unreachedEffects(steps, resets);
-  const named = [...open, ...steps.values().filter(isDone)].filter(
+  const named = [...open, ...steps.values().filter(isFinal)].filter(
     (one) => isAction(one) && find(one.name)?.answer === "happened",
   );
   if (!isMismatched || resets.size === 0 || named.length === 0)
@@ -292,12 +299,12 @@ function requireRepeatable(undo: RecordedStep | undefined): void {
 }
 
 /** The names of the steps whose compensations are due or have begun, and are not complete. */
-function leftoversOf({ facts }: FunctionDraft, steps: readonly RecordedStep[]): readonly string[] {
+export function leftoversOf(facts: Pick<FunctionFacts, "steps" | "resets">): readonly string[] {
   const owed = owedCompensations(facts.steps, facts.resets).values();
   // The function may have failed before it came back to them, and would do so in every replay.
-  const carried = carriedSteps(facts.steps);
+  const keptAhead = stepsKeptAhead(facts.steps);
   const names = [
-    ...steps.filter((one) => one.compensates !== undefined || !carried.has(one)),
+    ...inOrder(facts.steps).filter((one) => one.compensates !== undefined || !keptAhead.has(one)),
     ...owed,
   ].flatMap((step) => {
     const { name, state, isUndoable, compensates } = step;

@@ -4,7 +4,7 @@ import { ACCEPTED } from "@baton/sdk/internal";
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { RefusedChange } from "../decision.ts";
 import type { PlannedStep } from "../repairs/retry-plan.ts";
-import { reversalText, setUnresolved, warn } from "../repairs/unresolved.ts";
+import { setUnresolved, warn } from "../repairs/unresolved.ts";
 import { causesOf } from "./affected-steps.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
@@ -81,8 +81,7 @@ export function resetSteps(
         : undefined,
     });
   }
-  const [reaction, kept] = plan.overruled ?? [];
-  if (reaction && kept) warn(run.state, reversalText(reaction.name, kept.name));
+  for (const text of plan.warnings()) warn(run.state, text);
   // They were undone before the function came back to them.
   for (const { name, compensates = "", state, isDismissed } of discarded) {
     const earlier = name === compensationOf(compensates) && run.facts.resets.get(compensates);

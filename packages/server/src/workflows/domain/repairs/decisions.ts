@@ -3,41 +3,39 @@ import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 
 import { refuse } from "../../../base/pages.ts";
 import type { PlannedStep, Retry, RetryDecision } from "./retry-plan.ts";
+import { stepsText } from "./unresolved.ts";
 
 /** A child run keeps them in its state until its parent comes back to it. */
 const DECISIONS_MAX = 1_000;
 const CHARACTERS_MAX = 256 * 1024;
-const NAMED_MAX = 5;
 
 /** A decision as it was sent. */
 export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
 
 export function undecidedText(steps: readonly PlannedStep[]): string {
   const reasons = [...Map.groupBy(steps, ({ danger = "in_doubt" }) => danger)].map(
-    ([danger, own]) => {
-      const names = own.slice(0, NAMED_MAX).map(({ step }) => step);
-      const rest = own.length > NAMED_MAX ? ` and ${own.length - NAMED_MAX} more` : "";
-      return `${names.join(", ")}${rest}: ${DANGER_TEXTS[danger].fact}`;
-    },
+    ([danger, own]) => `${stepsText(own)}: ${DANGER_TEXTS[danger].fact}`,
   );
   return `This could repeat or lose an effect. ${reasons.join(" ")} Retry with a decision about each of these steps; a dry run of the retry explains them.`;
 }
 
 /** @throws AppError invalid_argument */
 export function readDecisions(given: readonly GivenDecision[]): readonly RetryDecision[] {
-  const require = (isRight: boolean, message: string): void =>
+  const check = (isRight: boolean, message: string): void =>
     refuse(isRight ? undefined : { field: "decisions", message });
-  require(given.length <= DECISIONS_MAX &&
-    JSON.stringify(given).length <=
-      CHARACTERS_MAX, `decisions must be at most ${DECISIONS_MAX}, with ${CHARACTERS_MAX} characters together. A name that ends with * stands for many steps.`);
+  check(
+    given.length <= DECISIONS_MAX && JSON.stringify(given).length <= CHARACTERS_MAX,
+    `decisions must be at most ${DECISIONS_MAX}, with ${CHARACTERS_MAX} characters together. A name that ends with * stands for many steps.`,
+  );
   return given.flatMap(({ step, answer: word, result }, index) => {
     const answer = ANSWERS.find((one: Answer) => one === word);
     const name = JSON.stringify(step.slice(0, 200));
-    require(answer !== undefined, `The answer for ${name} must be one of ${ANSWERS.join(", ")}.`);
-    require(given.findIndex((one) => one.step === step) ===
-      index, `Step ${name} has two decisions.`);
-    require(result === undefined ||
-      answer === "happened", `Step ${name} can have a result only if it has happened.`);
+    check(answer !== undefined, `The answer for ${name} must be one of ${ANSWERS.join(", ")}.`);
+    check(given.findIndex((one) => one.step === step) === index, `Step ${name} has two decisions.`);
+    check(
+      result === undefined || answer === "happened",
+      `Step ${name} can have a result only if it has happened.`,
+    );
     return answer === undefined ? [] : { step, answer, result };
   });
 }

@@ -34,13 +34,16 @@ export interface RetryDecision {
   readonly result?: string | undefined;
 }
 
-export interface Retry {
+export interface OuterReaction {
+  /** A run above or below it has reacted to the failure, which may have reversed its effects. */
+  readonly hasOuterReaction?: boolean | undefined;
+}
+
+export interface Retry extends OuterReaction {
   readonly kind: "retried";
   readonly decisions?: readonly RetryDecision[] | undefined;
   /** The decisions are for many runs, so they count only where a plan asks. Otherwise they could mark a declined charge as paid. */
   readonly isBulk?: boolean | undefined;
-  /** A run above or below it has reacted to the failure, which may have reversed its effects. */
-  readonly hasOuterReaction?: boolean | undefined;
   /** It lists undecided steps in place of a refusal. The caller discards the changes. */
   readonly isDryRun?: boolean | undefined;
 }

@@ -51,9 +51,16 @@ export function setUnresolved(state: RunNotices, steps: readonly UnresolvedStep[
 
 /** For the error of a run: "Unresolved steps: a, b." */
 export function unresolvedText({ unresolved = [], unresolvedCount = 0 }: RunNotices): string {
-  const names = unresolved.slice(0, 5).map(({ step }) => step);
-  const rest = unresolvedCount - names.length;
-  return `Unresolved steps: ${names.join(", ")}${rest > 0 ? ` and ${rest} more` : ""}.`;
+  return `Unresolved steps: ${stepsText(unresolved, unresolvedCount)}.`;
+}
+
+/** Example: "a, b, c, d, e and 3 more" */
+export function stepsText(
+  steps: readonly { readonly step: string }[],
+  count = steps.length,
+): string {
+  const names = steps.slice(0, 5).map(({ step }) => step);
+  return names.join(", ") + (count > names.length ? ` and ${count - names.length} more` : "");
 }
 
 export function reversalText(reaction: string, kept: string): string {

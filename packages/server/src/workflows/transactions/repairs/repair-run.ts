@@ -1,0 +1,322 @@
+/** Retries, reruns, skips and undoes the steps of a run. */
+import { stepOf } from "../../domain/decider/refusals.ts";
+import {
+  runCommandInsert,
+  runCommandSupersede,
+  runIsSuperseded,
+  type NewRunCommand,
+} from "../../store/run-command.ts";
+import { runFull } from "../../store/run-read.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { Db } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
+import type { Approver } from "../../domain/approvals/approvers.ts";
+import {
+  CHILD_COMPENSATION_FAILED,
+  COMPENSATION_FAILED,
+  hasLeftovers,
+} from "../../domain/decider/compensate.ts";
+import {
+  RefusedChange,
+  UnchangedRun,
+  type Command,
+  type Happening,
+} from "../../domain/decision.ts";
+import type { Program } from "../../domain/program.ts";
+import { StepStates, type Repair } from "../../domain/run-state.ts";
+import { decisionsText, namesOwnStep, undecidedText } from "../../domain/repairs/decisions.ts";
+import type { Retry } from "../../domain/repairs/retry-plan.ts";
+import { isAsListed, type ListedStep } from "../../domain/repairs/dismissal.ts";
+import { runsEndedWith } from "../../store/run-tree.ts";
+import * as store from "../../store/run.ts";
+import { timerDeleteTimeouts } from "../../store/timer.ts";
+import { advanceRuns, isItem } from "../advance-runs.ts";
+import { childEnded } from "../child-runs.ts";
+import { batchBudget, decideRun } from "../decide-run.ts";
+import { deciderOf } from "../deciders/choose-decider.ts";
+import type { LockedRun } from "../deciders/decider.ts";
+import { guardRepair, guardRestart } from "./guard-repair.ts";
+import { planRelatives } from "./plan-relatives.ts";
+import { requireRoom } from "../run-limits.ts";
+import type { DecidedRun, RunParts } from "../run-parts.ts";
+import { resumeEventsOrRefuse } from "../messages/missed-events.ts";
+import { reclaimUniqueKey } from "../messages/unique-keys.ts";
+import { subscribeRuns } from "../messages/subscribe-runs.ts";
+import { lockRun, unlessRefused, type ChangedRun } from "../change-runs.ts";
+
+/**
+ * A run that has ended goes on.
+ *
+ * @param by absent: no approver
+ */
+export function repairRun(
+  run: ChangedRun,
+  repairOf: (locked: LockedRun) => Repair,
+  by?: Approver,
+): Promise<Effects> {
+  return refusable(run, (tx) => repairIn(tx, run, repairOf, by));
+}
+
+export interface RunCommand {
+  readonly runId: string;
+  readonly command: object;
+}
+
+/** Gives commands to the interpreters of runs, in this order and in one transaction. @param run is named in a refusal */
+export function commandRuns(
+  run: ChangedRun,
+  commands: readonly RunCommand[],
+  by?: Approver,
+): Promise<Effects> {
+  return refusable(run, async (tx) => {
+    const effects: Effects[] = [];
+    for (const { runId: id, command } of commands)
+      effects.push(
+        await repairIn(tx, { ...run, runId: id }, () => ({ kind: "commanded", command }), by),
+      );
+    return mergeEffects(effects);
+  });
+}
+
+async function repairIn(
+  tx: Transaction,
+  run: ChangedRun,
+  repairOf: (locked: LockedRun) => Repair | Command,
+  by?: Approver,
+): Promise<Effects> {
+  const { parts, namespaceId, runId } = run;
+  const { row, program, repair } = await admitRepair(tx, run, repairOf, by);
+  const { questions = [], repair: planned = repair } =
+    repair.kind === "commanded" ? {} : await planRelatives(tx, row, repair);
+  if (questions.length > 0) throw new RefusedChange(undecidedText(questions));
+  const failedSteps = failedStepsOf(row.state, program);
+  await runCommandInsert(tx, [runId], commandOf(repair, by));
+  const effects = await advanceRuns(tx, parts, [row], () => [planned]);
+  if (repair.kind === "rerun" || repair.kind === "skipped") {
+    const still = failedStepsOf((await runFull(tx, namespaceId, runId))?.state ?? {}, program);
+    await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
+  }
+  return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
+}
+
+/** Locks and revives a run for a repair. @throws the refusals that do not come from its decider */
+async function admitRepair(
+  tx: Transaction,
+  run: ChangedRun,
+  repairOf: (locked: LockedRun) => Repair | Command,
+  by: Approver | undefined,
+): Promise<LockedRun & { readonly repair: Repair | Command }> {
+  const { parts, runId } = run;
+  const isSuperseded = await runIsSuperseded(tx, runId);
+  const { row, wasOver } = await lockRevived(tx, run);
+  const program = await parts.programs.get(tx, row.program_id);
+  const repair = repairOf({ row, program });
+  const guard = { tx, programs: parts.programs, row, by };
+  const { decisions = [], isBulk = false } = repair.kind === "retried" ? repair : {};
+  if (
+    !isBulk &&
+    row.state.function === undefined &&
+    decisions.some(({ step }) => namesOwnStep(step))
+  )
+    throw new RefusedChange(
+      "Only the steps of functions take decisions. Rerun or skip the step of a graph.",
+    );
+  // A command or a decision can do as much as a restart with another input.
+  await (repair.kind === "commanded" || decisions.length > 0
+    ? guardRestart(guard, true)
+    : guardRepair(guard, program, repair));
+  // Otherwise it only runs the rest of its compensations, which nothing may hold up.
+  if (!hasLeftovers(row.state)) {
+    requireIndependent(row, program);
+    // A rerun asks for the repetition, and Conductor allows it.
+    const mayRepeat =
+      repair.kind === "rerun" || deciderOf(row.state, program).reopensParent(parts, program);
+    if (isSuperseded && !mayRepeat)
+      throw new RefusedChange(
+        `Run ${runId} is superseded: its parent ${row.parent_id}, or a run above it, has repeated or skipped its work. To do that work again, rerun a step or restart the run.`,
+      );
+    await resumeEventsOrRefuse(tx, parts, { row, program });
+    await reclaimUniqueKey(tx, row);
+    if (wasOver) await requireOwnRoom(tx, parts, row);
+    if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
+  }
+  return { row, program, repair };
+}
+
+interface DryRun {
+  /** Absent: an interpreter decides about the run. */
+  readonly plan: DecidedRun["plan"];
+  readonly warnings: readonly string[];
+}
+
+/** Decides about a retry, and rolls it back. */
+export async function planRetry(run: ChangedRun, retry: Retry, by: Approver): Promise<DryRun> {
+  const { parts } = run;
+  let found: DryRun = { plan: [], warnings: [] };
+  await refusable(run, async (tx) => {
+    const { row, program } = await admitRepair(tx, run, () => retry, by);
+    row.state.warnings = [];
+    const below = await planRelatives(tx, row, { ...retry, isDryRun: true });
+    const { plan, state } = await decideRun(
+      tx,
+      parts,
+      { row, program },
+      [below.repair],
+      batchBudget(),
+    );
+    found = { plan: plan && [...below.questions, ...plan], warnings: state.warnings ?? [] };
+    throw new UnchangedRun();
+  });
+  return found;
+}
+
+/**
+ * Undoes or dismisses an unresolved step. A run that has ended is revived for it. It does no new work, so it needs no room in its
+ * limit, and its parent stays as it is.
+ *
+ * @param listed the step as the caller has seen it
+ * @throws AppError run_not_found, step_not_found, change_refused
+ */
+export function resolveStep(
+  run: ChangedRun,
+  resolved: Extract<Happening, { readonly kind: "resolved" }>,
+  by: string,
+  listed?: ListedStep,
+): Promise<Effects> {
+  const { parts, namespaceId, runId } = run;
+  const { name, action } = resolved;
+  return refusable(run, async (tx) => {
+    let endedAt: Date | undefined;
+    const row = await lockRun(tx, run, async () => {
+      endedAt = (await runFull(tx, namespaceId, runId))?.finished_at ?? undefined;
+      await store.runReopen(tx, namespaceId, runId);
+    });
+    const found = row.state.unresolved?.find(({ step }) => step === name);
+    if (found === undefined)
+      throw new AppError(
+        "step_not_found",
+        `Run ${runId} lists no unresolved step ${JSON.stringify(name)}.`,
+        { name },
+      );
+    if (listed !== undefined && !isAsListed(found, listed))
+      throw new RefusedChange(`Step ${name} has changed since it was listed.`);
+    const kind = action === "undo" ? "undone" : "dismissed";
+    await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
+    return advanceRuns(tx, parts, [row], () => [resolved]);
+  });
+}
+
+function failedStepsOf(
+  { steps = "" }: { readonly steps?: string },
+  program: Program,
+): ReadonlySet<number> {
+  const states = new StepStates(steps);
+  return new Set(program.steps.keys().filter((step) => states.get(step) === "failed"));
+}
+
+function commandOf(repair: Repair | Command, by: Approver | undefined): NewRunCommand {
+  const command = { kind: repair.kind, by: by?.name };
+  if (repair.kind === "commanded") return command;
+  if (repair.kind === "retried" && repair.decisions !== undefined)
+    return {
+      ...command,
+      reason: storableText(cutText(decisionsText(repair.decisions), REASON_CHARACTERS_MAX)),
+    };
+  const input = repair.kind === "rerun" ? repair.input : undefined;
+  return {
+    ...command,
+    step: stepOf(repair),
+    // The step of a function has no number.
+    reason: "name" in repair ? repair.name : undefined,
+    input: input === undefined ? undefined : JSON.stringify(input),
+  };
+}
+
+/** Refuses to repair a finished item of a saga: its parent would not compensate what it does. @throws AppError change_refused */
+export function requireIndependent(
+  { id, parent_id: parentId, is_parent_told: isTold }: store.RunRow,
+  program: Program,
+): void {
+  if (program.isInSaga !== true || !isTold) return;
+  const message = `Run ${id} is an item of a workflow with compensations, and has ended. Retry or rerun its parent ${parentId} instead.`;
+  throw new AppError("change_refused", message, { runId: id });
+}
+
+/** A reset would forget the unfinished compensations of a child workflow. @throws AppError change_refused */
+async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promise<void> {
+  if (!Object.values(state.errors ?? {}).some(({ code }) => code === CHILD_COMPENSATION_FAILED))
+    return;
+  const [child] = await runsEndedWith(tx, id, COMPENSATION_FAILED, CHILD_COMPENSATION_FAILED);
+  if (child === undefined) return;
+  const message = `The child run ${child.id} has unfinished compensations. Retry that run or skip them first.`;
+  throw new AppError("change_refused", message, { runId: id });
+}
+
+/** Continues the step that has failed with a run which now goes on. If the parent cannot, the run goes on alone. */
+export async function reopenParent(
+  tx: Transaction,
+  run: ChangedRun,
+  row: store.RunRow,
+  by: Approver | undefined,
+): Promise<Effects> {
+  const { parts, namespaceId } = run;
+  const { parent_id: parentId, parent_step: step } = row;
+  if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
+  const program = await parts.programs.get(tx, row.program_id);
+  if (!isItem(row) && !deciderOf(row.state, program).reopensParent(parts, program))
+    return NO_EFFECTS;
+  const branch = row.parent_branch ?? undefined;
+  const [end] = await store.runEndRead(tx, [row.id]);
+  const failure = end &&
+    end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };
+  if (failure && !deciderOf((await runFull(tx, namespaceId, parentId))?.state ?? {}).hasJournal)
+    return NO_EFFECTS;
+  const redriven = { kind: "redriven", step, branch, childId: row.id, ...failure } as const;
+  try {
+    return await tx.savepoint((part) =>
+      repairIn(part, { ...run, runId: parentId }, () => redriven, by),
+    );
+  } catch (error) {
+    const isGoneOrFull =
+      error instanceof AppError &&
+      ["run_not_found", "run_limit_reached", "unique_conflict"].includes(error.code);
+    if (error instanceof RefusedChange || isGoneOrFull) return NO_EFFECTS;
+    throw error;
+  }
+}
+
+/** A transaction in which the run's decider may refuse the change, or find nothing to do. */
+function refusable(run: ChangedRun, work: (tx: Transaction) => Promise<Effects>): Promise<Effects> {
+  return run.db.transaction(work).catch((error: unknown) => unlessRefused(error, run.runId));
+}
+
+/**
+ * Locks a run that goes on by hand, with its whole time before it.
+ *
+ * @throws AppError run_not_found
+ */
+export async function lockRevived(
+  tx: Transaction,
+  run: ChangedRun,
+): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean }> {
+  const { namespaceId, runId } = run;
+  let wasOver = false;
+  const row = await lockRun(tx, run, async () => {
+    wasOver = await store.runReopen(tx, namespaceId, runId);
+  });
+  await timerDeleteTimeouts(tx, runId);
+  if (wasOver) await subscribeRuns(tx, run.parts, [{ id: runId, programId: row.program_id }]);
+  return { row, wasOver };
+}
+
+/** @throws AppError run_limit_reached when a run has no room beside those with its key */
+export async function requireOwnRoom(
+  tx: Transaction,
+  { owners }: RunParts,
+  row: store.RunRow,
+): Promise<void> {
+  if (row.limit_key !== null) await requireRoom(tx, owners, row, row.limit_key);
+}

@@ -1,0 +1,134 @@
+/** Begins a run anew, under the same id. */
+import { opaqueRefusal } from "../../domain/opaque-input.ts";
+import { runCommandInsert, runCommandSupersede } from "../../store/run-command.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { Db } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, type Effects } from "../../../engine/transactions/effects.ts";
+import type { Approver } from "../../domain/approvals/approvers.ts";
+import { impliedSchemaOf } from "../../domain/program.ts";
+import { limitOfRun } from "../../domain/run-limit.ts";
+import { hasStarted, initialState, writeState } from "../../domain/run-state.ts";
+import { setUnresolved } from "../../domain/repairs/unresolved.ts";
+import { runDescendantsForget } from "../../store/run-tree.ts";
+import * as store from "../../store/run.ts";
+import { workflowFind } from "../../store/workflow.ts";
+import { advanceRuns } from "../advance-runs.ts";
+import { guardRestart } from "./guard-repair.ts";
+import { programOf } from "../programs.ts";
+import { lockForEnds, wakeWaiting } from "../run-limits.ts";
+import type { RunParts } from "../run-parts.ts";
+import { resumeEventsOrRefuse } from "../messages/missed-events.ts";
+import { reclaimUniqueKey } from "../messages/unique-keys.ts";
+import { resubscribeRuns } from "../messages/subscribe-runs.ts";
+import { unlessRefused, type ChangedRun } from "../change-runs.ts";
+import { lockRevived, reopenParent, requireIndependent, requireOwnRoom } from "./repair-run.ts";
+
+export interface Restart {
+  /** JSON text; absent: its own. */
+  readonly input: string | undefined;
+  /** With the latest version of its workflow: the run must have ended. */
+  readonly isLatest?: boolean | undefined;
+  /** Absent: its own. */
+  readonly correlationId?: string | undefined;
+  /** Absent: no approver. */
+  readonly by?: Approver | undefined;
+}
+
+/** Begins a run anew, whatever its state is. @throws AppError run_not_found, change_refused, permission_denied, run_limit_reached */
+export function restartRun(
+  run: ChangedRun,
+  { input: given, isLatest = false, correlationId, by }: Restart,
+): Promise<Effects> {
+  const { db, parts, namespaceId, runId } = run;
+  return db.transaction(async (tx) => {
+    const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
+    if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
+    const { row, wasOver } = await lockRevived(tx, run);
+    await guardRestart(
+      { tx, programs: parts.programs, row, by },
+      given !== undefined || isLatest,
+    ).catch((error: unknown) => unlessRefused(error, runId));
+    await reclaimUniqueKey(tx, row);
+    const before = { ...row, input: await store.runInput(tx, row) };
+    const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
+    const { program_id: programId } = latest ?? row;
+    const program = await parts.programs.get(tx, programId);
+    requireIndependent(row, program);
+    const inputs =
+      given === undefined
+        ? []
+        : [{ workflow: row.workflow, schema: impliedSchemaOf(program), input: given }];
+    const [checked] = await parts.checkInputs(namespaceId, inputs);
+    const input = opaqueRefusal(program, row.workflow, given ?? "") ?? checked;
+    if (input instanceof AppError) throw input;
+    await store.runRestart(tx, runId, { input, correlationId });
+    await runCommandInsert(tx, [runId], { kind: "restarted", by: by?.name, input });
+    await runCommandSupersede(tx, runId);
+    await runDescendantsForget(tx, runId);
+    if (latest !== undefined) {
+      // Executions go on counting: what is left of the old program belongs to none of these.
+      const { executions = 0, hasRows = false, journal } = row.state;
+      const own = row.state.function && { function: row.state.function };
+      const kept = { executions, hasRows, ...(journal && { journal }), ...own, isStarted: true };
+      const state = { ...initialState(program, row.state), ...kept };
+      setUnresolved(
+        state,
+        (row.state.unresolved ?? []).map((one) => ({ ...one, canUndo: false })),
+      );
+      const { version } = latest;
+      await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
+    }
+    await resubscribeRuns(tx, parts, [runId]);
+    await resumeEventsOrRefuse(tx, parts, { row, program });
+    const [restarted = row] = await store.runLock(tx, [runId]);
+    const moved = await withNewLimit(tx, parts, before, {
+      ...restarted,
+      input: input ?? before.input,
+    });
+    if (moved !== undefined) return restartWithLimit(tx, parts, row, moved, isLatest);
+    if (wasOver) await requireOwnRoom(tx, parts, row);
+    const effects = await advanceRuns(tx, parts, [restarted], () => [
+      { kind: "restarted", isLatest },
+    ]);
+    return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
+  });
+}
+
+type RowWithInput = store.RunRow & { readonly input: string };
+
+/** The restarted run with the limit that follows from its input and its program. @returns undefined when it keeps its limit */
+async function withNewLimit(
+  tx: Db,
+  parts: RunParts,
+  before: RowWithInput,
+  after: RowWithInput,
+): Promise<store.RunRow | undefined> {
+  const programs = await parts.programs.read(tx, [before.program_id, after.program_id]);
+  const limitOf = ({ program_id: programId, workflow, input }: RowWithInput) => {
+    const limit = limitOfRun(programOf(programs, programId), workflow, input)?.limit;
+    return { limit_key: limit?.key ?? null, limit_count: limit?.count ?? null };
+  };
+  const had = (limit: ReturnType<typeof limitOf>): boolean =>
+    limit.limit_key === before.limit_key && limit.limit_count === before.limit_count;
+  const isOfCall = !had(limitOf(before));
+  const limit = limitOf(after);
+  return isOfCall || had(limit) ? undefined : { ...after, ...limit, is_waiting: false };
+}
+
+/** Moves a run to its new limit, and leaves its room in the old one to the next run. */
+async function restartWithLimit(
+  tx: Transaction,
+  parts: RunParts,
+  before: store.RunRow,
+  after: store.RunRow,
+  isLatest: boolean,
+): Promise<Effects> {
+  await lockForEnds(tx, parts.owners, [before, after]);
+  await requireOwnRoom(tx, parts, after);
+  await store.runLimitSet(tx, after);
+  const hasNext = await wakeWaiting(tx, [before]);
+  const kind = hasStarted(before.state) ? "restarted" : "started";
+  const effects = await advanceRuns(tx, parts, [after], () => [{ kind, isLatest }]);
+  return mergeEffects([effects, { timerInMs: hasNext ? 0 : undefined }]);
+}
