@@ -248,11 +248,31 @@ export async function recordPages(
      order by told.place, record.number`,
     "function_record_pages",
   );
-  const pages = Map.groupBy(rows, ({ index }) => index);
+  const pages = Map.groupBy(await withoutReplacedResults(db, rows), ({ index }) => index);
   return ranges.map(({ to }, index) => {
     const page = pages.get(index) ?? [];
     return { records: page.map(toRecord), revision: page[0]?.cut ?? to };
   });
+}
+
+/** Workers decode every output. A result that an operator has given under a wrong key would pause its run even after its correction. */
+async function withoutReplacedResults<Row extends RecordRow>(
+  db: Db,
+  rows: readonly Row[],
+): Promise<readonly Row[]> {
+  const runIds = rows.filter(({ head }) => head.isDecided === true).map((row) => row.run_id);
+  if (runIds.length === 0) return rows;
+  const given = await db.query<Omit<RecordRow, "output">>(sql`
+    select ${columns} from baton.function_record
+     where run_id = any(${uuidArray(runIds)}::uuid[]) and strpos(head, '"isDecided":true') > 0
+     order by number`);
+  const stepOf = (row: Omit<RecordRow, "output">): string => `${row.run_id} ${row.head.name}`;
+  const latest = new Map(given.map((row) => [stepOf(row), row.number]));
+  return rows.map((row) =>
+    row.head.isDecided === true && row.number < (latest.get(stepOf(row)) ?? 0)
+      ? { ...row, output: null }
+      : row,
+  );
 }
 
 /** The records after a revision, with the outputs of at most `outputBytesMax`. */
