@@ -356,6 +356,26 @@
     - end: stop
     - expect: [commit (failure) succeeded, end stopped]
 
+- name: a bug after a result that an operator has given pauses the run
+  history: [charge failed, charge reset, charge succeeded, (failure) reset]
+  script:
+    - expect: [start]
+    - create: charge
+    - expect: [resolve charge]
+    - end: bug
+    - expect: [pause]
+
+- name: it fails the run once a step has followed that result
+  history: [charge failed, charge reset, charge succeeded, (failure) reset, ship succeeded after=3]
+  script:
+    - expect: [start]
+    - create: charge
+    - expect: [resolve charge]
+    - create: ship
+    - expect: [resolve ship]
+    - end: bug
+    - expect: [commit (failure) succeeded, end failed]
+
 - name: a bug in changed code pauses a run that has steps to undo
   isCodeChanged: true
   history: [charge succeeded]

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { durable, Fatal, type WorkflowContext } from "@baton/sdk";
+import { createClient, durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
 
 import { runCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
@@ -206,4 +206,53 @@ describe("a retry that could repeat or lose an effect", () => {
     const { state, warnings } = await runs.wait(id);
     assert.match(`${state} ${warnings.join()}`, /^succeeded .*may remain: pay Rome/);
   });
+});
+
+describe("a given result that the function cannot read", () => {
+  const baton = new TestedBaton();
+  const charge = (order: string): { id: string } => {
+    book(order, "charge");
+    throw new Error("The response was lost.");
+  };
+  const chargeTask = task({ name: "charge", run: charge });
+  const checkout = durable({
+    name: "checkout",
+    async run(order: string, ctx) {
+      const options = { idempotent: false, compensate: () => book(order, "refund") };
+      const receipt = await (order === "a call"
+        ? ctx.call("charge", chargeTask, order, options)
+        : ctx.step("charge", () => charge(order), options));
+      await act(ctx, order, `ship ${receipt.id.trim()}`);
+    },
+  });
+  before(() => baton.worker({ tasks: [chargeTask], workflows: [checkout] }));
+
+  for (const [order, codec, reason] of [
+    ["a step", undefined, /given for charge/],
+    ["a call", undefined, /given for charge/],
+    ["an unknown key", `staging:${Buffer.alloc(32, 1).toString("base64")}`, /key "staging"/],
+  ] as const)
+    it(`pauses the run until it is corrected, with ${order}`, async (t) => {
+      const { runs } = baton.client;
+      const operator = createClient({ address: baton.server.address, codec });
+      t.after(() => operator.close());
+      const happened = (result: unknown) =>
+        ({ decisions: [{ step: "charge", answer: "happened", result }] }) as const;
+      const { id } = await runs.start(checkout, order);
+      const pauseOrEnd = async () => {
+        await until(() => runs.get(id).then((run) => run.state !== "running" || !!run.pause));
+        const { pause, state } = await runs.get(id);
+        return pause?.reason ?? state;
+      };
+      await runs.wait(id);
+      for (const wrong of [{ ID: "ch_1" }, null]) {
+        await operator.runs.retry(id, happened(wrong));
+        assert.match(await pauseOrEnd(), reason);
+      }
+
+      await runs.retry(id, happened({ id: "ch_1" }));
+
+      assert.equal(await pauseOrEnd(), "succeeded");
+      assert.deepEqual(effects.get(order), ["charge", "ship ch_1"]);
+    });
 });

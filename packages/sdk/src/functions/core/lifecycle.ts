@@ -5,6 +5,7 @@
 import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
 import { errorOf } from "../step-failed.ts";
 import { ClosedPast } from "./closed-past.ts";
+import { correctableSteps } from "./correctable-steps.ts";
 import { failureOf, LEFTOVER_CODES, misuse, type Failure } from "./failure.ts";
 import { FAILURE, STOP, UNWIND } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
@@ -303,10 +304,8 @@ export class Lifecycle<Own extends Step> {
         ? this.#succeed(ending)
         : undefined;
     }
-    if (failure !== undefined && this.#mustPause(failure))
-      return this.replay.reject(
-        `The code fails outside of its steps. Deploy a fix, or cancel the run to compensate it: ${failure.message}`,
-      );
+    const pause = failure && this.#reasonToPause(failure);
+    if (pause !== undefined) return this.replay.reject(pause);
     if (open.size > 0 && !hasFailed) return void (this.stopReason ?? cursor.mark(UNWIND));
     const own = failure?.kind === "stop" && history.steps.has(STOP) ? undefined : failure;
     const last = this.delivered?.state === "failed" ? this.delivered.name : "";
@@ -320,15 +319,18 @@ export class Lifecycle<Own extends Step> {
     return this.#close(end, { isKept: false }, { target: causes[0] ?? last, summary });
   }
 
-  /** Compensating for such an error would turn a bad deployment into refunds. */
-  #mustPause({ kind }: Failure): boolean {
+  /** Compensating for such an error would turn a bad deployment, or an operator's typo, into refunds. */
+  #reasonToPause({ kind, message }: Failure): string | undefined {
+    if (this.isEnding) return undefined;
+    const { history } = this.replay;
+    const given = kind === "bug" ? correctableSteps(this.replay) : [];
+    if (given.length > 0)
+      return `The code fails after the result that was given for ${given.join(", ")}. Retry with the right result, or deploy a fix: ${message}`;
     const isSuspect = kind === "doubt" || (kind === "bug" && this.#circumstances.isCodeChanged());
-    const { steps } = this.replay.history;
-    return (
-      isSuspect &&
-      !this.isEnding &&
-      [...this.#undoable.keys()].some((name) => steps.get(name)?.state === "succeeded")
-    );
+    const hasSucceeded = (name: string) => history.steps.get(name)?.state === "succeeded";
+    return isSuspect && [...this.#undoable.keys()].some(hasSucceeded)
+      ? `The code fails outside of its steps. Deploy a fix, or cancel the run to compensate it: ${message}`
+      : undefined;
   }
 
   #succeed(ending: Exclude<Ending, { readonly kind: "threw" }>): Command<Own> | undefined {

@@ -10,6 +10,7 @@ from ...gen.wire import PlannedUndo, PlanRequest
 from ...json_text import to_json
 from ...marks import read_marked
 from .closed_past import ClosedPast
+from .correctable_steps import correctable_steps
 from .failure import LEFTOVER_CODES, Failure, failure_of_step, misuse
 from .history import FAILURE, STOP, UNWIND, IsCodeChanged, Recorded
 from .kept_effects import KeptEffects
@@ -175,12 +176,20 @@ class Lifecycle(Generic[Own]):
         self.fault = self.fault or failure
 
     def failing(self, failure: Failure) -> None:
-        """The code fails. Pauses the run if that may turn a bad deployment into refunds."""
+        """The code fails. Pauses the run if that may turn a bad deployment or typo into refunds."""
+        if self.is_ending:
+            return
+        if failure.kind == "bug" and (given := correctable_steps(self.replay)):
+            self.replay.reject(
+                f"The code fails after the result that was given for {', '.join(given)}. "
+                f"Retry with the right result, or deploy a fix: {_text_of(failure)}"
+            )
+            return
         is_suspect = failure.kind == "doubt" or (
             failure.kind == "bug" and bool(self._is_code_changed())
         )
         states = (self._history.of(name).state for name in self._undoable)
-        if is_suspect and not self.is_ending and "succeeded" in states:
+        if is_suspect and "succeeded" in states:
             self.replay.reject(
                 "The code fails outside of its steps. Deploy a fix, or cancel the run to "
                 f"compensate it: {_text_of(failure)}"

@@ -1,0 +1,24 @@
+"""Finds the results that an operator has given in a retry."""
+
+from typing import Any
+
+from .history import is_marker
+from .replay import Replay
+from .step import ACTIONS
+
+
+def correctable_steps(replay: Replay[Any]) -> list[str]:
+    """The reached steps with such a result. It can be corrected until another step follows it."""
+    history, reached = replay.history, replay.cursor.reached
+    if not history.last_reset:
+        return []
+    followed = {step.after for step in history.steps.values()}
+    names = []
+    for name, step in history.steps.items():
+        reset = history.resets.get(name)
+        # Work that has run has an attempt, or a request between its reset and its result.
+        is_given = not step.attempts and reset is not None and reset.number == step.number - 1
+        has_result = step.state == "succeeded" and step.kind in ACTIONS and not is_marker(name)
+        if is_given and has_result and name in reached and step.number not in followed:
+            names.append(name)
+    return names
