@@ -30,13 +30,19 @@ describe("a retry after a refund", () => {
     idempotent: false,
     run: () => Promise.reject(new Error(`lost ${effects.push("refund")}`)),
   });
+  const post = task({
+    name: "post",
+    limits: [{ ordered: true }],
+    run: (fate: string) =>
+      fate === "lost" ? Promise.reject(new Error(fate)) : Promise.resolve(fate),
+  });
 
   async function failed(parent: Code, child: Code = parent): Promise<string> {
     [effects, isDown, count] = [[], true, count + 1];
     const workflows = Object.entries({ parent, child }).map(([name, code]) =>
       durable({ name: `${name}-${count}`, run: (_: unknown, ctx) => code(ctx) }),
     );
-    await baton.worker({ workflows, tasks: [refund] });
+    await baton.worker({ workflows, tasks: [refund, post] });
     const { id } = await baton.client.runs.wait(
       (await baton.client.runs.start(`parent-${count}`, null)).id,
     );
@@ -107,6 +113,56 @@ describe("a retry after a refund", () => {
 
     await baton.client.runs.wait(id);
     assert.deepEqual(effects, ["hold", "refund", "undone"]);
+  });
+
+  it("ignores no decision about the step of a child", async () => {
+    const { runs } = baton.client;
+    const id = await failed(callChild, (ctx) =>
+      act(ctx, "pay", undoable("pay")).then(() => ship(ctx)),
+    );
+    const { childId } = (await runs.get(id)).steps.find(({ name }) => name === "child") ?? {};
+    const happened = (name: string) =>
+      runs.retry(id, { decisions: [{ step: `${name}@${childId}`, answer: "happened" }] });
+
+    await assert.rejects(happened("pay"), /was undone/);
+    await assert.rejects(happened("pai"), /continues no step/);
+  });
+
+  it("says that a message has kept its earlier payload", async () => {
+    const id = await failed(
+      async (ctx) => {
+        const payload = await ctx.step("pay", () => isDown, undoable("pay"));
+        const to = { workflow: `child-${count}`, key: "books", start: { input: null } };
+        await ctx.send("tell", to, { name: "receipt", payload });
+        await ship(ctx);
+      },
+      (ctx) => ctx.waitFor("never"),
+    );
+
+    await baton.client.runs.retry(id);
+
+    assert.match((await baton.client.runs.wait(id)).warnings.join(), /tell has another payload/);
+  });
+
+  it("frees the ordered key of a call that has happened, and takes a corrected result", async () => {
+    const { runs } = baton.client;
+    const id = await failed(async (ctx) => {
+      const receipt = await ctx.call("pay", post, "lost", { idempotent: false });
+      await ctx.call("book", post, "fine");
+      return receipt;
+    });
+    const happened = (runId: string, result: unknown) =>
+      runs
+        .retry(runId, { decisions: [{ step: "pay", answer: "happened", result }] })
+        .then(() => runs.wait(runId, { timeout: "60s" }));
+    assert.equal((await happened(id, "r1")).output, "r1");
+
+    const other = await failed(async (ctx) => {
+      const receipt: string = await ctx.call("pay", refund, null);
+      return ctx.step("print", () => receipt.trim(), { maxAttempts: 1 });
+    });
+    assert.equal((await happened(other, 2)).state, "failed");
+    assert.equal((await happened(other, "r2")).output, "r2");
   });
 
   it("says beforehand which declared steps keep their keys behind an undone one", async () => {

@@ -11,7 +11,8 @@ import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
 
 describe("a durable function", () => {
-  const baton = new TestedBaton();
+  // On a busy machine, serialising a result of 100 MiB takes longer than the default lease.
+  const baton = new TestedBaton({ BATON_CLUSTER_WORKER_LEASE_MS: "60000" });
   const echo = task({ name: "echo", run: (input: unknown) => input });
   const start = async <Output>(
     run: (ctx: WorkflowContext<unknown>, input: unknown) => Promise<Output>,

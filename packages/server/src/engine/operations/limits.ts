@@ -84,7 +84,9 @@ export const LIMITS = {
     ): Promise<{ readonly wasBlocking: boolean }> => {
       const { db, namespaceId, announce } = context;
       checkJobId(jobId);
-      const effects = await withRetry(db, () => skipDeadJob(db, namespaceId, jobId));
+      const effects = await withRetry(db, () =>
+        db.transaction((tx) => skipDeadJob(tx, namespaceId, jobId)),
+      );
       if (effects !== undefined) {
         announce(effects);
         return { wasBlocking: true };

@@ -64,17 +64,15 @@ export async function passTurns(
 }
 
 /** Lets the keys go on that a dead job blocks. @returns undefined if there are none */
-export function skipDeadJob(
-  database: Database,
+export async function skipDeadJob(
+  tx: Db,
   namespaceId: number,
   jobId: string,
 ): Promise<Effects | undefined> {
-  return database.transaction(async (tx) => {
-    const keys = await store.turnSkip(tx, namespaceId, jobId);
-    if (keys.length === 0) return undefined;
-    await limitKeyLock(tx, locksOf(keys));
-    return wake(tx, keys);
-  });
+  const keys = await store.turnSkip(tx, namespaceId, jobId);
+  if (keys.length === 0) return undefined;
+  await limitKeyLock(tx, locksOf(keys));
+  return wake(tx, keys);
 }
 
 /** Queues jobs whose limit has changed, or whose turn was overlooked: a cancel locks no keys. */

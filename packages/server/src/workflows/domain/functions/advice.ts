@@ -26,7 +26,7 @@ export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermat
     return "A higher maxAttempts or a longer retry of the step lets its compensation outlast an outage.";
   const wasDue = step.isUndoneByKey === true || (step.isIdempotent === true && !isFinal(recovery));
   if (step.state === "succeeded" || !isFinal(step) || undo !== undefined || (wasDue && !isKept))
-    return "The run has ended without its compensation: by a forced cancel, or under code that no longer has the step with its compensate.";
+    return "The run has ended without its compensation: by a forced cancel, before a retry came back to the step, or under code that no longer has the step with its compensate.";
   const { code = "worker_lost" } = recovery?.error ?? step.error ?? {};
   const hasThrown = step.state === "failed" && !WITHOUT_ERROR.has(code);
   // A bare Error says nothing, and after an earlier attempt in doubt the last error does not decide.

@@ -198,6 +198,13 @@ export class RepairPlan {
     }
   }
 
+  /** Whether an operator has given its result, and no step has succeeded with it. */
+  #isCorrectable(step: RecordedStep): boolean {
+    const isBuiltOn = (one: RecordedStep): boolean =>
+      isDone(one) && this.#stays(one) && this.#order.follows(one, step);
+    return step.isDecided === true && !this.steps.some(isBuiltOn);
+  }
+
   #isNumbered(step: RecordedStep): boolean {
     const { steps, resets } = this.#history;
     return steps.has(`${baseOf(step.name)}~2`) || resets.has(`${baseOf(step.name)}~2`);
@@ -247,7 +254,7 @@ export class RepairPlan {
       const { name } = step;
       if (answer === "happened" && this.undone.has(step))
         throw new RefusedChange(`Step ${name} was undone, so its effect cannot be kept.`);
-      if (result !== undefined && isDone(step))
+      if (result !== undefined && isDone(step) && !this.#isCorrectable(step))
         throw new RefusedChange(`Step ${name} has a result already. Leave out the new one.`);
       const needsResult = !isDone(step) && step.isUndoable === true && step.isUndoneByKey !== true;
       if (answer === "happened" && needsResult && result === undefined)

@@ -105,7 +105,7 @@ function keepEffects(run: FunctionDraft, { decisions, dangers }: RepairPlan): vo
     const { name } = step;
     run.plan.push({ step: name, action: "keep", isNewKey: false });
     if (dangers.get(step) === "reaction") accept(run, name, FAILURE);
-    if (!isDone(step)) recordResult(run, step, output);
+    if (!isDone(step) || output !== undefined) recordResult(run, step, output);
   }
   // Workers expect the code to reach at once what is recorded after the last reset.
   if (decisions.size > 0 && !run.facts.steps.has(FAILURE))

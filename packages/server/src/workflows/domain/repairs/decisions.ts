@@ -66,12 +66,11 @@ export function decisionsOf(
 ): DecisionFor {
   const find = decisionFinder(decisions);
   return ({ name, isAsked, hasSucceeded }) => {
-    const found = find(childId === undefined ? name : nameInChild(name, childId));
+    const fullName = childId === undefined ? name : nameInChild(name, childId);
+    const found = find(fullName);
     // Said of many charges in doubt, it must not repeat the one that has succeeded.
     if (isBulk && hasSucceeded && found?.answer === "not_happened") return undefined;
-    return isAsked || (!isBulk && found?.step === name && childId === undefined)
-      ? found
-      : undefined;
+    return isAsked || (!isBulk && found?.step === fullName) ? found : undefined;
   };
 }
 

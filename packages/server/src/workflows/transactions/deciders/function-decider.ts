@@ -3,6 +3,8 @@ import { cutText, storableText } from "../../../base/cut-text.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects } from "../../../engine/transactions/effects.ts";
+import { skipDeadJob } from "../../../engine/transactions/turns.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
@@ -108,6 +110,13 @@ export const FUNCTION_DECIDER: Decider = {
       await outgoingInsert(tx.unawaited(), row, id, request);
       effects = { ...effects, dueInMs: 0 };
     }
+    // No job follows a call that an operator has settled, so its dead one would block its ordered key for ever.
+    for (const { isDecided, kind, workId } of run.records)
+      if (isDecided === true && kind === "task" && workId !== undefined)
+        effects = mergeEffects([
+          effects ?? {},
+          (await skipDeadJob(tx, row.namespace_id, workId)) ?? {},
+        ]);
     if (run.own.hasLimits === true) await leaveLines(tx, run);
     const { state, end, jobs, timers, stopped, withdrawn, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;

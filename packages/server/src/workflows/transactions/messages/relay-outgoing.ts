@@ -12,10 +12,11 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
 import type { Ended } from "../../domain/decision.ts";
 import { waitsOf } from "../../domain/functions/function-state.ts";
+import { warn } from "../../domain/repairs/unresolved.ts";
 import { EMPTY_MAILBOX } from "../../domain/messages/mailbox.ts";
-import { addressNotFound } from "../../domain/messages/message.ts";
+import { addressNotFound, isOtherPayload } from "../../domain/messages/message.ts";
 import { requireNewServers, runIdFind } from "../../store/run-key.ts";
-import { mailboxSet, messageFind } from "../../store/run-message.ts";
+import { mailboxSet, messageFind, messagePayload } from "../../store/run-message.ts";
 import * as store from "../../store/run-outgoing.ts";
 import { runEndRead, runLock, runOutcome } from "../../store/run.ts";
 import { advanceRuns } from "../advance-runs.ts";
@@ -57,7 +58,8 @@ async function relay(tx: Transaction, parts: RunParts, id: string): Promise<Effe
   const { run_id: runId, namespace_id: namespaceId, request } = row;
   const targetId = row.target_id ?? (await runIdFind(tx, namespaceId, request.to));
   const sender = (await runLock(tx, [runId, targetId ?? runId])).find((one) => one.id === runId);
-  const [step] = waitsOf(sender?.state.function).find(([, wait]) => wait.outgoingId === id) ?? [];
+  const [step, wait] =
+    waitsOf(sender?.state.function).find(([, one]) => one.outgoingId === id) ?? [];
   if (step === undefined) {
     await store.outgoingDelete(tx.unawaited(), id);
     return NO_EFFECTS;
@@ -72,8 +74,24 @@ async function relay(tx: Transaction, parts: RunParts, id: string): Promise<Effe
   await store.outgoingDelete(tx.unawaited(), id);
   // Read again: it can have sent to itself.
   const rows = await runLock(tx, [runId]);
+  for (const { state } of progress.state === "succeeded" ? rows : [])
+    if (state.function?.isRepaired === true && (await hasOtherPayload(tx, row)))
+      warn(
+        state,
+        `Step ${wait?.name} has another payload than before the repair, and its receiver has only the earlier one. Send the new one by hand if it matters.`,
+      );
   const ended = await advanceRuns(tx, parts, rows, () => [{ kind: "ended", step, ...progress }]);
   return mergeEffects([effects, ended]);
+}
+
+async function hasOtherPayload(
+  tx: Transaction,
+  { namespace_id: namespaceId, request }: store.OutgoingRow,
+): Promise<boolean> {
+  if (request.kind === "join") return false;
+  const first = await messageFind(tx, namespaceId, request.to, request.id);
+  const sent = first && (await messagePayload(tx, first));
+  return sent !== undefined && isOtherPayload(sent, request.payload);
 }
 
 function refused(error: unknown): Progress {

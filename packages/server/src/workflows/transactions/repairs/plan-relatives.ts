@@ -7,13 +7,14 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { valuesOwn } from "../../../engine/store/value-owner.ts";
 import { hasLeftovers } from "../../domain/decider/compensate.ts";
+import { RefusedChange } from "../../domain/decision.ts";
 import { compensationOf, resetsOf, stepsOf } from "../../domain/functions/history.ts";
 import { RepairPlan } from "../../domain/functions/repair-plan.ts";
 import { leftoversOf, requestOf } from "../../domain/functions/repairs.ts";
 import { questionsOf } from "../../domain/functions/reset-steps.ts";
 import { stepKeyOf, type FunctionFacts } from "../../domain/functions/function-draft.ts";
-import { nameInChild } from "../../domain/repairs/decisions.ts";
-import type { PlannedStep, RetryDecision } from "../../domain/repairs/retry-plan.ts";
+import { nameInChild, namesOwnStep } from "../../domain/repairs/decisions.ts";
+import type { PlannedStep, Retry, RetryDecision } from "../../domain/repairs/retry-plan.ts";
 import { warn } from "../../domain/repairs/unresolved.ts";
 import { unpackStep } from "../../domain/program.ts";
 import { StepStates, type Repair } from "../../domain/run-state.ts";
@@ -81,11 +82,24 @@ export async function planRelatives(
     questions.push(plan.questions);
     await handDown(tx, one.row, plan.decisions, hasOuterReaction);
   }
+  if (repair.kind === "retried") requireTaken(repair, runs);
   const isExposed = !isGraph && (isBelowReaction || aboveReaction.has(top.id));
   return {
     questions: questions.flat(),
     repair: isExposed ? { ...repair, hasOuterReaction: true } : repair,
   };
+}
+
+function requireTaken(
+  { decisions = [], isBulk }: Retry,
+  runs: ReadonlyMap<string, Relative>,
+): void {
+  const taken = new Set(runs.values().flatMap((one) => one.decisions));
+  const left = decisions.find(
+    (one) => !taken.has(one) && !one.step.endsWith("*") && !namesOwnStep(one.step),
+  );
+  if (left !== undefined && isBulk !== true)
+    throw new RefusedChange(`The retry continues no step ${JSON.stringify(left.step)}.`);
 }
 
 /** A run that only finishes its compensations takes no decisions, so a question would leave it without any repair. */
