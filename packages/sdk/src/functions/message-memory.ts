@@ -19,7 +19,9 @@ export class MessagesTooLarge extends Error {}
 
 /** Of one job of a function. */
 export class MessageMemory {
+  /** It outlasts `release`: a replay that has given way would otherwise be kept as a small one, and fill the heap. */
   bytes = 0;
+  #releasedBytes = 0;
   readonly #classes = new Set<number>();
 
   /** Also for what a kept function has from earlier jobs. */
@@ -46,6 +48,7 @@ export class MessageMemory {
   }
 
   release(): void {
-    this.add(-this.bytes);
+    processBytes -= this.bytes - this.#releasedBytes;
+    this.#releasedBytes = this.bytes;
   }
 }

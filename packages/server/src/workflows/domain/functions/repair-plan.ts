@@ -96,7 +96,7 @@ export class RepairPlan {
     const inner = before(last).at(-1);
     const first = inner && effects.findLast((one) => this.#stays(one) && order.follows(inner, one));
     if (last && inner && first)
-      yield `Step ${inner.name} takes effect again after ${last.name} has. If ${last.name} has reversed ${first.name} or an earlier step, as an unlock does, rerun that step instead.`;
+      yield `Step ${inner.name} takes effect again after ${last.name} has. If ${last.name} has reversed ${first.name} or an earlier step, as an unlock does, the retry needs the decision to run both again.`;
     const keyed = effects.findLast((one) => this.#stays(one) && !this.dangers.has(one));
     const source = before(keyed).findLast(hasResult);
     if (keyed && source)
