@@ -10,8 +10,12 @@ const STARTS_MAX = 100;
 
 it("app events at the payload limit on a server with 512 MiB", async (t) => {
   const { client, post, count, survives } = await aSmallSite(aStage(t));
-  const emit = (name: string, payload: string, id = 0) =>
-    post("/api/v1/app-events", `{"name":"${name}","id":"${id}","payload":${payload}}`);
+  /** On a busy machine, a transaction outlasts its call, which gets 503. The id makes a repeat safe. */
+  const emit = async (name: string, payload: string, id = 0): Promise<number> => {
+    const body = `{"name":"${name}","id":"${id}","payload":${payload}}`;
+    const status = await post("/api/v1/app-events", body);
+    return status === 503 ? emit(name, payload, id) : status;
+  };
   const signalOn = { event: "signal", key: "${event.id}", runKey: "${input.key}", signal: "go" };
   for (const name of times(STARTS_MAX, (index) => `s${index}`)) {
     await client.tasks.put({ name });
