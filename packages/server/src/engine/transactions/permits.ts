@@ -3,6 +3,7 @@ import type { Among } from "../../db/among.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
+import type { Transaction } from "../../db/transaction.ts";
 import type { Membership } from "../domain/batches/membership.ts";
 import { limitIdOf, type Permits } from "../domain/job-limit.ts";
 import type { Outcome } from "../domain/job.ts";
@@ -16,16 +17,13 @@ import {
 import { batchPermitLeave } from "../store/batches/batch-permit.ts";
 import type { NewJob } from "../store/jobs/job-insert.ts";
 import { jobTake, type LaneShare, type LeaseRow } from "../store/jobs/job-lease.ts";
-import type { Receipt } from "../store/jobs/receipt.ts";
 import { limitGet, limitList, type ClockedLimit } from "../store/limits/job-limit.ts";
 import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
 import * as store from "../store/limits/permit.ts";
 import type { TurnEnd } from "../store/limits/turn.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { enqueuePlain } from "./enqueue.ts";
 import { locksOf } from "./key-locks.ts";
-import { findPlaces, takePlaces } from "./place-shared.ts";
-import { isOrdered, passTurns, wakeTurns } from "./turns.ts";
+import { passTurns, wakeTurns } from "./turns.ts";
 
 export interface LimitedLease {
   readonly rows: readonly LeaseRow[];
@@ -119,51 +117,37 @@ export async function writeDecision(
   return mergeEffects([effects, { dueInMs: openingInMs(decision) }]);
 }
 
-/**
- * Inserts jobs with limits. Those that bring a worker start at once, as far as there are permits; the others are queued.
- *
- * @returns the state of each, in order
- */
-export function enqueueLimited(
-  database: Database,
-  jobs: readonly NewJob[],
-  receipts: readonly Receipt[] = [],
-): Promise<readonly string[]> {
-  const leased = jobs.flatMap((job) => {
-    const { workerId, extra } = job;
-    return workerId === undefined ? [] : [{ job, permits: extra?.permits }];
-  });
-  const isShared = jobs.some(({ extra }) => extra?.share !== undefined);
-  if (leased.length === 0 && !isShared && !jobs.some(isOrdered))
-    return enqueuePlain(database, jobs, receipts);
-  return database.transaction(async (tx) => {
-    const places = await findPlaces(tx, jobs);
-    const keys = await lockKeys(tx, leased);
-    // Those that wait come first.
-    const first = leased.filter(({ permits = {} }) =>
-      Object.keys(permits).every((key) => keys.get(key)?.hasWaiting !== true),
-    );
-    const decision = decidePermits(first, first.length, keys);
-    const { started } = decision;
-    const starting = new Set(started.map(({ job }) => job));
-    const states = await enqueuePlain(
-      tx,
-      jobs.map((job) => (starting.has(job) ? job : { ...job, workerId: undefined })),
-      receipts,
-    );
-    // A pause may have kept some from starting.
-    const running = jobs.flatMap(({ extra }, index) =>
-      states[index] === "running" ? [{ permits: extra?.permits }] : [],
-    );
-    const taken = Array.from(sumOf(running), ([key, permits]) => ({ key, freed: -permits }));
-    if (taken.length > 0) await store.limitKeyCount(tx, taken);
-    await Promise.all([
-      noteTimes(tx, decision),
-      noteOvertaken(tx, decision),
-      takePlaces(tx, jobs, states, places),
-    ]);
-    return states;
-  });
+/** New jobs that may be inserted as leased. */
+export interface Starting {
+  readonly ids: ReadonlySet<string>;
+  /** Takes the permits of those that were: a pause or a key may have kept some from it. */
+  readonly take: (running: readonly NewJob[]) => Promise<unknown>;
+}
+
+/** Decides which of the new jobs that bring a worker get their permits. It locks keys: see {@link givePermitsBack}. */
+export async function decideStarts(tx: Transaction, jobs: readonly NewJob[]): Promise<Starting> {
+  const leased = jobs.flatMap(({ id, workerId, extra }) =>
+    workerId === undefined ? [] : [{ id, permits: extra?.permits }],
+  );
+  const keys = await lockKeys(tx, leased);
+  // Those that wait come first.
+  const first = leased.filter(({ permits = {} }) =>
+    Object.keys(permits).every((key) => keys.get(key)?.hasWaiting !== true),
+  );
+  const decision = decidePermits(first, first.length, keys);
+  return {
+    ids: new Set(decision.started.map(({ id }) => id)),
+    take: (running) => {
+      const sums = sumOf(running.map(({ extra }) => ({ permits: extra?.permits })));
+      const taken = Array.from(sums, ([key, permits]) => ({ key, freed: -permits }));
+      const unawaited = tx.unawaited();
+      return Promise.all([
+        taken.length === 0 ? undefined : store.limitKeyCount(unawaited, taken),
+        noteTimes(unawaited, decision),
+        noteOvertaken(unawaited, decision),
+      ]);
+    },
+  };
 }
 
 /**

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
-import { AppError, type BadJob } from "../../../base/errors.ts";
+import type { BadJob } from "../../../base/errors.ts";
 import type { RequestId } from "../../../base/job-id.ts";
 import {
   BATCH_BYTES_MAX,
@@ -21,11 +21,10 @@ import { valuesOwn, refersToValues } from "../../store/value-owner.ts";
 import { requireValues } from "../require-values.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { enqueueAgain } from "../../transactions/enqueue-keyed.ts";
-import { enqueuePlain } from "../../transactions/enqueue.ts";
-import { enqueueLimited } from "../../transactions/permits.ts";
-import { isOrdered } from "../../transactions/turns.ts";
+import { enqueueLimited, enqueuePlain } from "../../transactions/enqueue.ts";
 import type { Workers } from "../workers/workers.ts";
 import { effectsOf, type Placement } from "./place.ts";
+import { requireOrder } from "./require-order.ts";
 import {
   receiptsOf,
   type Caller,
@@ -105,11 +104,7 @@ export class Submissions {
       const checked = await check.admit(scope.namespaceId, specs, unread);
       const jobs =
         id === undefined || checked.length > 1 ? checked : checked.map((job) => ({ ...job, id }));
-      if (!(specs[0]?.isInOrder ?? specs[0]?.waitedMs === undefined) && jobs.some(isOrdered)) {
-        const message =
-          "The job is ordered, so it waits for earlier entries. If there are none, upgrade the relay.";
-        throw new AppError("order_required", message);
-      }
+      requireOrder(specs, jobs);
       if (refersToValues(jobs)) {
         await requireValues(
           db,

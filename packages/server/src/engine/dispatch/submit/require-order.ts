@@ -1,0 +1,13 @@
+/** Relays send entries concurrently, and do not know limits. So an ordered job is refused until its relay says that no earlier one is left. */
+import { AppError } from "../../../base/errors.ts";
+import type { JobSpec } from "../../domain/job-spec.ts";
+import { isOrdered } from "../../transactions/turns.ts";
+import type { CheckedJob } from "./submit-check.ts";
+
+/** @param jobs of one call @throws AppError order_required */
+export function requireOrder([first]: readonly JobSpec[], jobs: readonly CheckedJob[]): void {
+  if ((first?.isInOrder ?? first?.waitedMs === undefined) || !jobs.some(isOrdered)) return;
+  const message =
+    "The job is ordered, so it waits for earlier entries. If there are none, upgrade the relay.";
+  throw new AppError("order_required", message);
+}
