@@ -608,6 +608,12 @@ proves(
 );
 
 proves(theGate("house rules"), {
+  "a second statement that leases jobs": {
+    files: {
+      [`${SERVER}/engine/store/zz-lease.ts`]: "sql`update baton.job set state = 'running'`;\n",
+    },
+    says: /zz-lease\.ts: only lease-transition\.ts/,
+  },
   "a file name that says nothing": {
     files: { [`${SERVER}/api/utils.ts`]: "export {};\n" },
     says: /api\/utils\.ts: name the file/,

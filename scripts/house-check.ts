@@ -46,6 +46,20 @@ const RULES: readonly Rule[] = [
     );
   },
 
+  function leaseTransition(file, text) {
+    const isProduct = /^packages\/server\/src\/(?!.*\.test\.ts$)/.test(file);
+    if (!isProduct || file.endsWith("/lease-transition.ts")) return [];
+    // By the table's constraints, no update can lease a job without setting its state and its worker.
+    const changes = text.match(/\bupdate\s+baton\.job\s[^`]*?(?=\bwhere\b|`)/g) ?? [];
+    return changes
+      .filter((change) =>
+        /(\bset|,)\s+(attempt = (job\.)?attempt - |worker_id = (?!null)|state = 'running')/.test(change),
+      )
+      .map(
+        () => "only lease-transition.ts may lease a job or undo that, because copies drift apart",
+      );
+  },
+
   function todo(_file, text) {
     return lines(text, /\b(TO[D]O|FIX[M]E)\b(?!.*#\d)/).map(
       (line) => `line ${line}: name the issue of what is to be done, as #123`,

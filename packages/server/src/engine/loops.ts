@@ -26,7 +26,7 @@ import { Vacuumer } from "./dispatch/loops/vacuumer.ts";
 import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./store/jobs/job-lease.ts";
-import { wakeWaitingJobs } from "./transactions/permits.ts";
+import { wakeWaitingJobs } from "./transactions/wake-keys.ts";
 import { noteRefusedServer } from "./transactions/refuse-server.ts";
 
 /** Charts are behind by so much. */

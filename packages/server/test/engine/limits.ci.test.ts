@@ -6,7 +6,7 @@ import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { JobLimit } from "../../src/engine/domain/views/limit-view.ts";
-import { forgetUnusedKeys, wakeWaitingJobs } from "../../src/engine/transactions/permits.ts";
+import { forgetUnusedKeys, wakeWaitingJobs } from "../../src/engine/transactions/wake-keys.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { anHttpApp, send } from "../http-app.ts";

@@ -23,7 +23,7 @@ import {
 import { hasServerWithoutOrder } from "../store/old-server.ts";
 import { incidentNote } from "../store/risk.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
-import { wakeWaitingJobs } from "../transactions/permits.ts";
+import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
 
 /** Pairs of queue and task whose limits are kept at hand. */
 const LANES_KEPT_MAX = 10_000;

@@ -24,6 +24,10 @@ export class Lane {
   /** Those who count the lanes that have a backlog. */
   readonly counters = new Set<BacklogCounter>();
   readonly leaseStart = new LeaseStart();
+  /** Whether a rate limit covers its queue and task now. */
+  readonly hasRate: () => boolean;
+  /** Whether the last lease found that its limits, and not the slots, bound how many of its jobs run. */
+  arePermitsScarce = false;
   /** Whether ready jobs may stand in the table. Only a lease that found fewer than it wanted clears it. */
   #mayHaveReady = true;
   #isHeld = false;
@@ -31,7 +35,8 @@ export class Lane {
   /** Grows with each wake-up, so that a lease that began before does not clear the flag. */
   #wakeUps = 0;
 
-  constructor(row: LaneRow) {
+  constructor(row: LaneRow, hasRate = (): boolean => false) {
+    this.hasRate = hasRate;
     this.id = row.id;
     this.namespaceId = row.namespaceId;
     this.queue = row.queue;

@@ -218,10 +218,12 @@ export class LimitedJobs {
   readonly readsInput: boolean;
   /** Whether keys share the line. */
   readonly isShared: boolean;
+  readonly hasRate: boolean;
 
   /** @param limits that are for them, in any order */
   constructor(limits: readonly StoredLimit[]) {
     this.#limits = limits;
+    this.hasRate = limits.some(({ rate }) => rate !== undefined);
     this.isShared = limits.some(({ weight }) => weight !== undefined);
     this.readsInput = limits.some((limit) =>
       namesIn([limit.key ?? "", limit.permits ?? "", limit.weight ?? ""]).has("input"),

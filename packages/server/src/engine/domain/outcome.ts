@@ -55,6 +55,7 @@ export type Decision =
       /** 0: queued at once. */
       readonly delayMs: number;
       readonly batchSizeMax?: number;
+      readonly isUnstarted?: true;
       readonly failureCount: number;
       readonly lostCount: number;
       readonly error: JobError | undefined;
@@ -120,8 +121,12 @@ export function decideOutcome(
       return finish(ended.isCancelRequested ? "cancelled" : "dead", {
         failureCount: failureCount + 1,
       });
-    case "snoozed":
-      return again(reported.delayMs ?? 0);
+    case "snoozed": {
+      const next = again(reported.delayMs ?? 0);
+      return next.kind === "reschedule" && reported.isUnstarted === true
+        ? { ...next, isUnstarted: true }
+        : next;
+    }
     case "lost":
       if (ended.blockedError !== undefined && !HARMLESS_LOSSES.includes(error?.code ?? "")) {
         const state = ended.isCancelRequested ? "cancelled" : "dead";

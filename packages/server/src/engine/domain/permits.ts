@@ -15,6 +15,8 @@ export interface PermitKey {
   readonly keptBy?: readonly string[] | undefined;
   /** Whether jobs may wait for it. */
   readonly hasWaiting?: boolean | undefined;
+  /** Whether jobs wait for their turns in it. */
+  readonly hasFollowers?: boolean | undefined;
   readonly rate?: JobRate | undefined;
   /** Milliseconds until the next start is planned, see {@link waitMs}; negative when that is past; absent: none has started. */
   readonly nextInMs?: number | undefined;

@@ -7,7 +7,7 @@ import type { Pausable, Pause } from "../domain/pause.ts";
 import { namespaceLock } from "../store/namespace.ts";
 import * as store from "../store/pause.ts";
 import { mergeEffects, type Effects } from "./effects.ts";
-import { holdKeys } from "./permits.ts";
+import { holdKeys } from "./wake-keys.ts";
 
 /** Begins a pause, or changes who, why and until when. @throws AppError invalid_argument, resource_exhausted */
 export function beginPause(

@@ -46,7 +46,7 @@ export interface Effects {
   readonly changedTasks?: readonly TaskNames[] | undefined;
   /** A limit of jobs was defined or deleted. */
   readonly isLimitChanged?: boolean | undefined;
-  /** A pause began or ended, or jobs became suspects. */
+  /** A pause began or ended, a key was closed, or jobs became suspects. */
   readonly isHoldChanged?: boolean | undefined;
   /** For figures only. */
   readonly arrivals?: readonly Arrival[] | undefined;

@@ -25,6 +25,7 @@ import {
 } from "../store/jobs/job-finish.ts";
 import type { HeldJob } from "../store/jobs/job-lease.ts";
 import { ownerOf } from "../store/jobs/owner.ts";
+import { turnEnd } from "../store/limits/turn.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import {
   lockOwners,
@@ -146,7 +147,7 @@ export async function endIdleJobs(
   });
   const endedIds = rows.map((row) => row.id);
   const ordered = rows.filter((row) => row.has_turn).map(({ id }) => ({ jobId: id, state }));
-  const passed = await passTurns(tx, ordered, false);
+  const passed = await passTurns(tx, ordered);
   const reaction = await reactToEnds(tx, owners, owned);
   const returning = await replaceInLine(tx, rows);
   const endings = rows.map((row) => ({ laneId: row.lane_id, state }));
@@ -195,7 +196,8 @@ async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<End
     finish(tx, ends, "limited"),
   ]);
   const endings = matching(ends, unmatched);
-  const returning = await givePermitsBack(tx, running, endings);
+  await turnEnd(tx.unawaited(), endings, true);
+  const returning = await givePermitsBack(tx, running);
   return { unmatched, effects: mergeEffects([{ endings }, returning]) };
 }
 
@@ -257,15 +259,17 @@ async function endAttended(
   const reschedules = matched.filter(isReschedule);
   const moved = reschedules.length === 0 ? NOTHING_MOVED : await reschedule(tx, reschedules, true);
   const finished = [...matched.filter(isFinish), ...moved.cancelled];
+  const endings = [...moved.endings, ...finished];
+  const isLimited = running.some(({ permits }) => permits !== null);
+  // Before the owners react, which may go on past a dead job or repeat it.
+  if (isLimited) await turnEnd(tx.unawaited(), endings, true);
   const [, reaction] = await Promise.all([
     // Sent first: what the owners write can be rolled back without it.
     finish(tx, finished, "owned"),
     reactToEnds(tx, owners, finished.filter(hasOwner)),
   ]);
-  const isLimited = running.some(({ permits }) => permits !== null);
   if (isLimited) await keepPlaces(tx, moved.endings);
-  const endings = [...moved.endings, ...finished];
-  const returning = await givePermitsBack(tx, running, endings);
+  const returning = await givePermitsBack(tx, running);
   const closing = await closeKeys(tx, matched);
   return {
     unmatched: without(ends.map(keyOf), matched),

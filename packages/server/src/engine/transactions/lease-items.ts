@@ -3,15 +3,17 @@ import { randomBytes } from "node:crypto";
 
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
+import type { Transaction } from "../../db/transaction.ts";
 import type { FormedBatch } from "../domain/batches/form-batches.ts";
 import type { Permits } from "../domain/job-limit.ts";
 import { decidePermits, type PermitKey } from "../domain/permits.ts";
 import { batchPermitTake } from "../store/batches/batch-permit.ts";
-import { itemsLease, itemsLock } from "../store/batches/item.ts";
-import type { LeaseRow } from "../store/jobs/job-lease.ts";
-import type { ReadyJob } from "../store/limits/permit.ts";
+import { itemsLock } from "../store/batches/item.ts";
+import { lockedLease, type LeaseRow } from "../store/jobs/job-lease.ts";
+import type { ReadyJob } from "../store/limits/waiting.ts";
 import { NO_EFFECTS, type Effects } from "./effects.ts";
-import { lockKeys, writeDecision } from "./permits.ts";
+import { writeDecision } from "./lease-limited.ts";
+import { lockKeys } from "./permits.ts";
 
 export interface LeasedItems {
   /** For each batch its jobs that have started, in order. */
@@ -86,7 +88,7 @@ async function lock(
   return { ready, missedIds };
 }
 
-async function startLimited(tx: Db, ready: readonly LockedItem[]) {
+async function startLimited(tx: Transaction, ready: readonly LockedItem[]) {
   const keys = await lockKeys(tx, ready);
   const decision = decidePermits(ready, ready.length, keys);
   return Promise.all([start(tx, decision.started, keys), writeDecision(tx, decision, keys)]);
@@ -112,7 +114,7 @@ async function start(
   );
   const sharing = assigned.map(({ batch }) => batch).filter(({ permits }) => permits !== undefined);
   const [rows] = await Promise.all([
-    itemsLease(tx, assigned),
+    lockedLease(tx, assigned),
     sharing.length === 0 ? undefined : batchPermitTake(tx, sharing),
   ]);
   const batches = new Map(assigned.map(({ id, batch }) => [id, batch]));

@@ -2,7 +2,7 @@
 import type { Db } from "../../db/db.ts";
 import { placesOf } from "../domain/fair-share.ts";
 import type { NewJob } from "../store/jobs/job-insert.ts";
-import * as store from "../store/limits/permit.ts";
+import * as store from "../store/limits/share.ts";
 import { locksOf } from "./key-locks.ts";
 
 type JoiningJob = Pick<NewJob, "id" | "laneId" | "extra">;

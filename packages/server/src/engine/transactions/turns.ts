@@ -4,8 +4,9 @@ import type { Database, Db } from "../../db/db.ts";
 import { TURN_PREFIX } from "../domain/permits.ts";
 import { jobInsert, type InsertedJob, type NewJob } from "../store/jobs/job-insert.ts";
 import type { Receipt } from "../store/jobs/receipt.ts";
-import { limitKeyLock, waitingKeys } from "../store/limits/permit.ts";
+import { limitKeyLock } from "../store/limits/permit.ts";
 import * as store from "../store/limits/turn.ts";
+import { waitingKeys } from "../store/limits/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { locksOf } from "./key-locks.ts";
 
@@ -51,16 +52,12 @@ function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
 /** A repaired run starts a new job for a dead step. That job must not wait behind the dead one. @param jobs inserted by this transaction */
 export async function inheritTurns(tx: Db, jobs: readonly NewJob[]): Promise<Effects> {
   const ids = jobs.filter(isOrdered).map(({ id }) => id);
-  return wake(tx, await store.turnInherit(tx, ids));
+  return wakeFirst(tx, await store.turnInherit(tx, ids));
 }
 
-/** Gives the turns of jobs that this transaction has ended to the next ones. @param hasRun whether attempts end; their keys must be locked */
-export async function passTurns(
-  tx: Db,
-  ends: readonly store.TurnEnd[],
-  hasRun: boolean,
-): Promise<Effects> {
-  return ends.length === 0 ? NO_EFFECTS : wake(tx, await store.turnEnd(tx, ends, hasRun));
+/** Gives the turns of jobs that this transaction has ended without an attempt to the next ones. */
+export async function passTurns(tx: Db, ends: readonly store.TurnEnd[]): Promise<Effects> {
+  return ends.length === 0 ? NO_EFFECTS : wakeFirst(tx, await store.turnEnd(tx, ends, false));
 }
 
 /** Lets the keys go on that a dead job blocks. @returns undefined if there are none */
@@ -72,7 +69,7 @@ export async function skipDeadJob(
   const keys = await store.turnSkip(tx, namespaceId, jobId);
   if (keys.length === 0) return undefined;
   await limitKeyLock(tx, locksOf(keys));
-  return wake(tx, keys);
+  return wakeFirst(tx, keys);
 }
 
 /** Queues jobs whose limit has changed, or whose turn was overlooked: a cancel locks no keys. */
@@ -82,7 +79,7 @@ export async function wakeTurns(db: Database, limitId?: number): Promise<Effects
   for (let after = ""; ;) {
     const rows = await waitingKeys(db, { after, limitId, prefix: TURN_PREFIX }, KEYS_MAX);
     const keys = rows.map(({ key }) => key.slice(TURN_PREFIX.length));
-    const woken = await wake(db, keys);
+    const woken = await wakeFirst(db, keys);
     effects.push(woken);
     // A key without order may have more.
     if (limitId !== undefined && woken.requeuedLaneIds?.length) continue;
@@ -92,7 +89,8 @@ export async function wakeTurns(db: Database, limitId?: number): Promise<Effects
   }
 }
 
-async function wake(db: Db, keys: readonly string[]): Promise<Effects> {
+/** Queues the jobs whose turn it is in these keys. */
+export async function wakeFirst(db: Db, keys: readonly string[]): Promise<Effects> {
   if (keys.length === 0) return NO_EFFECTS;
   return { requeuedLaneIds: await store.turnWake(db, [...new Set(keys)], LEASE_BATCH_MAX) };
 }

@@ -1,7 +1,7 @@
 import type { Database } from "../../db/db.ts";
 import type { Owner } from "../domain/job.ts";
 import type { AttemptKey } from "../store/jobs/fence.ts";
-import { jobUnlease } from "../store/jobs/job-unlease.ts";
+import { jobUnlease } from "../store/jobs/lease-transition.ts";
 import { workerLockConnection, type WorkerKey } from "../store/worker.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { endIdleJobs } from "./end-jobs.ts";
@@ -34,7 +34,6 @@ export function undoLeases(
       requeuedLaneIds: [...new Set(rows.map((row) => row.lane_id))],
       changedJobIds: rows.map((row) => row.id),
     };
-    // Of limits that were defined after the lease.
     return mergeEffects([queued, ended.effects, await givePermitsBack(tx, rows)]);
   });
 }

@@ -19,12 +19,10 @@ import { endAttempts, type AttemptEnd } from "../../../src/engine/transactions/e
 import { enqueueKeyed } from "../../../src/engine/transactions/enqueue-keyed.ts";
 import { enqueuePlain } from "../../../src/engine/transactions/enqueue.ts";
 import { NO_OWNERS } from "../../../src/engine/transactions/job-owner.ts";
-import {
-  countChanged,
-  leaseLimited,
-  wakeWaitingJobs,
-} from "../../../src/engine/transactions/permits.ts";
+import { leaseLimited } from "../../../src/engine/transactions/lease-limited.ts";
+import { countChanged } from "../../../src/engine/transactions/permits.ts";
 import { releaseWorker } from "../../../src/engine/transactions/sweep.ts";
+import { wakeWaitingJobs } from "../../../src/engine/transactions/wake-keys.ts";
 import { aDatabase } from "../../database.ts";
 import { aNewJob, aWorker } from "../a-job.ts";
 

@@ -17,7 +17,7 @@ import {
   type LeaseRow,
   type Search,
 } from "../../store/jobs/job-lease.ts";
-import { leaseLimited } from "../../transactions/permits.ts";
+import { leaseLimited } from "../../transactions/lease-limited.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { WorkerGroup } from "../workers/worker-group.ts";
@@ -292,11 +292,13 @@ export class Leaser {
       return { ...(await jobLease(db, shares, workerIds, BATCH_BYTES_MAX)), hasMoreLimited: false };
     }
     const slotCount = limited.reduce((sum, { most }) => sum + most, 0);
-    const { rows, isEmptied, effects } = await leaseLimited(
+    const { rows, isEmptied, arePermitsScarce, effects } = await leaseLimited(
       db,
       limited,
       workerIds.slice(0, slotCount),
     );
+    for (const lane of limited.flatMap(({ laneId }) => lanes.byId(laneId) ?? []))
+      lane.arePermitsScarce = arePermitsScarce ?? lane.arePermitsScarce;
     announce(effects);
     const others = shares.filter((share) => !limited.includes(share));
     const left = workerIds.slice(rows.length);

@@ -8,7 +8,7 @@ import { pauseNextOver } from "../../store/pause.ts";
 import { endPausesOver } from "../../transactions/change-pauses.ts";
 import { NO_EFFECTS } from "../../transactions/effects.ts";
 import type { JobOwners } from "../../transactions/job-owner.ts";
-import { openKeys } from "../../transactions/permits.ts";
+import { openKeys } from "../../transactions/wake-keys.ts";
 import { expireJobs } from "../../transactions/sweep.ts";
 import type { DueWork } from "./due-batches.ts";
 

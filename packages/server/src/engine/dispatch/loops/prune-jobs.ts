@@ -9,13 +9,13 @@ import { idempotencyPrune } from "../../store/jobs/job-enqueue.ts";
 import { jobMinutePrune } from "../../store/jobs/job-minute.ts";
 import { receiptPrune } from "../../store/jobs/receipt.ts";
 import { memberPrune } from "../../store/limits/limit-member.ts";
-import { sharePrune } from "../../store/limits/permit.ts";
+import { sharePrune } from "../../store/limits/share.ts";
 import { turnPrune } from "../../store/limits/turn.ts";
 import { workerPausePrune } from "../../store/pause.ts";
 import { serverPrune } from "../../store/server.ts";
 import { undeliveredPrune } from "../../store/undelivered.ts";
 import { workerPrune } from "../../store/worker.ts";
-import { forgetUnusedKeys } from "../../transactions/permits.ts";
+import { forgetUnusedKeys } from "../../transactions/wake-keys.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "./pruner.ts";
 
 /** Also creates the coming partitions of all modules. */

@@ -95,6 +95,8 @@ export class Outcomes {
         unknown.push(outcome);
         continue;
       }
+      // Its slot would go to a prefetched job of the same key before the commit closes that.
+      if (outcome.closesLimits === true && held.permits !== undefined) session.recall();
       this.#options.workers.letGo(session, held, nowMs);
       if (outcome.kind === "lost" && outcome.error?.code === BLOCKED) {
         // Only the job's row says whether it has blocked a worker before.
@@ -102,8 +104,8 @@ export class Outcomes {
         session.ending.deleteAll([held]);
         continue;
       }
-      // Any other worker could get the same fence again, and would ignore it as a duplicate. The fence of an item also names its batch.
-      if (outcome.isUnstarted === true && session.hasLastJob && held.shared === undefined) {
+      // Any other worker could get the same fence again, and would ignore it as a duplicate.
+      if (outcome.isUnstarted === true && session.hasLastJob) {
         unstarted.push(held);
         continue;
       }
@@ -134,9 +136,13 @@ export class Outcomes {
     const { prefetched } = session;
     session.lingeringCount = (session.lingeringCount + 1) % LINGERING_MESSAGES_MAX;
     if (prefetched === undefined || session.lingeringCount === 0) return 0;
-    if (ends.some((end) => end.outcome !== "succeeded" || end.permits !== undefined)) return 0;
+    const holdsOthersUp = ({ outcome, permits, laneId }: AttemptEnd): boolean =>
+      outcome !== "succeeded" ||
+      (permits !== undefined && this.#options.lanes.byId(laneId)?.arePermitsScarce !== false);
+    if (ends.some(holdsOthersUp)) return 0;
     const isAwaited =
-      ends.some(({ owner }) => owner) || this.#options.areResultsAwaited?.() === true;
+      ends.some(({ owner, permits }) => owner ?? permits) ||
+      this.#options.areResultsAwaited?.() === true;
     if (!isAwaited && prefetched.window > 0) return UNAWAITED_LINGER_MS;
     // What would start next has to wait behind the prefetched jobs anyway.
     return prefetched.entries.length > 0 ? LINGER_MS : 0;
@@ -150,10 +156,15 @@ export class Outcomes {
       announce(await undoLeases(db, owners, session.key, jobs));
     } catch (error) {
       if (isDatabaseTrouble(error)) throw asUnavailable(error);
-      // This way isolates a bad job.
+      // One damaged row fails the undo of all. The writer halves its batches, so the others return, at the price of an attempt number.
       await this.#writer.write(
         attempts.map((held) =>
-          this.#decide(session, held, { ...refOf(held), ...GIVEN_BACK }, held.lane.id),
+          this.#decide(
+            session,
+            held,
+            { ...refOf(held), ...GIVEN_BACK, isUnstarted: true },
+            held.lane.id,
+          ),
         ),
       );
     }

@@ -14,9 +14,12 @@ const JOBS_MAX = 1_000;
 /** No prefetch for this time after a return, which bounds what returns cost. */
 const REST_MS = 100;
 
-/** A permit or a rate's token must be taken when its job starts, and large jobs keep slots for themselves. */
+/**
+ * A prefetched job has its permits and its turn. Scarce permits would lie unused while another worker idles, and jobs that a rate has
+ * spaced would start together. Large jobs keep slots for themselves.
+ */
 export function canPrefetch(lane: Lane): boolean {
-  return !lane.isLimited && lane.slots === 1;
+  return lane.slots === 1 && !(lane.isLimited && (lane.arePermitsScarce || lane.hasRate()));
 }
 
 interface Job {

@@ -18,7 +18,6 @@ import { workerHolding } from "../../store/worker.ts";
 import type { JobSpans } from "../job-spans.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
-import { canPrefetch } from "./prefetch-buffer.ts";
 import { release, reservedAhead, reservedSlot, type ReservedSlot } from "./reserved-slot.ts";
 import { WorkerGroup } from "./worker-group.ts";
 import {
@@ -427,7 +426,8 @@ export class Workers {
         // It has ended meanwhile.
         if (input === undefined) continue;
         const isOrdinary = job.crashCount < SUSPECT_CRASHES && job.batch === undefined;
-        if (session.prefetched && canPrefetch(job.lane) && isOrdinary) {
+        // Whatever its limits say now, it may have been leased ahead of a slot.
+        if (session.prefetched && job.lane.slots === 1 && isOrdinary) {
           session.prefetch({ ...job, input });
           if (job.isCancelRequested) session.recall();
         } else {

@@ -5,17 +5,16 @@ import { bigintArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { INPUT_BYTES_MAX } from "../../domain/batches/form-batches.ts";
-import { insertJobEvents } from "../event.ts";
 import {
+  byPlace,
   isReadyIn,
-  jobColumns,
   nameFor,
   openLane,
   type LaneShare,
   type LeaseRow,
 } from "../jobs/job-lease.ts";
-import { insertBatches } from "../jobs/lease-batch.ts";
-import { leasedIn, membershipText } from "./membership.ts";
+import { leaseTransition } from "../jobs/lease-transition.ts";
+import { membershipText } from "./membership.ts";
 
 /**
  * Leases the first jobs of a lane. It leases none if one of them needs a closer look: its batch was halved, or its input is large.
@@ -35,11 +34,11 @@ export async function fullBatchesLease(
     sql`
     with ${openLane(shares)},
     candidate as materialized (
-      select ready.place, ready.is_plain,
+      select ready.id, ready.place, ready.is_plain,
              (row_number() over (order by - ready.priority, ready.queue_position) - 1) / ${size}::integer + 1 as number
         from open_lane
        cross join lateral (
-               select job.ctid as place, job.priority, job.queue_position,
+               select job.id, job.ctid as place, job.priority, job.queue_position,
                       job.options->'batchSizeMax' is null and octet_length(job.input) <= ${Math.floor(INPUT_BYTES_MAX / most)}
                         and strpos(job.input, ${OPAQUE_MARKER}) = 0 as is_plain
                  from baton.job
@@ -50,30 +49,19 @@ export async function fullBatchesLease(
              ) as ready
     ),
     assigned as materialized (
-      select place, number
+      select id, place, number
         from candidate
        where number <= (select count(*) / ${size}::integer from candidate having bool_and(is_plain))
     ),
-    leased as (
-      update baton.job
-         set state = 'running', attempt = job.attempt + 1, leased_at = baton.clock(), start_by = null,
-             worker_id = (${bigintArray(wanted.map(({ workerId }) => workerId))}::bigint[])[number],
-             batch = ${leasedIn(sql`(${textArray(batches.map(membershipText))}::text[])[number]`)}
-        from assigned
-       where job.ctid = assigned.place and job.ctid = any(array(select place from assigned))
-      returning ${jobColumns}, job.input, job.queue_position, job.worker_id, number::integer
-    ),
-    held as (${insertBatches(sql`leased`)}
-    ),
-    told as (${insertJobEvents(sql`leased`, "running")}
-    )
-    select leased.* from leased`,
+    ${leaseTransition({
+      workerId: sql`(${bigintArray(wanted.map(({ workerId }) => workerId))}::bigint[])[number]`,
+      batch: sql`(${textArray(batches.map(membershipText))}::text[])[number]`,
+      rows: sql`from assigned where job.ctid = assigned.place and job.ctid = any(array(select place from assigned))`,
+    })}
+    select leased.*, number::integer from leased join assigned using (id)`,
     nameFor(shares, "full_batches_lease"),
   );
-  const inOrder = rows.toSorted(
-    (a, b) => b.priority - a.priority || a.queue_position - b.queue_position,
-  );
-  const byNumber = Map.groupBy(inOrder, ({ number }) => number);
+  const byNumber = Map.groupBy(rows.toSorted(byPlace), ({ number }) => number);
   return batches.map((batch, index) =>
     (byNumber.get(index + 1) ?? []).map((row) => Object.assign(row, { batch })),
   );

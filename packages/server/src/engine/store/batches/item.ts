@@ -1,22 +1,11 @@
-/** Statements that find and lease the items of batches. */
+/** Statements that find and lock the items of batches. */
 import { OPAQUE_MARKER } from "@baton/sdk/internal";
 
-import { bigintArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { Membership } from "../../domain/batches/membership.ts";
-import { insertJobEvents } from "../event.ts";
-import {
-  isReadyIn,
-  jobColumns,
-  nameFor,
-  openLane,
-  type LaneShare,
-  type LeaseRow,
-} from "../jobs/job-lease.ts";
-import { insertBatches } from "../jobs/lease-batch.ts";
-import type { ReadyJob } from "../limits/permit.ts";
-import { leasedIn, membershipText } from "./membership.ts";
+import { isReadyIn, nameFor, openLane, type LaneShare } from "../jobs/job-lease.ts";
+import type { ReadyJob } from "../limits/waiting.ts";
 
 export interface ItemHead {
   readonly id: string;
@@ -90,38 +79,5 @@ export function itemsLock(
        and not (select is_held from baton.lane where id = ${laneId})
        for update skip locked`,
     "items_lock",
-  );
-}
-
-export interface AssignedItem {
-  readonly id: string;
-  readonly workerId: number;
-  readonly batch: Membership;
-}
-
-/** Leases jobs that this transaction has locked. @returns them, in any order */
-export function itemsLease(tx: Db, items: readonly AssignedItem[]): Promise<readonly LeaseRow[]> {
-  return tx.query(
-    sql`
-    with assigned as (
-      select unnest(${uuidArray(items.map(({ id }) => id))}::uuid[]) as id,
-             unnest(${bigintArray(items.map(({ workerId }) => workerId))}::bigint[]) as worker_id,
-             unnest(${textArray(items.map(({ batch }) => membershipText(batch)))}::text[]) as batch
-    ),
-    leased as (
-      update baton.job
-         set state = 'running', attempt = job.attempt + 1, worker_id = assigned.worker_id, leased_at = baton.clock(), start_by = null,
-             batch = ${leasedIn(sql`assigned.batch`)}
-        from assigned
-       where job.id = any(array(select id from assigned))
-         and job.id = assigned.id
-      returning ${jobColumns}, job.input, job.queue_position, job.worker_id
-    ),
-    held as (${insertBatches(sql`leased`)}
-    ),
-    told as (${insertJobEvents(sql`leased`, "running")}
-    )
-    select leased.* from leased`,
-    "items_lease",
   );
 }

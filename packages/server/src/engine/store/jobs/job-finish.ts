@@ -15,6 +15,7 @@ import { runningBatch } from "../batches/membership.ts";
 import { insertJobEvents } from "../event.ts";
 import { hasTurn } from "../limits/turn.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
+import { startByBeforeLease } from "./lease-transition.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "./owner.ts";
 import { hasCode } from "./suspect.ts";
 
@@ -40,6 +41,8 @@ export interface RescheduledAttempt extends Omit<FinishedAttempt, "state" | "res
   readonly delayMs: number;
   /** Set when its batch has failed as a whole. */
   readonly batchSizeMax?: number;
+  /** No handler has seen it, so its queue timeout goes on. */
+  readonly isUnstarted?: true;
 }
 
 /**
@@ -307,13 +310,14 @@ export function jobReschedule(
         ${attempts.map((attempt) => attempt.lostCount)}::integer[],
         ${attempts.map((attempt) => attempt.durationMs ?? null)}::integer[],
         ${attempts.map((attempt) => errorJson(attempt.error))}::json[],
-        ${attempts.map((attempt) => attempt.batchSizeMax ?? null)}::integer[]
-      ) as ended(id, attempt, outcome, delay_ms, failure_count, lost_count, duration_ms, error, batch_size_max)
+        ${attempts.map((attempt) => attempt.batchSizeMax ?? null)}::integer[],
+        ${attempts.map((attempt) => attempt.isUnstarted === true)}::boolean[]
+      ) as ended(id, attempt, outcome, delay_ms, failure_count, lost_count, duration_ms, error, batch_size_max, is_unstarted)
     ),
     -- The old row, read under its lock: RETURNING of an update shows only the new one before PostgreSQL 18. It carries the
     -- outcome of its own fence, as a later join by job id would also find outcomes of the job's earlier attempts.
     held as (
-      select job.id, job.attempt, job.worker_id, job.leased_at, job.cancel_requested_at,
+      select job.id, job.attempt, job.worker_id, job.leased_at, job.cancel_requested_at, ended.is_unstarted,
              ended.outcome, ended.delay_ms, ended.failure_count, ended.lost_count, ended.duration_ms, ended.error, ended.batch_size_max
         from baton.job
         cross join ended
@@ -344,6 +348,7 @@ const moveBack: Statement = sql`
              is_in_line = held.delay_ms = 0,
              run_at = case when held.delay_ms > 0 then baton.clock() + held.delay_ms * interval '1 ms' end,
              worker_id = null, leased_at = null, progress = null,
+             start_by = case when held.is_unstarted then ${startByBeforeLease} else job.start_by end, leased_start_by = null,
              failure_count = held.failure_count, lost_count = held.lost_count,
              options = case when held.batch_size_max is null then job.options
                             else coalesce(job.options, '{}') || jsonb_build_object('batchSizeMax', held.batch_size_max) end,

@@ -11,7 +11,7 @@
  */
 import { isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { PRIORITY_MAX } from "../../../base/limits.ts";
-import { bigintArray, integerArray, uuidArray } from "../../../db/array-parameter.ts";
+import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../domain/batches/membership.ts";
@@ -19,11 +19,11 @@ import type { JobOptions } from "../../domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import type { JobError } from "../../domain/job.ts";
 import { BLOCKED } from "../../domain/suspects.ts";
-import { runningBatch } from "../batches/membership.ts";
-import { insertJobEvents } from "../event.ts";
+import { membershipText, runningBatch } from "../batches/membership.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
-import { insertBatches, runsLongWith, runsWith } from "./lease-batch.ts";
-import { ownerColumn, type OwnerColumns } from "./owner.ts";
+import { runsLongWith, runsWith } from "./lease-batch.ts";
+import { jobColumns, leaseTransition } from "./lease-transition.ts";
+import type { OwnerColumns } from "./owner.ts";
 import { hasCode, isSuspect } from "./suspect.ts";
 
 /** What its worker is told of a job, without its input. */
@@ -60,11 +60,6 @@ export interface HeldJob extends JobRow {
 export interface LeasedJob extends JobRow {
   readonly input: string;
 }
-
-export const jobColumns = sql`
-    job.id, job.attempt, job.lane_id, job.input_content_type, job.priority, job.max_attempts,
-    job.failure_count, job.lost_count, job.crash_count, date_part('epoch', job.created_at) * 1000 as created_ms, job.tags, job.options, job.permits, ${ownerColumn},
-    date_part('epoch', job.finish_by - baton.clock()) * 1000 as deadline_in_ms`;
 
 const heldColumns = sql`${jobColumns}, ${runningBatch} as batch,
     job.worker_id, job.cancel_requested_at is not null as is_cancel_requested,
@@ -194,18 +189,8 @@ export async function jobLease(
     ),
     assigned as (${assigned}
     ),
-    leased as (
-      update baton.job
-         set state = 'running', attempt = job.attempt + 1, worker_id = ${workerId}, leased_at = baton.clock(), start_by = null,
-             leased_start_by = job.start_by
-       -- By the row's own place: it is locked, so it stays there.
-       ${matching} job.ctid = any(array(select place from assigned))
-      returning ${jobColumns}, job.input, job.queue_position, job.worker_id
-    ),
-    held as (${insertBatches(sql`leased`)}
-    ),
-    told as (${insertJobEvents(sql`leased`, "running")}
-    )
+    -- By the row's own place: it is locked, so it stays there.
+    ${leaseTransition({ workerId, rows: sql`${matching} job.ctid = any(array(select place from assigned))` })}
     -- A row of its own, so that no other carries it.
     select empty.*, ${searchCost}
       from (select count(*) from assigned) as found
@@ -221,7 +206,7 @@ export async function jobLease(
     else leased.push(row);
   }
   // They come nearly in this order; PostgreSQL would sort whole rows.
-  leased.sort((a, b) => b.priority - a.priority || a.queue_position - b.queue_position);
+  leased.sort(byPlace);
   return { rows: leased, searchMs };
 }
 
@@ -236,22 +221,44 @@ export async function jobTake(
   jobId: string,
   workerId: number,
 ): Promise<Pick<HeldJob, "attempt" | "permits"> | undefined> {
-  const [row] = await db.query<Pick<HeldJob, "attempt" | "permits">>(sql`
-    with leased as (
-      update baton.job
-         set state = 'running', attempt = job.attempt + 1, worker_id = ${workerId}::bigint, leased_at = baton.clock(),
-             run_at = null, start_by = null, waits_for = null
+  const rows = sql`
         from baton.lane
        where job.id = ${jobId}::uuid and job.state in ('waiting', 'scheduled', 'queued')
-         and lane.id = job.lane_id and lane.namespace_id = ${namespaceId}
-      returning ${jobColumns}, job.worker_id
-    ),
-    held as (${insertBatches(sql`leased`)}
-    ),
-    told as (${insertJobEvents(sql`leased`, "running")}
-    )
+         and lane.id = job.lane_id and lane.namespace_id = ${namespaceId}`;
+  const [row] = await db.query<Pick<HeldJob, "attempt" | "permits">>(sql`
+    with ${leaseTransition({ workerId: sql`${workerId}::bigint`, rows })}
     select attempt, permits from leased`);
   return row;
+}
+
+interface AssignedJob {
+  readonly id: string;
+  readonly workerId: number;
+  readonly batch?: Membership;
+}
+
+/** Leases ready jobs that this transaction has locked. @returns them, in any order */
+export function lockedLease(tx: Db, jobs: readonly AssignedJob[]): Promise<readonly LeaseRow[]> {
+  return tx.query(
+    sql`
+    with assigned as (
+      select unnest(${uuidArray(jobs.map(({ id }) => id))}::uuid[]) as id,
+             unnest(${bigintArray(jobs.map(({ workerId }) => workerId))}::bigint[]) as worker_id,
+             unnest(${textArray(jobs.map(({ batch }) => batch && membershipText(batch)))}::text[]) as batch
+    ),
+    ${leaseTransition({
+      workerId: sql`assigned.worker_id`,
+      batch: sql`assigned.batch`,
+      rows: sql`from assigned where job.id = any(array(select id from assigned)) and job.id = assigned.id`,
+    })}
+    select leased.* from leased`,
+    "locked_lease",
+  );
+}
+
+/** Sorts jobs as their lanes do. */
+export function byPlace(a: LeaseRow, b: LeaseRow): number {
+  return b.priority - a.priority || a.queue_position - b.queue_position;
 }
 
 /** How candidates get their workers. */
@@ -363,13 +370,13 @@ export function jobsFirstInLine(
 
 /** Changes and reads queued jobs as a lease does, for no worker. The transaction must be rolled back. */
 export async function jobLeaseProbe(tx: Db, jobIds: readonly string[]): Promise<void> {
-  await tx.query(sql`
-    update baton.job
-       set state = 'running', attempt = job.attempt + 1, worker_id = 0, leased_at = baton.clock(), start_by = null
+  const rows = sql`
      where id = any(array(select id from baton.job
                            where id = any(${uuidArray(jobIds)}::uuid[]) and state = 'queued'
-                             for update skip locked))
-    returning ${jobColumns}, length(job.input)`);
+                             for update skip locked))`;
+  await tx.query(sql`
+    with ${leaseTransition({ workerId: sql`0`, rows })}
+    select length(leased::text) from leased`);
 }
 
 const isReady = sql`job.lane_id = open_lane.id

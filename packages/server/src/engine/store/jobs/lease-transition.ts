@@ -1,0 +1,96 @@
+/**
+ * The one change that leases a job, and its undo. Statements differ only in how they select their jobs. A copy that forgets a column
+ * loses what the undo restores, so a house rule allows none.
+ */
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { Membership } from "../../domain/batches/membership.ts";
+import type { Permits } from "../../domain/job-limit.ts";
+import { leasedIn, runningBatch } from "../batches/membership.ts";
+import { insertJobEvents } from "../event.ts";
+import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
+import { insertBatches } from "./lease-batch.ts";
+import { ownerColumn } from "./owner.ts";
+
+export const jobColumns = sql`
+    job.id, job.attempt, job.lane_id, job.input_content_type, job.priority, job.max_attempts,
+    job.failure_count, job.lost_count, job.crash_count, date_part('epoch', job.created_at) * 1000 as created_ms, job.tags, job.options, job.permits, ${ownerColumn},
+    date_part('epoch', job.finish_by - baton.clock()) * 1000 as deadline_in_ms`;
+
+interface Selection {
+  readonly workerId: Statement;
+  /** The `from` and `where` of an update of rows called `job`. */
+  readonly rows: Statement;
+  /** Of items: their `membershipText`. */
+  readonly batch?: Statement | undefined;
+}
+
+/** The parts of a `with` that lease jobs. `leased` has the columns of a `LeaseRow`. */
+export function leaseTransition({ workerId, rows, batch }: Selection): Statement {
+  return sql`
+    leased as (
+      update baton.job
+         set state = 'running', attempt = job.attempt + 1, worker_id = ${workerId}, leased_at = baton.clock(),
+             start_by = null, leased_start_by = job.start_by, run_at = null, waits_for = null,
+             batch = ${batch === undefined ? sql`null` : leasedIn(batch)}
+      ${rows}
+      returning ${jobColumns}, job.input, job.queue_position, job.worker_id
+    ),
+    held as (${insertBatches(sql`leased`)}
+    ),
+    told as (${insertJobEvents(sql`leased`, "running")}
+    )`;
+}
+
+/**
+ * The queue timeout that a row called `job` had before its lease. Some leases of older servers leave the column as an earlier attempt
+ * has set it, and a job that has run must not expire by that.
+ */
+export const startByBeforeLease = sql`
+  case when job.leased_start_by is null or job.attempt = 1 then job.leased_start_by
+       when job.leased_start_by > job.leased_at
+        and not exists (select from baton.attempt as earlier
+                         where earlier.job_id = job.id and earlier.leased_at >= job.created_at and earlier.outcome <> 'snoozed' offset 0)
+       then job.leased_start_by end`;
+
+interface UnleasedJob {
+  readonly id: string;
+  readonly lane_id: number;
+  readonly permits: Permits | null;
+  readonly batch: Membership | null;
+  /** Its cancellation was requested, or it is superseded: the transaction must end it. */
+  readonly is_cancelled: boolean;
+}
+
+/** Reverses the leases that a worker has under these fences. See transactions/undo-leases.ts. */
+export function jobUnlease(
+  tx: Db,
+  workerId: number,
+  fences: readonly AttemptKey[],
+): Promise<readonly UnleasedJob[]> {
+  return tx.query<UnleasedJob>(
+    sql`
+    with told as (${fenceRows(fences)}),
+    held as materialized (
+      select job.id, ${runningBatch} as batch
+        from told
+       cross join baton.job
+       where ${runsUnder(sql`told`)} and job.worker_id = ${workerId}
+       order by job.id
+         for update of job
+    ),
+    moved as (
+      update baton.job
+         set state = 'queued', is_in_line = true, attempt = attempt - 1, worker_id = null, leased_at = null,
+             -- The next lease has the same attempt number. By an older server, it would seem to be in this batch.
+             batch = null, start_by = ${startByBeforeLease}
+       where id = any(array(select id from held))
+      returning id, lane_id, attempt, permits,
+                cancel_requested_at is not null or options->'isSuperseded' is not null as is_cancelled
+    ),
+    announced as (${insertJobEvents(sql`moved`, "queued")}
+    )
+    select id, lane_id, permits, batch, is_cancelled from moved join held using (id)`,
+    "job_unlease",
+  );
+}

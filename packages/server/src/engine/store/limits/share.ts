@@ -1,0 +1,124 @@
+/** Statements about the places of keys in lines that they share by weight. */
+import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { KEY_LOCK } from "./permit.ts";
+
+/** Makes transactions that place jobs of these keys take turns. @param locks ascending */
+export async function shareLock(tx: Db, locks: readonly number[]): Promise<void> {
+  await tx.query(
+    sql`
+    select pg_advisory_xact_lock(${KEY_LOCK + 1}, lock) from unnest(${integerArray(locks)}::integer[]) as lock`,
+    "share_lock",
+  );
+}
+
+/** Where the next job of a key stands in the line of a lane. */
+export interface SharePlace {
+  readonly laneId: number;
+  readonly key: string;
+  readonly position: number;
+}
+
+/** The next places of keys that have had one in these lanes. */
+export function shareGet(
+  tx: Db,
+  laneIds: readonly number[],
+  keys: readonly string[],
+): Promise<readonly SharePlace[]> {
+  return tx.query(
+    sql`
+    select lane_id as "laneId", key, next_position as position
+      from baton.share_place
+     where lane_id = any(${integerArray(laneIds)}::integer[]) and key = any(${textArray(keys)}::text[])`,
+    "share_get",
+  );
+}
+
+/** Notes the next places of keys that this transaction has locked. */
+export async function sharePut(tx: Db, places: readonly SharePlace[]): Promise<void> {
+  await tx.query(
+    sql`
+    insert into baton.share_place (lane_id, key, next_position)
+    select unnest(${integerArray(places.map(({ laneId }) => laneId))}::integer[]),
+           unnest(${textArray(places.map(({ key }) => key))}::text[]),
+           unnest(${bigintArray(places.map(({ position }) => position))}::bigint[])
+    on conflict (lane_id, key) do update set next_position = excluded.next_position`,
+    "share_put",
+  );
+}
+
+/** Forgets places that their line has passed, and those of empty lines. @returns how many of at most `limit` */
+export async function sharePrune(db: Db, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    with line as materialized (
+      select lane_id, position,
+             not exists (select from baton.job
+                          where job.lane_id = shared_lane.lane_id and job.is_in_line and job.state = 'queued')
+             and lane_id not in (select distinct job.lane_id from baton.job where job.waits_for is not null) as is_empty
+        from baton.shared_lane
+    )
+    delete from baton.share_place
+     where ctid = any(array(
+             select place.ctid
+               from baton.share_place as place
+               join line on line.lane_id = place.lane_id
+              where place.next_position <= line.position or line.is_empty
+              order by place.lane_id, place.key
+              limit ${limit}
+                for update of place skip locked))
+    returning key`);
+  return rows.length;
+}
+
+/** How far the lines of these lanes have gone. A line that is new begins where the others are. */
+export async function sharedLaneGet(
+  tx: Db,
+  laneIds: readonly number[],
+): Promise<ReadonlyMap<number, number>> {
+  const rows = await tx.query<{ readonly lane_id: number; readonly position: number }>(
+    sql`
+    with made as (
+      insert into baton.shared_lane (lane_id, position)
+      select lane_id, nextval('baton.job_queue_position_seq')
+        from unnest(${integerArray(laneIds)}::integer[]) as lane_id
+       where not exists (select from baton.shared_lane where shared_lane.lane_id = lane_id.lane_id)
+       order by lane_id
+      on conflict do nothing
+      returning lane_id, position
+    )
+    select lane_id, position from made
+    union all
+    select lane_id, position from baton.shared_lane where lane_id = any(${integerArray(laneIds)}::integer[])`,
+    "shared_lane_get",
+  );
+  return new Map(rows.map((row) => [row.lane_id, row.position]));
+}
+
+/** Notes that jobs were leased from lines that keys share; other lanes are left alone. */
+export async function sharedLaneMove(tx: Db, places: ReadonlyMap<number, number>): Promise<void> {
+  await tx.query(
+    sql`
+    update baton.shared_lane
+       set position = greatest(shared_lane.position, given.position)
+      from unnest(${integerArray([...places.keys()])}::integer[], ${bigintArray([...places.values()])}::bigint[])
+             as given(lane_id, position)
+     where shared_lane.lane_id = any(${integerArray([...places.keys()])}::integer[])
+       and shared_lane.lane_id = given.lane_id`,
+    "shared_lane_move",
+  );
+}
+
+/** Gives jobs that this transaction has queued their places. */
+export async function jobPlace(tx: Db, places: ReadonlyMap<string, number>): Promise<void> {
+  await tx.query(
+    sql`
+    update baton.job
+       set queue_position = given.position
+      from (select unnest(${uuidArray([...places.keys()])}::uuid[]) as id,
+                   unnest(${bigintArray([...places.values()])}::bigint[]) as position) as given
+     where job.id = any(${uuidArray([...places.keys()])}::uuid[])
+       and job.id = given.id`,
+    "job_place",
+  );
+}

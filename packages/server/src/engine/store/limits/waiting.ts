@@ -1,0 +1,196 @@
+/**
+ * Statements that move jobs with limits out of their lines and back.
+ *
+ * A job that could start stands in line, state `queued`; for as many permits as a key has left, at least so many of its jobs do in each lane, so
+ * that none is left while a slot is free. One that finds its key full when it is leased goes aside, state `waiting`, and returns when
+ * permits are given back. More jobs in line than permits cost time, and never a permit.
+ */
+import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { Permits } from "../../domain/job-limit.ts";
+import { jobsForBatches } from "../batches/batch-permit.ts";
+import { insertJobEvents } from "../event.ts";
+import { isReadyIn, nameFor, openLane, type LaneShare } from "../jobs/job-lease.ts";
+import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
+import type { KeyChange } from "./permit.ts";
+
+/** A job in line that may need permits. */
+export interface ReadyJob {
+  readonly id: string;
+  readonly lane_id: number;
+  readonly queue_position: number;
+  readonly input_bytes: number;
+  readonly permits: Permits | null;
+}
+
+/** Locks the jobs that come first in these lanes. Passes over those that another server is leasing. */
+export function readyLock(
+  tx: Db,
+  shares: readonly LaneShare[],
+  limit: number,
+): Promise<readonly ReadyJob[]> {
+  return tx.query<ReadyJob>(
+    sql`
+    with ${openLane(shares)}
+    select ready.id, ready.lane_id, ready.queue_position, ready.input_bytes, ready.permits
+      from open_lane
+     cross join lateral (
+             select job.id, job.lane_id, job.priority, job.queue_position, job.permits, octet_length(job.input) as input_bytes
+               from baton.job
+              where ${isReadyIn(shares)}
+              order by - job.priority, job.queue_position
+              limit open_lane.most
+                for update skip locked
+           ) as ready
+     order by - ready.priority, ready.queue_position
+     limit ${limit}`,
+    nameFor(shares, "ready_lock"),
+  );
+}
+
+/**
+ * Lets jobs that wait for keys return to their lines, as far as the keys have permits left.
+ *
+ * @param changes distinct keys
+ * @returns the lanes of the jobs that returned
+ */
+export async function waitingReturn(
+  tx: Db,
+  changes: readonly Pick<KeyChange, "key" | "wake">[],
+): Promise<readonly number[]> {
+  const rows = await tx.query<{ readonly lane_id: number }>(
+    sql`
+    with change as materialized (
+      select unnest(${textArray(changes.map(({ key }) => key))}::text[]) as key,
+             unnest(${integerArray(changes.map(({ wake }) => wake))}::integer[]) as wake
+    ),
+    free as materialized (
+      select key, (select case when is_held then 0 else job_limit.count - in_use end
+                     from baton.job_limit
+                    where job_limit.id = limit_id) as permits,
+             (select definition->>'counts' = 'batches' from baton.job_limit where job_limit.id = limit_id) as counts_batches
+        from baton.limit_key
+       where key = any(array(select key from change))
+    ),
+    -- A key without a limit, as that was deleted, lets all go on: least() ignores null.
+    room as materialized (
+      select change.key, least(change.wake, free.permits) as wake, free.counts_batches
+        from change left join free on free.key = change.key
+    ),
+    returning_job as materialized (
+      select next.id
+        from room
+       cross join lateral (
+               -- Skips through the index: one probe for each lane that has such jobs.
+               with recursive lane as (
+                 (select job.lane_id from baton.job where job.waits_for = room.key order by job.lane_id limit 1)
+                 union all
+                 select (select job.lane_id
+                           from baton.job
+                          where job.waits_for = room.key and job.lane_id > lane.lane_id
+                          order by job.lane_id
+                          limit 1)
+                   from lane
+                  where lane.lane_id is not null
+               )
+               select lane_id from lane where lane_id is not null
+             ) as lane
+       cross join lateral (
+               select job.id
+                 from baton.job
+                where job.waits_for = room.key and job.lane_id = lane.lane_id
+                order by - job.priority, job.queue_position
+                limit greatest(0, case when room.counts_batches then ${jobsForBatches(sql`room.wake`, sql`lane.lane_id`)} else room.wake end)
+                  for update skip locked
+             ) as next
+       where room.wake > 0
+    ),
+    -- Jobs that keep a place skip the line: the jobs ahead of them cannot use that place, and would block them for ever.
+    keeping_job as materialized (
+      select keeper.id
+        from room
+       cross join lateral (select job.id from ${keepersOf(sql`room.key`)} and job.waits_for = room.key
+                              for update of job skip locked) as keeper
+       where room.wake > 0 and ${isAnyPlaceKept}
+    ),
+    moved as (
+      update baton.job
+         set state = 'queued', is_in_line = true, waits_for = null
+       where job.id = any(array(select id from returning_job union select id from keeping_job))
+      returning job.id, job.lane_id, job.attempt
+    ),
+    told as (${insertJobEvents(sql`moved`, "queued")}
+    )
+    select distinct lane_id from moved`,
+    "waiting_return",
+  );
+  return rows.map((row) => row.lane_id);
+}
+
+/** Takes ready jobs that this transaction has locked out of their lines. @param jobs each with the key that is full */
+export async function readyWait(
+  tx: Db,
+  jobs: readonly { readonly id: string; readonly key: string }[],
+): Promise<void> {
+  await tx.query(
+    sql`
+    with blocked as (
+      select unnest(${uuidArray(jobs.map(({ id }) => id))}::uuid[]) as id,
+             unnest(${textArray(jobs.map(({ key }) => key))}::text[]) as key
+    ),
+    moved as (
+      update baton.job
+         set state = 'waiting', is_in_line = false, waits_for = blocked.key
+        from blocked
+       where job.id = any(array(select id from blocked))
+         and job.id = blocked.id
+      returning job.id, job.lane_id, job.attempt
+    )
+    ${insertJobEvents(sql`moved`, "waiting")}`,
+    "ready_wait",
+  );
+}
+
+/** Keys that jobs wait for, in their order: all of them, or those of one limit. */
+export function waitingKeys(
+  db: Db,
+  {
+    after,
+    limitId,
+    prefix = "",
+  }: { readonly after: string; readonly limitId?: number | undefined; readonly prefix?: string },
+  most: number,
+): Promise<readonly { readonly key: string; readonly opens_later: boolean }[]> {
+  // A colon ends the id in each key, and a semicolon is the next character.
+  const end = prefix + (limitId === undefined ? "~" : `${limitId};`);
+  const begin = after || prefix + (limitId === undefined ? "" : `${limitId}:`);
+  return db.query(
+    sql`
+    with recursive waiting as (
+      (select waits_for as key, 1 as n
+         from baton.job
+        where waits_for >= ${begin} and waits_for <> ${after} and waits_for < ${end}
+        order by waits_for
+        limit 1)
+      union all
+      select (select job.waits_for
+                from baton.job
+               where job.waits_for > waiting.key and job.waits_for < ${end}
+               order by job.waits_for
+               limit 1),
+             waiting.n + 1
+        from waiting
+       where waiting.key is not null and waiting.n < ${most}
+    )
+    select key,
+           (select limit_key.opens_at > baton.clock()
+                   and (limit_key.closed_until > baton.clock()
+                        or (select rate is not null from baton.job_limit where id = limit_key.limit_id))
+              from baton.limit_key
+             where limit_key.key = waiting.key) is true as opens_later
+      from waiting
+     where key is not null`,
+    "waiting_keys",
+  );
+}
