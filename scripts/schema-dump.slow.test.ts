@@ -44,7 +44,7 @@ describe("describeSchema", () => {
       "create index job_ready_2 on baton.job (lane_id) where priority > 1",
     ],
     ["an option of a table", "alter table baton.job set (fillfactor = 80)"],
-    ["how a column is stored", "alter table baton.job alter column input set storage external"],
+    ["how a column is stored", "alter table baton.job alter column tags set storage external"],
     ["how a column is sampled", "alter table baton.job alter column tags set statistics 0"],
     ["what is published of rows that go", "alter table baton.job replica identity full"],
     ["a value of an enum", "alter type baton.outcome add value 'other'"],

@@ -134,6 +134,8 @@ async function storage(db: Db, { oid, name, partitionOf }: Table): Promise<reado
        and attnum > 0
        and not attisdropped
        and attstorage <> typstorage
+       -- That of inputs depends on whether PostgreSQL has lz4.
+       and attname <> 'input'
      order by attnum`);
   return rows.map(({ text }) => `alter table ${name} alter column ${text};`);
 }

@@ -259,7 +259,7 @@ export class BatonClient implements Client {
     this.undelivered = makeUndelivered(calls);
     this.streams = makeStreams(calls);
     this.webhooks = makeWebhooks(calls);
-    this.emit = refusingTransactions({ emit: makeEmit(calls) }).emit;
+    this.emit = refusingTransactions({ emit: makeEmit(calls, this.#safe) }).emit;
     this.appEvents = makeAppEvents(calls);
     this.holds = makeHolds(calls);
     this.secrets = makeSecrets(calls);

@@ -72,6 +72,8 @@ export type AppSubscription = {
   readonly filter: string | null;
   /** Template of the input. Default: the payload. */
   readonly input?: unknown;
+  /** Options of the job or run, as in a submit or start. Keys, tags and runAt can be templates. */
+  readonly options?: unknown;
   readonly action: "start" | "cancel" | "signal";
   readonly signal: string | null;
   /** Template of the event's key. */

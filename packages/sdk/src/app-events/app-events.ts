@@ -12,12 +12,16 @@ import {
   type InTransaction,
   type OutboxHandle,
 } from "../outbox/transaction.ts";
+import { CallGroups } from "../transport/call-groups.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
+import type { CallLimits } from "../transport/unary.ts";
 import { encoded } from "../values/client-values.ts";
 import { escapeFields } from "../values/message-payloads.ts";
 import type { StartOn } from "./declarations.ts";
+import { EMIT } from "./emit-group.ts";
+import { readStartOptions, START_OPTIONS } from "./start-options.ts";
 import { asEmitted, encodeEvent, type EmitOptions, type EmittedAppEvent } from "./emit.ts";
 
 export interface AppEventDelivery extends View<wire.AppEventDelivery> {}
@@ -33,7 +37,9 @@ export interface AppSubscriptionSpec extends StartOn {
   readonly workflow?: string | undefined;
 }
 
-export interface AppSubscription extends Omit<View<wire.AppSubscription>, "input"> {
+export interface AppSubscription extends Omit<View<wire.AppSubscription>, "input" | "options"> {
+  /** Of its jobs or runs. */
+  readonly options?: unknown;
   readonly input: unknown;
 }
 
@@ -59,7 +65,8 @@ export interface AppEvents {
   unsubscribe(id: string): Promise<void>;
 }
 
-export function makeEmit({ services, ask }: Calls) {
+export function makeEmit({ services }: Calls, limits: CallLimits) {
+  const groups = new CallGroups(services, EMIT, limits);
   function emit(
     name: string,
     payload: unknown,
@@ -81,10 +88,7 @@ export function makeEmit({ services, ask }: Calls) {
       traceParent: activeTraceParent() ?? "",
     };
     if (!hasTransaction(all))
-      return asEmitted(
-        await services.values.sendOne(request, (sealed) => ask(services.appEvents.emit, sealed)),
-        options,
-      );
+      return asEmitted(await services.values.sendOne(request, groups.send), options);
     checkMessage(request);
     const { codec, namespace } = services.connection;
     return {
@@ -103,6 +107,7 @@ export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls
   const toSubscription = (one: wire.AppSubscription): AppSubscription => ({
     ...toView(one),
     input: one.input && parseTrusted(one.input, "input", parseJson),
+    options: one.options && parseTrusted(one.options, "options", parseJson),
   });
   return {
     list: async function* (filter = {}) {
@@ -123,10 +128,18 @@ export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls
 }
 
 export function toWireSubscription(spec: AppSubscriptionSpec): wire.AppSubscriptionSpec {
-  checkOptionNames(spec, ["event", "task", "workflow", "filter", "input"]);
+  const { event, task, workflow, filter, input, ...given } = spec;
+  const options = jsonText(
+    "options",
+    readStartOptions(START_OPTIONS[task === undefined ? "workflow" : "task"], given),
+  );
   const message = {
-    ...spec,
-    input: spec.input === undefined ? undefined : Buffer.from(jsonText("input", spec.input)),
+    event,
+    filter,
+    input: input === undefined ? undefined : Buffer.from(jsonText("input", input)),
+    ...(options === "{}"
+      ? { task, workflow }
+      : { target: { task, workflow, options: Buffer.from(options) } }),
   };
   escapeFields(message);
   return message;

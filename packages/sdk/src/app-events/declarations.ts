@@ -3,9 +3,10 @@ import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import { tolerate } from "../base/untidy.ts";
 import { isEventName } from "./emit.ts";
+import { isStartOption, type StartOptions } from "./start-options.ts";
 
-/** Its filter and its template can name `payload`, `event.id` and `event.name`. */
-export interface StartOn {
+/** Its filter and its templates can name `payload`, `event.id` and `event.name`. */
+export interface StartOn extends StartOptions {
   readonly event: string;
   /** A condition, such as `payload.total > 100`. */
   readonly filter?: string | undefined;
@@ -14,7 +15,7 @@ export interface StartOn {
 }
 
 /** Reaches the unfinished runs whose key equals the event's. */
-export interface CancelOn extends Omit<StartOn, "input"> {
+export interface CancelOn extends Pick<StartOn, "event" | "filter"> {
   /** Template of the event's key, such as `${payload.orderId}`. */
   readonly key: string;
   /** Template of the run's key, such as `${input.id}`. */
@@ -85,7 +86,7 @@ export function readDeclared(
       const problem =
         kind === "task" && option !== "on"
           ? "is only for runs, so define it with durable()"
-          : problemOf(option, entry);
+          : problemOf(kind, option, entry);
       if (problem !== undefined) throw badDeclaration(subject, option, `${option} ${problem}`);
     }
     return entries;
@@ -120,12 +121,17 @@ export function badDeclaration(
   );
 }
 
-function problemOf(option: keyof EventSettings, entry: unknown): string | undefined {
+function problemOf(
+  kind: "task" | "workflow",
+  option: keyof EventSettings,
+  entry: unknown,
+): string | undefined {
   if (typeof entry !== "object" || entry === null) return `must be an object, got ${shown(entry)}`;
   const { example, required } = FORMS[option];
   for (const field of [...Object.keys(entry), ...required]) {
     const value: unknown = Reflect.get(entry, field);
     if (value === undefined && !required.includes(field)) continue;
+    if (option === "on" && isStartOption(kind, field)) continue;
     if (field !== "filter" && !Object.hasOwn(example, field)) return `has no field "${field}"`;
     if (field === "event" && !isEventName(value))
       return `needs the name of an event, without wildcards, got ${shown(value)}`;

@@ -39,7 +39,13 @@ export async function sendSubscriptions(settings: WorkerSettings): Promise<Error
       cause instanceof BatonError ? cause : new BatonError("invalid_argument", String(cause));
     const bad = own[Number(details["index"])];
     const reason =
-      code === "route_not_found" ? "the server has no app events; upgrade it" : message;
+      code === "route_not_found"
+        ? "the server has no app events; upgrade it"
+        : // What a server says that does not know the field `target`.
+          message.replace(
+            /^task or workflow is required.*/,
+            "the server takes no options in subscriptions; upgrade it",
+          );
     const error = bad
       ? badDeclaration(bad.subject, "on", `on "${bad.spec.event}": ${reason}`)
       : new BatonError(code, `cannot subscribe ${own[0]?.subject}: ${reason}`, details, { cause });

@@ -16,7 +16,7 @@ import {
 export interface Submission<Request, Response, Receipt> {
   readonly method: UnaryMethod<Request, Response>;
   readonly request: Request;
-  /** The jobs or runs of the request. When each has an idempotency key, the call needs no request id. */
+  /** The jobs or runs of the request. When each has an idempotency key, only a group needs a request id. */
   readonly items: readonly { readonly idempotencyKey: string }[];
   readonly recover: UnaryMethod<RecoverRequest, Receipt>;
   /** Undefined when the receipt is empty: the call was not committed, and never will be. */
@@ -31,7 +31,7 @@ export async function submitOnce<Request, Response, Receipt>(
   { method, request, items, recover, responseOf, declined }: Submission<Request, Response, Receipt>,
   limits: CallLimits,
 ): Promise<Response> {
-  if (items.every(({ idempotencyKey }) => idempotencyKey !== "")) {
+  if (declined === undefined && items.every(({ idempotencyKey }) => idempotencyKey !== "")) {
     return callUnary(target, method, request, { ...limits, repeat: "idempotent" });
   }
   const deadlineMs = performance.now() + limits.timeoutMs;

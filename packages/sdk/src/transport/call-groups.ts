@@ -1,5 +1,5 @@
 /**
- * The submits, or the starts, of one turn of the event loop form a group: one call, with one request id, deadline and retry loop. A group
+ * The submits, starts or emits of one turn of the event loop form a group: one call, with one request id, deadline and retry loop. A group
  * that the server declines has had no effect. Its calls are then sent alone, so that each gets its own error. See ADR 21.
  */
 // Not the globals, which users' tests replace by fake timers.
@@ -25,13 +25,15 @@ export interface GroupedMethod<Request, Response> {
   readonly sizeMin: number;
   /** Roughly; infinite for a request that must go alone. */
   readonly bytesOf: (request: Request) => number;
+  /** Requests that have one of these in common go in different groups. */
+  readonly keysOf?: (request: Request) => readonly string[];
   readonly alone: (services: Services, request: Request, limits: CallLimits) => Promise<Response>;
   /** @returns no responses if the server declines */
   readonly together: (
     services: Services,
     requests: Request[],
     limits: CallLimits,
-  ) => Promise<readonly Response[]>;
+  ) => Promise<readonly (Response | Promise<Response>)[]>;
 }
 
 interface Member<Request, Response> {
@@ -44,6 +46,7 @@ interface Group<Request, Response> {
   readonly members: Member<Request, Response>[];
   /** The time of its first call. */
   readonly sinceMs: number;
+  readonly keys: Set<string>;
   bytes: number;
 }
 
@@ -77,16 +80,19 @@ export class CallGroups<Request, Response> {
       this.#sendWaiting();
       return this.#method.alone(this.#services, request, this.#limits);
     }
+    const keys = this.#method.keysOf?.(request) ?? [];
     let group = this.#waiting.at(-1);
     if (
       group === undefined ||
       group.members.length === MEMBERS_MAX ||
-      group.bytes + bytes > MESSAGE_BYTES
+      group.bytes + bytes > MESSAGE_BYTES ||
+      keys.some((key) => group?.keys.has(key))
     ) {
-      group = { members: [], sinceMs: performance.now(), bytes: 0 };
+      group = { members: [], sinceMs: performance.now(), keys: new Set(), bytes: 0 };
       if (this.#waiting.push(group) === 1) setImmediate(this.#flush);
     }
     group.bytes += bytes;
+    for (const key of keys) group.keys.add(key);
     return new Promise((resolve, reject) => void group.members.push({ request, resolve, reject }));
   };
 

@@ -6,6 +6,8 @@ import type { Engine } from "../engine/module.ts";
 import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
 import { NO_EFFECTS } from "../engine/transactions/effects.ts";
 import type { Workflows } from "../workflows/module.ts";
+import { createStarts } from "./dispatch/create-starts.ts";
+import { Emits, type EmitParts } from "./dispatch/emits.ts";
 import { APP_EVENTS } from "./operations/app-events.ts";
 import { APP_SUBSCRIPTIONS } from "./operations/subscriptions.ts";
 import { eventPrune } from "./store/app-event.ts";
@@ -18,12 +20,18 @@ export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS };
 const KEPT_DAYS_MIN = 7;
 
 export function appEventModule(
-  { core, dispatch: { check, announce }, parts: engine }: Engine,
-  { work, deliveryHint, parts: { runs } }: Workflows,
+  { core, dispatch: { check, placement, announce }, parts: engine }: Engine,
+  { deliveryHint, parts: { runs, workflowLookup } }: Workflows,
 ): Module {
-  const { db, payloadBytesMax } = core;
+  const { db, payloadBytesMax, idempotencyMs, onError } = core;
   let restMs = SLOW_POLL_MS;
-  const parts = { ...engine, check, payloadBytesMax, work, runs };
+  const create: EmitParts["create"] = (tx, starts) =>
+    createStarts(tx, { runs, announce, placement }, starts);
+  const parts = {
+    ...engine,
+    ...{ check, payloadBytesMax, idempotencyMs, runs, workflowLookup, create, onError },
+  };
+  const emits = new Emits(parts);
   const pending = new DueBatches(
     { ...core, announce },
     {
@@ -41,7 +49,8 @@ export function appEventModule(
     },
   );
   return {
-    operations: provide(APP_EVENT_OPERATIONS, parts),
+    operations: provide(APP_EVENT_OPERATIONS, { ...parts, emits }),
+    stop: () => emits.idle(),
     // Not among the passes that every write of a delayed job wakes.
     loops: {
       app_events: {

@@ -83,6 +83,15 @@ const STEADY_PLANS = `
   set enable_nestloop = off;
   set plan_cache_mode = force_generic_plan;`;
 
+/** Values above 2 KiB are compressed, and the default, pglz, takes longer than all else that a job costs. Each value names its method. */
+const COMPRESSION = `
+  do $$
+  begin
+    set default_toast_compression = lz4;
+  exception when invalid_parameter_value then
+    null; -- This PostgreSQL was built without it.
+  end $$;`;
+
 /** Applies the settings to a new connection, in one round trip. @param name not a startup option, which PgBouncer leaves in shared sessions */
 export async function prepareSession(
   client: pg.Client,
@@ -95,7 +104,7 @@ export async function prepareSession(
       set statement_timeout = ${statementMsMax};
       set lock_timeout = ${lockMsMax};
       set jit = off;
-      ${TIMEOUTS} ${MEANINGS} ${planning === "fresh" ? "" : STEADY_PLANS}
+      ${TIMEOUTS} ${MEANINGS} ${COMPRESSION} ${planning === "fresh" ? "" : STEADY_PLANS}
       select pid, backend_start::text as "startedAt", set_config('application_name', ${client.escapeLiteral(name)}, false) as name
         from pg_stat_activity where pid = pg_backend_pid()`),
   );

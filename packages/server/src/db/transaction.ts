@@ -3,6 +3,8 @@
  * waiting for each other (`Promise.all`) travel together: PostgreSQL runs them in the order in which they were sent. So
  * a transaction that reads, decides and writes takes three round trips, `commit` included, or two if it does not await its writes.
  */
+import assert from "node:assert/strict";
+
 import { errorCode } from "./error-code.ts";
 import { sql, type Db } from "./sql.ts";
 
@@ -57,6 +59,32 @@ export async function inTransaction<Result>(
     tx.undo();
     await connection.query(sql`rollback`).catch(() => undefined);
     throw reasonFor(error);
+  }
+  tx.committed();
+  return result;
+}
+
+/** The same for work that sends at most one statement, which needs no `begin` and `commit`. It must not throw after that. */
+export async function asOneStatement<Result>(
+  db: Db,
+  work: (tx: Transaction) => Promise<Result>,
+): Promise<Result> {
+  let isSent = false;
+  const tx = new Part(
+    (error) => error,
+    (statement, name) => {
+      assert(!isSent, "a second statement would commit apart from the first");
+      isSent = true;
+      return db.query(statement, name);
+    },
+  );
+  let result: Result;
+  try {
+    result = await work(tx);
+    await tx.answers[0];
+  } catch (error) {
+    tx.undo();
+    throw error;
   }
   tx.committed();
   return result;

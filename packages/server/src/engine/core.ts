@@ -160,8 +160,8 @@ export function wireDispatch(core: Core) {
   const { announce } = announcer;
   const workers = new Workers({ ...core, lanes });
   const check = new SubmitCheck({ ...core, lanes });
-  const placement = new Placement(workers);
-  const submissions = new Submissions({ ...core, check, workers, placement, announce });
+  const placement = new Placement({ ...core, workers, announce });
+  const submissions = new Submissions({ ...core, check, workers, placement });
   const leaser = new Leaser({ ...core, lanes, workers, announce });
   const prefetcher = new Prefetcher({ ...core, workers, announce });
   const areResultsAwaited = (): boolean => watchers.areJobsWatched;
@@ -211,5 +211,5 @@ export function wireDispatch(core: Core) {
     epoch: lease.epoch,
   });
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
-  return { ...parts, watchers, holds, dueService, notifier, workerDoor, insertJobs };
+  return { ...parts, watchers, holds, dueService, notifier, workerDoor, placement, insertJobs };
 }

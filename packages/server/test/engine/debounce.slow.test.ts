@@ -7,7 +7,7 @@ import fc from "fast-check";
 
 import { openDatabase, type Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { enqueueKeyed } from "../../src/engine/transactions/enqueue-keyed.ts";
+import { admit } from "./admit.ts";
 import { debouncePrune } from "../../src/engine/store/jobs/debounce.ts";
 import { aServer, runCli, type TestServer } from "../cli.ts";
 import { SEED } from "../seed.ts";
@@ -291,7 +291,7 @@ describe("debounce, on two servers", () => {
       onConflict: "return_existing",
     } as const;
     const write = (isRepeat: boolean) =>
-      enqueueKeyed(db, lane.namespace_id, [item], {
+      admit(db, lane.namespace_id, [item], {
         keepMs: MINUTE_MS,
         isAllOrNone: false,
         isRepeat,

@@ -8,12 +8,17 @@ from typing_extensions import Required, TypedDict
 
 from ..discovery import source_of
 from ..errors import BatonError, refuse, shown
+from ..gen.options import JobOptions, RunOptions
 from ..json_text import to_json
 from ..marks import MARK
 from ..options import read_options
 
 
-class On(TypedDict, total=False):
+class StartOptions(JobOptions, RunOptions, total=False):
+    """Those of jobs for a task, and those of runs for a workflow. Keys and tags can be templates."""
+
+
+class On(StartOptions, total=False):
     """An app event that starts a job or run."""
 
     event: Required[str]
@@ -108,6 +113,13 @@ def _entry(table: Any, given: object, path: str) -> dict[str, Any]:
     fields = {"event": given} if isinstance(given, str) else given
     if not isinstance(fields, Mapping):
         refuse(f"{path} must be a dictionary, got {shown(given)}")
-    entry = read_options(table, fields, f"{path}.")
+    entry = read_entry(table, fields, f"{path}.")
     to_json(f"{path}.input", entry.get("input"))
     return entry
+
+
+def read_entry(table: Any, fields: Mapping[str, Any], path: str = "") -> dict[str, Any]:
+    """`read_options`, for which `run_at` may be a template."""
+    if not isinstance(run_at := fields.get("run_at"), str):
+        return read_options(table, fields, path)
+    return {**read_options(table, {**fields, "run_at": None}, path), "runAt": run_at}

@@ -37,7 +37,10 @@ class Subscriptions:
     def refusal_of_starts(self, error: BatonError) -> BatonError:
         index = error.details.get("index")
         if isinstance(index, int) and 0 <= index < len(self._owners):
-            problem = f'on "{self.request.subscriptions[index].event}": {error}'
+            # What a server says that does not know the field `target`.
+            is_old = error.message.startswith("task or workflow is required")
+            reason = "the server takes no options in subscriptions; upgrade it" if is_old else error
+            problem = f'on "{self.request.subscriptions[index].event}": {reason}'
             return self._owners[index].refusal(error.code, problem, "on")
         problem = f"the server refused all subscriptions of its worker: {error}"
         return self._owners[0].refusal(error.code, problem)
@@ -56,10 +59,15 @@ def _spec(subscriber: Subscriber, start: Mapping[str, Any]) -> wire.AppSubscript
     target, input = subscriber._events, start.get("input")
     if isinstance(input, dict):
         _check_arguments(subscriber, start["event"], input)
+    task, workflow = (target.name, None) if target.kind == "task" else (None, target.name)
+    options = {name: start[name] for name in start if name not in ("event", "filter", "input")}
+    text = to_json("options", options)
+    with_options = wire.AppSubscriptionTarget(task=task, workflow=workflow, options=text)
     return wire.AppSubscriptionSpec(
         event=start["event"],
-        task=target.name if target.kind == "task" else None,
-        workflow=target.name if target.kind == "workflow" else None,
+        task=None if options else task,
+        workflow=None if options else workflow,
+        target=with_options if options else None,
         filter=start.get("filter"),
         input=None if input is None else escape(to_json("input", input)),
     )

@@ -8,6 +8,7 @@ from urllib.parse import urlencode
 
 from typing_extensions import TypedDict
 
+from ..app_events.declaration import StartOptions, read_entry
 from ..errors import BatonError, refuse, shown
 from ..json_text import tagged_json, to_json
 from ..options import read_options
@@ -89,7 +90,7 @@ class AppSubscription(NamedTuple):
     is_undeclared: bool
 
 
-class SubscribeOptions(TypedDict, total=False):
+class SubscribeOptions(StartOptions, total=False):
     """Exactly one of `task` and `workflow`. The others are as in `on`."""
 
     task: "Task[..., Any] | str"
@@ -165,6 +166,8 @@ async def subscriptions(api: Api) -> list[AppSubscription]:
 
 async def subscribe(api: Api, event: str, options: SubscribeOptions) -> AppSubscription:
     spec: dict[str, Any] = {**options, "event": event}
+    own = {name: spec.pop(name) for name in StartOptions.__annotations__ if name in spec}
+    spec["options"] = read_entry(StartOptions, own) or None
     if isinstance(task := options.get("task"), Task):
         spec["task"] = task.name
     if workflow := options.get("workflow"):

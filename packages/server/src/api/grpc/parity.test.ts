@@ -162,7 +162,7 @@ const ONLY_GRPC: Exceptions = {
     "streamWrite",
     "stepRecordList",
   ],
-  "calls that the SDK sends together": ["submitGroup", "runStartGroup"],
+  "calls that the SDK sends together": ["submitGroup", "runStartGroup", "appEventEmitGroup"],
   "the relay of the outbox": ["receiptRelease"],
   "the health service; HTTP has /ready": ["isReady"],
 };

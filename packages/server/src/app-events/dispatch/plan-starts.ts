@@ -1,19 +1,23 @@
-/** Decides what an event starts. Before its transaction, because the checks of jobs can need connections of their own. */
+/** Decides what an event starts. Before its transaction, because the checks of jobs and runs can need connections of their own. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { HEAP_BYTES } from "@baton/sdk/internal";
+import { HEAP_BYTES, START_OPTIONS } from "@baton/sdk/internal";
 
 import { AppError } from "../../base/errors.ts";
 import { fillInput, passesFilter } from "../../base/expression/trigger.ts";
 import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
-import type { Database } from "../../db/db.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { SubmitCheck } from "../../engine/dispatch/submit/submit-check.ts";
-import { quarantined, valuesOf, type NamedEvent, type Start } from "../domain/delivery.ts";
-import { subscriptionList } from "../store/subscription.ts";
+import { lateFailure } from "../../db/retry.ts";
+import type { Lanes } from "../../engine/dispatch/lanes.ts";
+import type { CheckedJob, SubmitCheck } from "../../engine/dispatch/submit/submit-check.ts";
+import { queueOf } from "../../engine/domain/new-job.ts";
+import { subscribedRun, type SubscribedRunParts } from "../../workflows/dispatch/keyed-run.ts";
+import type { SubscriptionSpec } from "../domain/app-event.ts";
+import { quarantined, valuesOf, type NamedEvent } from "../domain/delivery.ts";
+import { fillStartOptions } from "../domain/start-options.ts";
+import type { Subscribers } from "../store/subscription.ts";
 import { INLINE_RUNS_MAX } from "../transactions/deliver.ts";
+import type { Start } from "../transactions/deliver-starts.ts";
 
 const WHOLE_PAYLOAD = '"${payload}"';
 /** Of the inputs that one transaction holds until its commit. */
@@ -21,57 +25,50 @@ const INPUTS_BYTES_MAX = HEAP_BYTES / 3;
 /** Filling in larger inputs without a break could outlast the server's lease. */
 const TURN_CHARACTERS = 64 * 1024;
 
-export interface PlanParts {
-  readonly db: Database;
+export interface PlanParts extends SubscribedRunParts {
+  readonly lanes: Lanes;
   readonly check: SubmitCheck;
   readonly payloadBytesMax: number;
 }
 
-/** Runs a transaction, with retries. */
-type Transact<Result> = (
-  work: (tx: Transaction, isRepeat: boolean) => Promise<Result>,
-) => Promise<Result>;
+interface Plan {
+  readonly event: NamedEvent;
+  readonly subscriptions: Subscribers["subscriptions"];
+  /** For a retry, which is not debounced: its input would replace that of a later event. */
+  readonly isLate?: boolean;
+}
 
 /**
  * Calls `write` with a start for each subscription, when the memory budget has room for them. One is `skipped` where its filter is false.
  *
- * @param only ids of subscriptions
  * @throws AppError unavailable, resource_exhausted
  */
-export async function withStarts<Result>(
+export function withStarts<Result>(
   parts: PlanParts,
-  { event, only }: { readonly event: NamedEvent; readonly only?: ReadonlySet<string> },
-  write: (starts: readonly Start[], transact: Transact<Result>) => Promise<Result>,
+  plan: Plan,
+  write: (starts: readonly Start<CheckedJob>[]) => Promise<Result>,
 ): Promise<Result> {
-  const { db } = parts;
-  const { namespaceId, name, payload } = event;
-  const all = await withRetry(db, () => subscriptionList(db, namespaceId, name));
-  const subscriptions = all.filter(({ id }) => only?.has(id) ?? true);
+  const { payload } = plan.event;
   const payloadBytes = heldBytesOf(payload);
   let bytes = payloadBytes + INLINE_RUNS_MAX * TEXT_FACTOR * payload.length;
   // Each reference can stand for the whole payload.
-  for (const { input = WHOLE_PAYLOAD } of subscriptions.map((one) => one.definition))
+  for (const { input = WHOLE_PAYLOAD } of plan.subscriptions.map((one) => one.definition))
     bytes += TEXT_FACTOR * input.length + (input.split("${").length - 1) * payloadBytes;
-  const answer = Promise.withResolvers<Result>();
-  void PROCESS_BUDGET.inTurn("app events", bytes, async () => {
-    let latest: Promise<Result> | undefined;
-    const transact: Transact<Result> = (work) =>
-      withRetry(db, (isRepeat) => (latest = db.transaction((tx) => work(tx, isRepeat))));
-    await planStarts(parts, event, subscriptions)
-      .then((starts) => write(starts, transact))
-      .then(answer.resolve, answer.reject);
-    // A slow transaction keeps its inputs after its caller was told to try again.
-    await latest?.catch(() => undefined);
+  return new Promise((resolve, reject) => {
+    void PROCESS_BUDGET.inTurn("app events", bytes, () => {
+      const writing = planStarts(parts, plan).then(write);
+      writing.then(resolve, reject);
+      // A slow transaction keeps its inputs after its caller was told to try again.
+      return writing.catch(lateFailure);
+    });
   });
-  return answer.promise;
 }
 
 async function planStarts(
-  { check, payloadBytesMax: bytesMax }: PlanParts,
-  event: NamedEvent,
-  subscriptions: Awaited<ReturnType<typeof subscriptionList>>,
-): Promise<readonly Start[]> {
-  const { namespaceId } = event;
+  parts: PlanParts,
+  { event, subscriptions, isLate }: Plan,
+): Promise<readonly Start<CheckedJob>[]> {
+  const { namespaceId, traceParent } = event;
   const values = valuesOf(event);
   // Most subscribers take the whole payload, and can share its text.
   const inputs = new Map<string, string>();
@@ -79,7 +76,8 @@ async function planStarts(
   const inputOf = (template: string, isForJob: boolean): string => {
     if (heldBytes > INPUTS_BYTES_MAX) throw tooManyInputs();
     const key = `${isForJob} ${template}`;
-    const input = inputs.get(key) ?? fillInput(template, values, { bytesMax, isForJob });
+    const input =
+      inputs.get(key) ?? fillInput(template, values, { bytesMax: parts.payloadBytesMax, isForJob });
     // A run copies its input into its first job.
     const copyCount = Number(!inputs.has(key)) + Number(!isForJob);
     heldBytes +=
@@ -87,29 +85,95 @@ async function planStarts(
     inputs.set(key, input);
     return input;
   };
-  const starts: Start[] = [];
+  const late = isLate === true && { debounce: undefined };
+  const workOf = async ({
+    task,
+    workflow = "",
+    options,
+    input: template = WHOLE_PAYLOAD,
+  }: SubscriptionSpec): Promise<Partial<Start<CheckedJob>>> => {
+    const input = inputOf(template, task !== undefined);
+    if (input.length > TURN_CHARACTERS) await nextTurn();
+    if (task === undefined) {
+      const own = fillStartOptions(START_OPTIONS.workflow, options, values);
+      return {
+        run: await subscribedRun(parts, namespaceId, {
+          workflow,
+          input,
+          traceParent,
+          ...own,
+          ...late,
+        }),
+      };
+    }
+    const own = fillStartOptions(START_OPTIONS.task, options, values);
+    const [job] = await parts.check.admit(
+      namespaceId,
+      [{ task, input, traceParent, ...own, ...late }],
+      [],
+    );
+    return { job, orderedKeys: job?.extra?.orderedKeys };
+  };
+  const starts: Start<CheckedJob>[] = [];
   for (const { id, definition } of subscriptions) {
-    const { task, workflow, filter, input: template = WHOLE_PAYLOAD } = definition;
-    const target = { subscriptionId: id, action: "start", task, workflow } as const;
+    const { task, workflow, filter } = definition;
+    const delivery = {
+      subscriptionId: id,
+      action: "start",
+      task,
+      workflow,
+      state: "pending",
+    } as const;
     try {
-      if (!passesFilter(filter, values)) {
-        starts.push({ ...target, state: "skipped", error: "The filter is false." });
-        continue;
-      }
-      const input = inputOf(template, task !== undefined);
-      if (input.length > TURN_CHARACTERS) await nextTurn();
-      if (task !== undefined) await check.admit(namespaceId, [{ task, input }], []);
-      starts.push({ ...target, state: "pending", input });
+      if (passesFilter(filter, values)) starts.push({ delivery, ...(await workOf(definition)) });
+      else
+        starts.push({ delivery: { ...delivery, state: "skipped", error: "The filter is false." } });
     } catch (error) {
       if (
         !(error instanceof AppError) ||
         ["unavailable", "resource_exhausted"].includes(error.code)
       )
         throw error;
-      starts.push({ ...target, ...quarantined(error) });
+      starts.push({
+        delivery: { ...delivery, ...quarantined(error) },
+        orderedKeys: orderedKeysOf(parts, event, definition),
+      });
     }
   }
   return starts;
+}
+
+/** Of the job that a refused start would have made, as far as its event has their fields. */
+function orderedKeysOf(
+  { lanes }: PlanParts,
+  event: NamedEvent,
+  { task, options, input: template = WHOLE_PAYLOAD }: SubscriptionSpec,
+): readonly string[] | undefined {
+  if (task === undefined) return undefined;
+  const { namespaceId } = event;
+  const { queue: own, tags } = START_OPTIONS.task;
+  const strict = valuesOf(event);
+  const queue = queueOf(
+    fillStartOptions({ queue: own }, options, strict),
+    lanes.task(namespaceId, task),
+  );
+  if (!lanes.limits.isOrdered(namespaceId, queue, task)) return undefined;
+  // In these, a missing field is null.
+  const values = { payload: strict["payload"], event: strict["event"] };
+  const bytesMax = TEXT_FACTOR * (Buffer.byteLength(event.payload) + template.length);
+  const input =
+    unlessRefused(() => fillInput(template, values, { bytesMax, isForJob: true })) ?? "null";
+  const spec = { task, input, ...unlessRefused(() => fillStartOptions({ tags }, options, strict)) };
+  return lanes.limits.of(namespaceId, queue, task).permitsOf(spec, queue).orderedKeys;
+}
+
+function unlessRefused<Value>(work: () => Value): Value | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof AppError) return undefined;
+    throw error;
+  }
 }
 
 function tooManyInputs(): AppError {

@@ -83,6 +83,9 @@ export const AppSubscriptionSpec = Type.Object({
   workflow: text("Starts a run of this workflow."),
   filter: text("A condition on payload and event."),
   input: jsonText("Template of the input. Default: the payload."),
+  options: jsonText(
+    "Options of the job or run, as in a submit or start. Keys, tags and runAt can be templates.",
+  ),
 });
 export type SubscriptionSpec = View<typeof AppSubscriptionSpec>;
 

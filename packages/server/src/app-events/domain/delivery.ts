@@ -25,12 +25,6 @@ export interface Delivery extends DeliveryView {
   readonly subscriptionId: string;
 }
 
-/** A delivery that starts a job or run. */
-export interface Start extends Delivery {
-  /** JSON text. Absent: it starts nothing, and its state says why. */
-  readonly input?: string | undefined;
-}
-
 export type Outcome = Pick<Delivery, "state" | "errorCode" | "error" | "jobId" | "runId">;
 
 /** What filters and templates can name. */

@@ -8,6 +8,7 @@ import { workflowOf } from "../../engine/domain/job-target.ts";
 import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
 import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
 import type { SubscriptionSpec } from "./app-event.ts";
+import { checkStartOptions } from "./start-options.ts";
 
 export interface Subscription {
   readonly id: string;
@@ -43,13 +44,8 @@ export function subscriptionText({ event, task, workflow }: SubscriptionSpec): s
   return `The subscription of ${show(task ?? workflow ?? "")} to ${show(event)}`;
 }
 
-export function checkSubscription({
-  event,
-  task,
-  workflow,
-  filter,
-  input,
-}: SubscriptionSpec): SpecProblem | undefined {
+export function checkSubscription(spec: SubscriptionSpec): SpecProblem | undefined {
+  const { event, task, workflow, filter, input } = spec;
   const isForJob = task !== undefined;
   if (isForJob === (workflow !== undefined))
     return problemAt("task", "or workflow is required, but not both");
@@ -59,12 +55,15 @@ export function checkSubscription({
     checkName("event", event) ??
     checkWorkName(isForJob ? "task" : "workflow", task ?? workflow ?? "") ??
     checkFilter("filter", filter, EVENT_NAMES) ??
-    checkInput("input", input, { ...EVENT_NAMES, isForJob })
+    checkInput("input", input, { ...EVENT_NAMES, isForJob }) ??
+    checkStartOptions(spec)
   );
 }
 
-export function hashOf({ filter, input }: SubscriptionSpec): string {
-  return hashText(JSON.stringify([filter, input && contentOf(input)]));
+export function hashOf({ filter, input, options }: SubscriptionSpec): string {
+  return hashText(
+    JSON.stringify([filter, input && contentOf(input), ...(options ? [contentOf(options)] : [])]),
+  );
 }
 
 export function hasTarget(

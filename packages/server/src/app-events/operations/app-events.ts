@@ -5,7 +5,7 @@ import { AppError } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { KEY_CHARACTERS_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { checkName, checkText, problemAt, show } from "../../base/names.ts";
-import { IN_NAMESPACE, itsName, operation } from "../../base/operation.ts";
+import { IN_NAMESPACE, itsName, namesText, operation } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
 import { omitted } from "../../base/payloads.ts";
@@ -15,17 +15,19 @@ import { withRetry } from "../../db/retry.ts";
 import { requireValues } from "../../engine/dispatch/require-values.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { requireAppEvents } from "../../engine/store/old-server.ts";
-import { withRequestId } from "../../engine/transactions/request-ids.ts";
-import { withStarts, type PlanParts } from "../dispatch/plan-starts.ts";
+import type { EmitParts, Emits } from "../dispatch/emits.ts";
+import { withStarts } from "../dispatch/plan-starts.ts";
 import type { AppEventFilter, AppEventView, Emitted, NewAppEvent } from "../domain/app-event.ts";
 import type { StoredEvent } from "../domain/delivery.ts";
 import { eventFind, eventList, eventSummary, type EventSummary } from "../store/app-event.ts";
-import { deliveryDismiss, deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.ts";
-import type { DeliveryParts } from "../transactions/deliver.ts";
-import { emitEvent } from "../transactions/emit.ts";
-import { retryEvent } from "../transactions/retry.ts";
+import { deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.ts";
+import { subscribersOf } from "../store/subscription.ts";
+import { dismissEvent, retryEvent } from "../transactions/retry.ts";
 
-type Context = EngineContext & PlanParts & DeliveryParts;
+type Context = EngineContext & EmitParts & { readonly emits: Emits };
+
+/** Of one group. */
+const EMITS_MAX = 1_000;
 
 /** These throw AppError app_event_not_found. */
 const OF_EVENT = {
@@ -43,6 +45,22 @@ export const APP_EVENTS = {
     object: itsName,
     payloads: "none",
     run: emit,
+  }),
+  /** Several calls of `appEventEmit`. @returns undefined for each that has failed: sent alone, it gets its error */
+  appEventEmitGroup: operation({
+    ...IN_NAMESPACE,
+    permission: "app_events:emit",
+    object: (events: readonly NewAppEvent[]) =>
+      namesText(
+        events.map(({ name }) => name),
+        "events",
+      ),
+    auditedEach: (events, answers) =>
+      events.flatMap(({ name }, index) =>
+        answers[index] ? { operation: "appEventEmit", object: name } : [],
+      ),
+    payloads: "none",
+    run: emitGroup,
   }),
   /** Newest first, without payloads and deliveries. */
   appEventList: operation({
@@ -81,8 +99,10 @@ export const APP_EVENTS = {
       const event = await requireEvent(context, name, id);
       const refused = await withRetry(db, () => deliveryLockQuarantinedStarts(db, event.number));
       const only = new Set(refused.map(({ subscriptionId }) => subscriptionId));
-      await withStarts(context, { event, only }, (starts, transact) =>
-        transact((tx) => retryEvent(tx, context, event, starts)),
+      const all = await withRetry(db, () => subscribersOf(db, event.namespaceId, name));
+      const subscriptions = all.subscriptions.filter((one) => only.has(one.id));
+      await withStarts(context, { event, subscriptions, isLate: true }, (starts) =>
+        withRetry(db, () => db.transaction((tx) => retryEvent(tx, context, event, starts))),
       );
       return eventView(context, event);
     },
@@ -92,7 +112,9 @@ export const APP_EVENTS = {
     ...OF_EVENT,
     run: async (context: Context, name: string, id: string) => {
       const event = await requireEvent(context, name, id);
-      await withRetry(context.db, () => deliveryDismiss(context.db, event.number));
+      await withRetry(context.db, () =>
+        context.db.transaction((tx) => dismissEvent(tx, context, event)),
+      );
       return eventView(context, event);
     },
   }),
@@ -100,7 +122,7 @@ export const APP_EVENTS = {
 
 /** @param requestId a UUID that only one call can use */
 async function emit(context: Context, given: NewAppEvent, requestId?: string): Promise<Emitted> {
-  const { db, namespaceId, caller, quotas, payloadBytesMax: bytesMax } = context;
+  const { db, namespaceId, caller, emits, payloadBytesMax: bytesMax } = context;
   const uuid = newJobId(Date.now());
   const { name, payload, id = uuid } = given;
   checkAddress(name, id);
@@ -123,15 +145,16 @@ async function emit(context: Context, given: NewAppEvent, requestId?: string): P
     emittedBy: caller.name,
     traceParent: validTraceParent(given.traceParent),
   };
-  return withStarts<Emitted>(context, { event }, (planned, transact) => {
-    const starts = planned.filter(({ state }) => state !== "skipped");
-    const write = () =>
-      transact((tx, isRepeat) => emitEvent(tx, context, { event, starts, requestId, isRepeat }));
-    const jobCount = starts.filter(({ task }) => task !== undefined).length;
-    return withRequestId(db, { namespaceId, requestId }, () =>
-      jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
-    );
-  });
+  return emits.emit(event, requestId);
+}
+
+async function emitGroup(
+  context: Context,
+  events: readonly NewAppEvent[],
+): Promise<readonly (Emitted | undefined)[]> {
+  if (events.length > EMITS_MAX || events.some(({ id }) => id === undefined))
+    refuse(problemAt("events", `must be at most ${EMITS_MAX}, and each must have an id`));
+  return Promise.all(events.map((event) => emit(context, event).catch(() => undefined)));
 }
 
 function checkAddress(name: string, id: string): void {

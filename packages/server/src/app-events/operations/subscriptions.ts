@@ -1,6 +1,8 @@
 /** Operations on the subscriptions to app events. */
 import assert from "node:assert/strict";
 
+import { JOB_OPTIONS } from "@baton/sdk/internal";
+
 import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
@@ -10,8 +12,11 @@ import { refuse } from "../../base/pages.ts";
 import { omitted } from "../../base/payloads.ts";
 import { isPermittedForAll, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
+import { queueOf } from "../../engine/domain/new-job.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
+import { requireStartOptions } from "../../engine/store/old-server.ts";
+import { fillStartOptions, isDebounced } from "../domain/start-options.ts";
 import type { SubscriptionSpec, SubscriptionView } from "../domain/app-event.ts";
 import {
   applyDeclarations,
@@ -124,10 +129,26 @@ async function problemOf(
   context: EngineContext,
   spec: SubscriptionSpec,
 ): Promise<SpecProblem | undefined> {
-  const { task } = spec;
-  if (task !== undefined && (await systemJobNeeds(context, [{ task }])).length > 0)
+  const { db, lanes, namespaceId } = context;
+  const { task, options } = spec;
+  const problem = checkSubscription(spec);
+  if (problem !== undefined) return problem;
+  if (options !== undefined) await withRetry(db, () => requireStartOptions(db));
+  if (task === undefined) return undefined;
+  const { queue } = fillStartOptions({ queue: JOB_OPTIONS.queue }, options, {});
+  if ((await systemJobNeeds(context, [{ task, queue }])).length > 0)
     return problemAt("task", `must not be one that servers run, got ${show(task)}`);
-  return checkSubscription(spec);
+  const isOrdered = lanes.limits.isOrdered(
+    namespaceId,
+    queueOf({ queue }, lanes.task(namespaceId, task)),
+    task,
+  );
+  return isOrdered && isDebounced(spec)
+    ? problemAt(
+        "debounce",
+        "cannot be used for an ordered task, because a later input would overtake earlier jobs",
+      )
+    : undefined;
 }
 
 async function apply(context: EngineContext, code: Declarations): Promise<Applied> {

@@ -1,26 +1,29 @@
 /** Statements about app events. */
+import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
 import type { AppEventFilter, AppEventView } from "../domain/app-event.ts";
 import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
 
 const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload`;
 
-/** Waits for a concurrent insert of the same id. @returns its number; undefined if the id is taken */
+/** Waits for concurrent inserts of the same ids. @returns by `uuid`, the numbers of those whose ids were free */
 export async function eventInsert(
   tx: Db,
-  event: NamedEvent,
-  subscriberCount: number,
-): Promise<number | undefined> {
-  const { uuid, namespaceId, name, id, emittedBy, traceParent = null, payload } = event;
-  const [row] = await tx.query<{ number: number }>(
+  emits: readonly { readonly event: NamedEvent; readonly starts: readonly unknown[] }[],
+): Promise<ReadonlyMap<string, number>> {
+  const column = new BatchColumns(emits);
+  const rows = await tx.query<{ uuid: string; number: number }>(
     sql`
     insert into baton.app_event (uuid, namespace_id, name, id, emitted_by, trace_parent, payload, subscriber_count)
-    values (${uuid}, ${namespaceId}, ${name}, ${id}, ${emittedBy}, ${traceParent}, ${payload}, ${subscriberCount})
+    select ${column.uuid(({ event }) => event.uuid)}, ${column.integer(({ event }) => event.namespaceId)},
+           ${column.text(({ event }) => event.name)}, ${column.text(({ event }) => event.id)},
+           ${column.text(({ event }) => event.emittedBy)}, ${column.text(({ event }) => event.traceParent)},
+           ${column.text(({ event }) => event.payload)}, ${column.integer(({ starts }) => starts.length)}
         on conflict do nothing
-    returning number`,
-    "app_event_insert",
+    returning uuid, number`,
+    nameFor("app_event_insert", emits),
   );
-  return row?.number;
+  return new Map(rows.map(({ uuid, number }) => [uuid, number]));
 }
 
 export async function eventAddSubscribers(tx: Db, number: number, count: number): Promise<void> {

@@ -2,31 +2,38 @@
 import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
+import { hasOtherKey } from "../../workflows/store/run-subscription.ts";
 import type { DeliveryView } from "../domain/app-event.ts";
 import type { Delivery, Outcome } from "../domain/delivery.ts";
 
 const LISTED_MAX = 1_000;
 
-export interface StoredDelivery extends Delivery {
-  readonly number: number;
+export interface NewDelivery extends Delivery {
   readonly eventNumber: number;
 }
 
-const shown = sql`action, task, workflow, signal, state, key, job_id as "jobId", run_id as "runId", error_code as "errorCode", error`;
+interface StoredDelivery extends NewDelivery {
+  readonly number: number;
+}
+
+export interface PendingDelivery extends StoredDelivery {
+  /** Its run has got a new input since the event has found it. */
+  readonly isKeyChanged: boolean;
+}
+
+/** The `job_id` of a start that was refused names only its turn, see held-turn.ts. */
+const shownJobId = sql`case when state not in ('quarantined', 'dismissed') then job_id end`;
+const shown = sql`action, task, workflow, signal, state, key, ${shownJobId} as "jobId", run_id as "runId", error_code as "errorCode", error`;
 const columns = sql`number, event_number as "eventNumber", subscription_id as "subscriptionId", ${shown}`;
 
-export async function deliveryInsert(
-  tx: Db,
-  eventNumber: number,
-  deliveries: readonly Delivery[],
-): Promise<void> {
+export async function deliveryInsert(tx: Db, deliveries: readonly NewDelivery[]): Promise<void> {
   if (deliveries.length === 0) return;
   await tx.query(
     sql`
     insert into baton.app_delivery (event_number, subscription_id, action, task, workflow, signal, state, key, job_id, run_id, error_code, error)
-    select ${eventNumber}, "subscriptionId", action, task, workflow, signal, state, key, "jobId", "runId", "errorCode", error
+    select "eventNumber", "subscriptionId", action, task, workflow, signal, state, key, "jobId", "runId", "errorCode", error
       from json_to_recordset(${JSON.stringify(deliveries)}::json)
-           as given("subscriptionId" uuid, action text, task text, workflow text, signal text, state text, key text,
+           as given("eventNumber" bigint, "subscriptionId" uuid, action text, task text, workflow text, signal text, state text, key text,
                     "jobId" uuid, "runId" uuid, "errorCode" text, error text)`,
     "app_delivery_insert",
   );
@@ -80,12 +87,12 @@ export function deliveryLockPending(
   tx: Db,
   runIds: readonly string[],
   limit: number,
-): Promise<readonly StoredDelivery[]> {
+): Promise<readonly PendingDelivery[]> {
   // `+ 0` keeps the planner from walking the primary key.
   return queryViews(
     tx,
     sql`
-    select ${columns}
+    select ${columns}, ${hasOtherKey(sql`app_delivery.run_id`, sql`subscription_id`, sql`app_delivery.key`)} as "isKeyChanged"
       from baton.app_delivery
      where state = 'pending' and run_id = any(${uuidArray(runIds)}::uuid[])
      order by number + 0
@@ -97,11 +104,11 @@ export function deliveryLockPending(
 export function deliveryLockQuarantinedStarts(
   tx: Db,
   eventNumber: number,
-): Promise<readonly StoredDelivery[]> {
+): Promise<readonly (StoredDelivery & { readonly heldId?: string })[]> {
   return queryViews(
     tx,
     sql`
-    select ${columns}
+    select ${columns}, job_id as "heldId"
       from baton.app_delivery
      where event_number = ${eventNumber} and state = 'quarantined' and action = 'start'
      order by number

@@ -1,23 +1,48 @@
 /** Statements about subscriptions, and about the rules that workflows have stored. */
+import assert from "node:assert/strict";
+
 import { queryViews, sql, type Db } from "../../db/sql.ts";
 import { isLatestRule } from "../../engine/store/risk.ts";
 import type { RuleRow } from "../../workflows/store/run-subscription.ts";
 import type { Subscription } from "../domain/subscription.ts";
 
-/** By target, so that concurrent emits take the locks of their targets in one order. @param event absent: of all */
-export function subscriptionList(
-  db: Db,
-  namespaceId: number,
-  event?: string,
-): Promise<readonly Subscription[]> {
+/** So that concurrent emits take the locks of their targets in one order. */
+const byTarget = sql`order by definition ->> 'workflow', definition ->> 'task'`;
+/** Of a row of `run_rule`: new runs get it, or a run still has it. */
+const isInUse = sql`(${isLatestRule} or (select true from baton.run_subscription where rule_id = id order by key limit 1))`;
+
+export function subscriptionList(db: Db, namespaceId: number): Promise<readonly Subscription[]> {
   return queryViews(
     db,
     sql`
     select id, definition, source, source_version as version, source_hashes as hashes, is_undeclared as "isUndeclared"
       from baton.app_subscription
-     where namespace_id = ${namespaceId} ${event === undefined ? sql`` : sql`and event = ${event}`}
-     order by definition ->> 'workflow', definition ->> 'task'`,
+     where namespace_id = ${namespaceId}
+     ${byTarget}`,
   );
+}
+
+export interface Subscribers {
+  readonly subscriptions: readonly Pick<Subscription, "id" | "definition">[];
+  /** Whether the event can cancel or signal runs. */
+  readonly hasRules: boolean;
+}
+
+export async function subscribersOf(
+  db: Db,
+  namespaceId: number,
+  event: string,
+): Promise<Subscribers> {
+  const isOwn = sql`namespace_id = ${namespaceId} and event = ${event}`;
+  const [row] = await db.query<Subscribers>(
+    sql`
+    select coalesce(json_agg(json_build_object('id', id, 'definition', definition) ${byTarget}), '[]') as subscriptions,
+           exists (select from baton.run_rule where ${isOwn} and ${isInUse}) as "hasRules"
+      from baton.app_subscription
+     where ${isOwn}`,
+    "app_event_subscribers",
+  );
+  return row ?? assert.fail("an aggregate gives a row");
 }
 
 export async function subscriptionPut(
@@ -58,18 +83,16 @@ export function ruleList(
      order by workflow, id`);
 }
 
-/** Those of an event that new runs get, or that a run still has. */
 export function ruleListInUse(
   db: Db,
   namespaceId: number,
-  event: string,
+  events: readonly string[],
 ): Promise<readonly RuleRow[]> {
   return db.query(
     sql`
     select id, workflow, definition
       from baton.run_rule
-     where namespace_id = ${namespaceId} and event = ${event}
-       and (${isLatestRule} or (select true from baton.run_subscription where rule_id = id order by key limit 1))
+     where namespace_id = ${namespaceId} and event = any(${events}::text[]) and ${isInUse}
      order by id`,
     "rule_list_in_use",
   );

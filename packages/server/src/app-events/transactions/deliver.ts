@@ -1,86 +1,27 @@
-/** Gives deliveries their effects. Savepoints let a refusal quarantine one alone. */
+/** Cancels and signals the runs that events reach. Savepoints let a refusal quarantine one alone. */
 import assert from "node:assert/strict";
 
-import { newJobId } from "../../base/job-id.ts";
-import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
-import type { OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
+import type { Effects } from "../../engine/transactions/effects.ts";
 import { runCommandInsert } from "../../workflows/store/run-command.ts";
 import { runHold, runLock } from "../../workflows/store/run.ts";
 import { advanceRuns } from "../../workflows/transactions/advance-runs.ts";
 import { sendMessage } from "../../workflows/transactions/messages/send-message.ts";
 import { lockForEnds } from "../../workflows/transactions/run-limits.ts";
 import type { RunParts } from "../../workflows/transactions/run-parts.ts";
-import {
-  quarantined,
-  type Delivery,
-  type Outcome,
-  type Start,
-  type StoredEvent,
-} from "../domain/delivery.ts";
+import { quarantined, type Outcome, type StoredEvent } from "../domain/delivery.ts";
 import { eventRead } from "../store/app-event.ts";
-import { deliveryLockPending, deliverySettle, type StoredDelivery } from "../store/delivery.ts";
+import { deliveryLockPending, deliverySettle, type PendingDelivery } from "../store/delivery.ts";
 
 /** Runs that a call reaches before it returns. */
 export const INLINE_RUNS_MAX = 20;
 /** In one transaction. PostgreSQL slows down above 64 savepoints. */
 export const DELIVERED_MAX = 50;
 
-/** Of the inputs that are parsed and written at once. */
-const GROUP_BYTES_MAX = 32 * 1024 * 1024;
-
 export interface DeliveryParts {
   readonly runs: RunParts;
-  readonly work: OwnedWork;
   readonly announce: (effects: Effects) => void;
-}
-
-/**
- * Creates the jobs and runs of the starts that have an input: together, which takes the locks of their limits in order, and one by
- * one after a refusal.
- *
- * @param delayMs of the runs
- */
-export async function deliverStarts(
-  tx: Transaction,
-  parts: DeliveryParts,
-  event: StoredEvent,
-  starts: readonly Start[],
-  delayMs?: number,
-): Promise<readonly Delivery[]> {
-  const { namespaceId, traceParent } = event;
-  const planned = starts.map((start) => ({ ...start, id: newJobId(Date.now()) }));
-  const jobs = planned.flatMap(({ id, task, workflow, input }) => {
-    if (input === undefined) return [];
-    const spec = { task: task ?? `workflow:${workflow}`, input, traceParent };
-    return { id, namespaceId, owner: undefined, spec, run: { delayMs } };
-  });
-  if (jobs.length === 0) return starts;
-  const outcome = await attempt(tx, parts, async (part) => {
-    const effects: Effects[] = [];
-    for (const group of groupsOf(jobs)) effects.push(await parts.work.insertJobs(part, group));
-    return mergeEffects(effects);
-  });
-  const isMade = outcome.state === "delivered";
-  if (isMade || jobs.length === 1)
-    return planned.map(({ id, input, ...delivery }) => {
-      const made = delivery.task === undefined ? { runId: id } : { jobId: id };
-      return input === undefined ? delivery : { ...delivery, ...outcome, ...(isMade && made) };
-    });
-  const deliveries: Delivery[] = [];
-  for (const start of starts)
-    deliveries.push(...(await deliverStarts(tx, parts, event, [start], delayMs)));
-  return deliveries;
-}
-
-/** One group, unless the inputs are large. */
-function groupsOf(jobs: readonly OwnedJob[]): Iterable<readonly OwnedJob[]> {
-  let bytes = 0;
-  return Map.groupBy(jobs, ({ spec }) =>
-    Math.floor((bytes += heldBytesOf(spec.input)) / GROUP_BYTES_MAX),
-  ).values();
 }
 
 /** Gives runs their first pending deliveries, in order, under their locks. @returns how many */
@@ -111,12 +52,13 @@ async function reachRun(
   tx: Transaction,
   parts: DeliveryParts,
   event: StoredEvent,
-  { number, runId = "", signal }: StoredDelivery,
+  { number, runId = "", signal, subscriptionId: ruleId, key, isKeyChanged }: PendingDelivery,
 ): Promise<Outcome> {
   const { namespaceId, payload, emittedBy: by } = event;
   const [row] = await runLock(tx, [runId]);
   if (row === undefined) return { state: "skipped", error: "The run had ended." };
   if (signal !== undefined) {
+    if (isKeyChanged) return { state: "skipped", error: "The run has got another key." };
     const message = {
       namespaceId,
       to: runId,
@@ -124,6 +66,7 @@ async function reachRun(
       payload,
       id: `${event.uuid} ${number}`,
       isAsk: false,
+      rule: { ruleId, key },
     };
     return attempt(
       tx,

@@ -3,6 +3,8 @@
  *
  * It finds its runs before it starts any, and never looks again: no repeat or retry reaches a later run. Each gets a pending
  * delivery. The first few are carried out here, and the others by a loop.
+ *
+ * Concurrent events that only start jobs and runs share the transaction.
  */
 import assert from "node:assert/strict";
 
@@ -13,6 +15,8 @@ import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { valuesOwn } from "../../engine/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/domain/messages/message.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
+import { runLock } from "../../workflows/store/run.ts";
+import { lockForEnds } from "../../workflows/transactions/run-limits.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import {
   quarantined,
@@ -20,70 +24,134 @@ import {
   valuesOf,
   type Delivery,
   type NamedEvent,
-  type Start,
 } from "../domain/delivery.ts";
 import { eventAddSubscribers, eventFind, eventInsert, eventSummary } from "../store/app-event.ts";
-import { deliveryFanOut, deliveryInsert } from "../store/delivery.ts";
+import { deliveryFanOut, deliveryInsert, type NewDelivery } from "../store/delivery.ts";
 import { ruleListInUse } from "../store/subscription.ts";
-import { deliverPending, deliverStarts, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
-import { lockAhead } from "./lock-ahead.ts";
+import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
+import { holdTurn, startAll, startEach, type Start, type StartParts } from "./deliver-starts.ts";
 
 /** Of one key. One statement inserts their deliveries, while the caller waits. */
 const RUNS_MAX = 200_000;
 
-interface Emit {
+export interface Emit<Job> {
   readonly event: NamedEvent;
-  readonly starts: readonly Start[];
+  readonly starts: readonly Start<Job>[];
   readonly requestId: string | undefined;
-  /** An earlier try may have committed. */
-  readonly isRepeat: boolean;
 }
 
-/** @throws AppError idempotency_conflict */
-export async function emitEvent(
+/** With the event as it is stored: by this transaction, or by an earlier one. */
+interface StoredEmit<Job> extends Emit<Job> {
+  readonly number: number;
+  readonly uuid: string;
+  readonly isNew: boolean;
+}
+
+/**
+ * @param emits of one namespace. Several fail together where one needs a transaction of its own
+ * @param isRepeat an earlier try may have committed
+ * @throws AppError idempotency_conflict
+ */
+export async function emitEvents<Job>(
+  tx: Transaction,
+  parts: StartParts<Job>,
+  emits: readonly Emit<Job>[],
+  isRepeat: boolean,
+): Promise<readonly Emitted[]> {
+  const ofRules = await lockRules(tx, emits);
+  const all = await storeEvents(tx, emits, isRepeat);
+  const fresh = all.filter(({ isNew }) => isNew);
+  if (ofRules.length > 0) for (const emit of fresh) await reachRuns(tx, parts, emit, ofRules);
+
+  const starts = fresh.flatMap((emit) => emit.starts);
+  const made = (await (emits.length === 1 ? startEach : startAll)(tx, parts, starts)).values();
+  const deliveries: NewDelivery[] = [];
+  for (const { number: eventNumber, starts: own } of fresh) {
+    for (const start of own) {
+      const delivery = made.next().value ?? assert.fail("each start has a delivery");
+      deliveries.push({ eventNumber, ...(await holdTurn(tx, delivery, start)) });
+    }
+  }
+  await deliveryInsert(tx.unawaited(), deliveries);
+
+  const refused = deliveries.filter(({ state }) => state === "quarantined");
+  const answers = all.map(async ({ event, starts: own, number, uuid, isNew }) => {
+    const { subscriberCount, quarantinedCount } =
+      isNew && ofRules.length === 0
+        ? {
+            subscriberCount: own.length,
+            quarantinedCount: refused.filter((one) => one.eventNumber === number).length,
+          }
+        : ((await eventSummary(tx, number)) ?? assert.fail("the event was just written or read"));
+    return { id: event.id, isDuplicate: uuid !== event.uuid, subscriberCount, quarantinedCount };
+  });
+  return Promise.all(answers);
+}
+
+/** Inserts the events that are new, and the receipts of all. */
+async function storeEvents<Job>(
+  tx: Transaction,
+  emits: readonly Emit<Job>[],
+  isRepeat: boolean,
+): Promise<readonly StoredEmit<Job>[]> {
+  const numbers = await eventInsert(tx, emits);
+  const all: StoredEmit<Job>[] = [];
+  for (const { event, starts, requestId } of emits) {
+    const own = numbers.get(event.uuid);
+    const { number, uuid } =
+      own === undefined ? await requireSame(tx, event) : { number: own, uuid: event.uuid };
+    all.push({ event, starts, requestId, number, uuid, isNew: own !== undefined });
+  }
+  const receipts = all.flatMap(({ event: { namespaceId }, requestId, uuid }) =>
+    requestId === undefined ? [] : { namespaceId, requestId, items: [{ id: uuid }] },
+  );
+  // Awaited, or its failure would look like that of a start.
+  await receiptInsert(tx, receipts, isRepeat);
+  await valuesOwn(
+    tx,
+    all.flatMap(({ event, uuid, isNew }) => (isNew ? { id: uuid, input: event.payload } : [])),
+  );
+  return all;
+}
+
+async function reachRuns(
   tx: Transaction,
   parts: DeliveryParts,
-  { event, starts, requestId, isRepeat }: Emit,
-): Promise<Emitted> {
-  const { namespaceId, id, uuid, payload } = event;
-  const ofRules = await lockRules(tx, event, starts);
-  const number = await eventInsert(tx, event, starts.length);
-  const stored = number === undefined ? await requireSame(tx, event) : { ...event, number };
-  if (requestId !== undefined)
-    await receiptInsert(tx, [{ namespaceId, requestId, items: [{ id: stored.uuid }] }], isRepeat);
-  const deliveries: Delivery[] = [];
-  if (number !== undefined) {
-    await valuesOwn(tx, [{ id: uuid, input: payload }]);
-    const { runIds, others } = await matchRuns(tx, number, ofRules);
-    await lockAhead(tx, parts.runs, namespaceId, runIds, starts);
-    await deliverPending(tx, parts, runIds);
-    deliveries.push(...others, ...(await deliverStarts(tx, parts, stored, starts)));
-  }
-  const [, summary] = await Promise.all([
-    deliveryInsert(tx, stored.number, deliveries),
-    eventSummary(tx, stored.number),
-  ]);
-  assert(summary !== undefined, "the event was just written or read");
-  const { subscriberCount, quarantinedCount } = summary;
-  return { id, isDuplicate: stored.uuid !== uuid, subscriberCount, quarantinedCount };
+  { event: { namespaceId }, number: eventNumber, starts }: StoredEmit<unknown>,
+  ofRules: readonly Delivery[],
+): Promise<void> {
+  const { runIds, others } = await matchRuns(tx, eventNumber, ofRules);
+  // Deliveries have their effects one by one, and would take the locks of run limits in any order, and deadlock.
+  const keys = starts.flatMap(({ run }) =>
+    run?.start.limit ? { namespaceId, key: run.start.limit.key } : [],
+  );
+  if (runIds.length > 0 && keys.length > 0)
+    await lockForEnds(tx, parts.runs.owners, await runLock(tx, runIds), keys);
+  await deliverPending(tx, parts, runIds);
+  await deliveryInsert(
+    tx.unawaited(),
+    others.map((one) => ({ eventNumber, ...one })),
+  );
 }
 
 /** The shared lock is explained in retry.ts. Events that both start and reach the runs of one key take turns, or two would miss each other. */
 async function lockRules(
   tx: Transaction,
-  event: NamedEvent,
-  starts: readonly Start[],
+  emits: readonly Emit<unknown>[],
 ): Promise<readonly Delivery[]> {
-  const { namespaceId, name } = event;
+  const { event, starts } = emits[0] ?? assert.fail("a batch is not empty");
+  const { namespaceId } = event;
+  const names = [...new Set(emits.map((one) => one.event.name))];
   const [, rules] = await Promise.all([
-    nameLock(tx, namespaceId, [name], "shared"),
-    ruleListInUse(tx, namespaceId, name),
+    nameLock(tx, namespaceId, names, "shared"),
+    ruleListInUse(tx, namespaceId, names),
   ]);
   if (rules.length === 0) return [];
+  if (emits.length > 1) throw new Error("events that reach runs would lock them in any order");
   const values = valuesOf(event);
   const deliveries = rules.flatMap((rule) => ruleDelivery(rule, values) ?? []);
   const contended = deliveries.filter(({ workflow }) =>
-    starts.some((start) => start.workflow === workflow),
+    starts.some(({ delivery }) => delivery.workflow === workflow),
   );
   await nameLock(
     tx,

@@ -1,8 +1,9 @@
-/** Retries the quarantined deliveries of an event. */
+/** Retries or dismisses the quarantined deliveries of an event. */
 import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import { skipDeadJob } from "../../engine/transactions/turns.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
 import { runSubscriptionList } from "../../workflows/store/run-subscription.ts";
 import {
@@ -10,12 +11,13 @@ import {
   ruleDelivery,
   valuesOf,
   type Delivery,
-  type Start,
   type StoredEvent,
 } from "../domain/delivery.ts";
 import { eventAddSubscribers, eventListLater, eventRead } from "../store/app-event.ts";
 import * as store from "../store/delivery.ts";
-import { deliverPending, deliverStarts, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
+import { turnHandOver } from "../store/held-turn.ts";
+import { startEach, type Start, type StartParts } from "./deliver-starts.ts";
+import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 
 /** Payloads in memory at once. */
 const READ_EVENTS_MAX = 10;
@@ -23,16 +25,17 @@ const READ_EVENTS_MAX = 10;
 const HELD_MS = 86_400_000;
 
 /** Safe to repeat. @param starts of the event's subscriptions as they are now */
-export async function retryEvent(
+export async function retryEvent<Job>(
   tx: Transaction,
-  parts: DeliveryParts,
+  parts: StartParts<Job>,
   event: StoredEvent,
-  starts: readonly Start[],
+  starts: readonly Start<Job>[],
 ): Promise<void> {
   const refused = await store.deliveryLockQuarantinedStarts(tx, event.number);
   await deliverPending(tx, parts, await store.deliveryRequeue(tx, event.number, INLINE_RUNS_MAX));
-  for (const { number, subscriptionId } of refused) {
-    const start = starts.find((one) => one.subscriptionId === subscriptionId);
+  const heldIds: string[] = [];
+  for (const { number, subscriptionId, heldId } of refused) {
+    const start = starts.find((one) => one.delivery.subscriptionId === subscriptionId);
     const outcome = start
       ? await startLate(tx, parts, event, start)
       : quarantined(
@@ -41,8 +44,45 @@ export async function retryEvent(
             "Its subscription was deleted. Subscribe again, or dismiss it.",
           ),
         );
-    await store.deliverySettle(tx, number, outcome);
-    if (outcome.runId !== undefined) await deliverPending(tx, parts, [outcome.runId]);
+    const { state, jobId, runId } = outcome;
+    await store.deliverySettle(
+      tx,
+      number,
+      state === "quarantined" ? { ...outcome, jobId: heldId } : outcome,
+    );
+    if (runId !== undefined) await deliverPending(tx, parts, [runId]);
+    if (heldId === undefined || state === "quarantined") continue;
+    if (state === "delivered" && jobId !== undefined) await turnHandOver(tx, heldId, jobId);
+    heldIds.push(heldId);
+  }
+  await endTurns(tx, parts, event, heldIds);
+}
+
+export async function dismissEvent(
+  tx: Transaction,
+  parts: DeliveryParts,
+  event: StoredEvent,
+): Promise<void> {
+  const refused = await store.deliveryLockQuarantinedStarts(tx, event.number);
+  await store.deliveryDismiss(tx, event.number);
+  await endTurns(
+    tx,
+    parts,
+    event,
+    refused.flatMap(({ heldId }) => heldId ?? []),
+  );
+}
+
+/** To be called last, because it locks the keys of limits. */
+async function endTurns(
+  tx: Transaction,
+  { announce }: DeliveryParts,
+  { namespaceId }: StoredEvent,
+  heldIds: readonly string[],
+): Promise<void> {
+  for (const id of heldIds) {
+    const effects = await skipDeadJob(tx, namespaceId, id);
+    if (effects !== undefined) tx.onCommit(() => announce(effects));
   }
 }
 
@@ -50,16 +90,21 @@ export async function retryEvent(
 class NotCancelled extends Error {}
 
 /** A run that a later event cancels is held, or its first job would reach a worker before the cancel. Its keys show only once it exists. */
-async function startLate(
+async function startLate<Job>(
   tx: Transaction,
-  parts: DeliveryParts,
+  parts: StartParts<Job>,
   event: StoredEvent,
-  start: Start,
+  start: Start<Job>,
 ): Promise<Delivery> {
   const begin = async (part: Transaction, delayMs?: number): Promise<Delivery> => {
-    const [made] = await deliverStarts(part, parts, event, [start], delayMs);
+    const { run } = start;
+    const held =
+      run && delayMs !== undefined
+        ? { ...run, start: { ...run.start, delay: { forMs: delayMs } } }
+        : run;
+    const [made] = await startEach(part, parts, [{ ...start, run: held }]);
     assert(made !== undefined);
-    if (made.runId === undefined) return made;
+    if (made.runId === undefined || made.state !== "delivered") return made;
     const isCancelled = await catchUp(part, event, made.runId);
     if (delayMs !== undefined && !isCancelled) throw new NotCancelled();
     return made;
@@ -91,10 +136,10 @@ async function catchUp(tx: Transaction, event: StoredEvent, runId: string): Prom
   for (let at = 0; at < numbers.length; at += READ_EVENTS_MAX) {
     for (const later of await eventRead(tx, numbers.slice(at, at + READ_EVENTS_MAX))) {
       const values = valuesOf(later);
-      const missed = rules.flatMap((rule): Delivery[] => {
+      const missed = rules.flatMap((rule): store.NewDelivery[] => {
         const delivery = rule.definition.event === later.name && ruleDelivery(rule, values);
         return delivery && delivery.key === rule.key
-          ? [{ ...delivery, state: "pending", runId }]
+          ? [{ ...delivery, state: "pending", runId, eventNumber: later.number }]
           : [];
       });
       if (missed.length === 0) continue;
@@ -106,7 +151,7 @@ async function catchUp(tx: Transaction, event: StoredEvent, runId: string): Prom
           later.number,
           missed.map((one) => one.subscriptionId),
         ),
-        store.deliveryInsert(tx, later.number, missed),
+        store.deliveryInsert(tx, missed),
       ]);
     }
   }

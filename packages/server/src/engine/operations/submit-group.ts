@@ -14,11 +14,11 @@ export async function submitGroup(
 ): Promise<Results> {
   const { db, namespaceId, submissions, quotas, spans, holds, aroundSubmit } = context;
   if (aroundSubmit !== undefined || !quotas.hasRoomForEach(namespaceId, specs.length)) return [];
-  const jobs = submissions.admitGroup(namespaceId, specs);
+  const jobs = submissions.checkGroup(namespaceId, specs);
   if (jobs === undefined) return [];
   const submit = (): Promise<Results> =>
     spans === undefined
-      ? submissions.submitGroup(jobs, requestId)
+      ? submissions.submitGroup(context, jobs, requestId)
       : inOwnSpans(spans, specs, (traced) => submissions.submit(context, traced, [], requestId));
   const results = await withRequestId(db, { namespaceId, requestId }, () =>
     quotas.submit(namespaceId, specs.length, submit),

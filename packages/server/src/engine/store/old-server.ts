@@ -39,8 +39,16 @@ export async function requireAppEvents(db: Db, what: string): Promise<void> {
   const old = await db.query(
     sql`select from baton.server where stopped_at is null and not has_app_events`,
   );
-  if (old.length === 0) return;
-  throw new AppError(
+  if (old.length > 0) throw upgradeUnfinished(what);
+}
+
+/** They would start the subscription's jobs without them. @throws AppError unavailable */
+export async function requireStartOptions(db: Db): Promise<void> {
+  if (await hasServerWithoutAtMostOnce(db)) throw upgradeUnfinished("subscribe with options");
+}
+
+function upgradeUnfinished(what: string): AppError {
+  return new AppError(
     "unavailable",
     `Cannot ${what} while a server of an older release is running. Finish the upgrade.`,
   );

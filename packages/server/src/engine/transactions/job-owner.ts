@@ -21,8 +21,7 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 export interface OwnedJob {
   readonly id: string;
   readonly namespaceId: number;
-  /** Absent: nothing reacts to its end. */
-  readonly owner: Owner | undefined;
+  readonly owner: Owner;
   readonly spec: JobSpec;
   /** See `JobOptions`. */
   readonly effectKey?: string | undefined;
@@ -33,7 +32,7 @@ export interface OwnedJob {
   /** Defaults for a task without a definition. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
   /** Where the task is a workflow. */
-  readonly run?: (RunOptions & { readonly delayMs?: number | undefined }) | undefined;
+  readonly run?: RunOptions | undefined;
 }
 
 /** How an owner starts its jobs. */

@@ -1,8 +1,7 @@
 /** Finds the programs of workflows that are to start. Calls of one turn of the event loop share a statement for each workflow. */
-import { setImmediate as nextTurn } from "node:timers/promises";
-
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
+import { TurnReads } from "../../engine/dispatch/turn-reads.ts";
 import { workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import type { Programs } from "../transactions/programs.ts";
 
@@ -11,8 +10,7 @@ const REMEMBERED_MAX = 10_000;
 export class WorkflowLookup {
   readonly #db: Database;
   readonly #programs: Programs;
-  /** Statements that were not sent yet: each caller sees what was committed before its call. */
-  readonly #waiting = new Map<string, Promise<WorkflowProgram | undefined>>();
+  readonly #reads = new TurnReads<WorkflowProgram | undefined>();
   readonly #latest = new Map<string, WorkflowProgram | undefined>();
 
   constructor(db: Database, programs: Programs) {
@@ -31,21 +29,15 @@ export class WorkflowLookup {
     name: string,
     version: number | undefined,
   ): Promise<WorkflowProgram | undefined> {
-    const key = JSON.stringify([namespaceId, name, version]);
-    const waiting = this.#waiting.get(key);
-    if (waiting !== undefined) return waiting;
-    const finding = nextTurn().then(() => {
-      this.#waiting.delete(key);
-      return withRetry(this.#db, async () => {
+    return this.#reads.read(JSON.stringify([namespaceId, name, version]), () =>
+      withRetry(this.#db, async () => {
         const found = await workflowProgram(this.#db, namespaceId, name, version);
         // Otherwise each run of a bulk would read a program that this server does not know yet.
         if (found !== undefined) await this.#programs.read(this.#db, [found.program_id]);
         if (this.#latest.size >= REMEMBERED_MAX) this.#latest.clear();
         if (version === undefined) this.#latest.set(`${namespaceId} ${name}`, found);
         return found;
-      });
-    });
-    this.#waiting.set(key, finding);
-    return finding;
+      }),
+    );
   }
 }

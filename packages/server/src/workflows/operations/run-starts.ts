@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 
 import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../base/errors.ts";
-import { newJobId, uuidOf, type RequestId } from "../../base/job-id.ts";
+import { uuidOf, type RequestId } from "../../base/job-id.ts";
 import { BULK_RUNS_MAX, RUN_DEPTH_MAX } from "../../base/limits.ts";
 import { checkWorkName, type SpecProblem } from "../../base/names.ts";
 import { DEFINES, itsName, namesText, operation } from "../../base/operation.ts";
@@ -11,19 +11,17 @@ import { validTraceParent } from "../../base/trace-parent.ts";
 import { withRetry } from "../../db/retry.ts";
 import { untidyRunOptions } from "../../engine/domain/check-options.ts";
 import { checkRunOptions } from "../../engine/domain/check-spec.ts";
-import { delayLeftMs, numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
+import { numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
 import { entryIdOf, settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
 import { requireValues } from "../../engine/dispatch/require-values.ts";
+import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
-import { RULES_OF_0075, type Program } from "../domain/program.ts";
-import { runFingerprints } from "../domain/run-fingerprints.ts";
-import { limitOfRun } from "../domain/run-limit.ts";
+import { RULES_OF_0075 } from "../domain/program.ts";
 import type { RunRequest } from "../domain/run-request.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { keepNewProgram } from "../transactions/keep-program.ts";
-import type { RunStart } from "../transactions/run-parts.ts";
 import {
   isBatchable,
   isLimitedBulk,
@@ -31,14 +29,6 @@ import {
   type KeyedRun,
 } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowContext } from "./context.ts";
-
-type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
-
-export interface FoundRun {
-  readonly request: RunRequest;
-  readonly program: RunProgram;
-  readonly compiled: Program | undefined;
-}
 
 const STARTS = {
   ...DEFINES,
@@ -219,49 +209,6 @@ async function prepareRuns(
   return { runs, problems };
 }
 
-/** @param input with the defaults of its schema */
-function keyedRun(
-  context: WorkflowContext,
-  { request, program, compiled }: FoundRun,
-  input: string,
-): KeyedRun {
-  const { namespaceId } = context;
-  const { correlationId, tags, debounce, uniqueKey } = request;
-  // Its interpreter reads the input before the run starts.
-  if (debounce !== undefined && compiled?.dialect !== undefined) {
-    refuse({ field: "debounce", message: "debounce is not supported for Conductor's workflows" });
-  }
-  const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
-  const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
-  const { traceParent, jobDefaults, depth } = request;
-  const inherited = { traceParent, jobDefaults, depth, given: request.given };
-  const id = request.entryId ?? newJobId(Date.now());
-  // No caller can give this key.
-  const idempotencyKey = request.idempotencyKey ?? ((debounce ?? uniqueKey) && `\n${id}`);
-  const delay = delayOf(request);
-  const given = {
-    input,
-    correlationId,
-    tags,
-    uniqueKey,
-    limit,
-    ...(delay && { delay: delayLeft(delay, request) }),
-  };
-  const start = { id, namespaceId, ...program, ...given, ...inherited };
-  const idempotency =
-    idempotencyKey === undefined
-      ? undefined
-      : {
-          key: idempotencyKey,
-          ...runFingerprints(request, program, delay),
-          keepMs: context.idempotencyMs,
-          isFreedAtEnd: request.isKeyFreedAtEnd === true,
-        };
-  // The keys of jobs begin with a task's name.
-  const scoped = debounce && { ...debounce, key: `\n${program.workflow}\n${debounce.key}` };
-  return { start, keys: { idempotency, whenFull, debounce: scoped } };
-}
-
 async function startKeyed(
   context: WorkflowContext,
   keyed: readonly KeyedRun[],
@@ -269,7 +216,7 @@ async function startKeyed(
 ): Promise<readonly StartedRun[]> {
   const { db, announce } = context;
   const { effects, started } = await withRetry(db, (isRepeat) =>
-    startKeyedRuns(db, context.runs, keyed, { isRepeat, requestId }),
+    db.transaction((tx) => startKeyedRuns(tx, context.runs, keyed, { isRepeat, requestId })),
   );
   announce(effects);
   return started;
@@ -337,17 +284,6 @@ async function startRuns(
   return isLimitedBulk(runs) ? context.runStarts.afterOthers(start) : start();
 }
 
-function delayLeft(delay: NonNullable<RunStart["delay"]>, request: RunRequest): typeof delay {
-  return "forMs" in delay
-    ? { forMs: delayLeftMs({ delayMs: delay.forMs, waitedMs: request.waitedMs }) }
-    : delay;
-}
-
-function delayOf({ debounce, delayMs = debounce?.delayMs, runAt }: RunRequest): RunStart["delay"] {
-  if (runAt !== undefined) return { untilMs: runAt.getTime() };
-  return delayMs === undefined ? undefined : { forMs: delayMs };
-}
-
 /** Compiles the definitions of one call in turn, equal ones once: all at once would stall the server and take all its connections. */
 function oneDefinitionAtATime(
   find: (request: RunRequest) => Promise<RunProgram>,
@@ -378,11 +314,6 @@ function withIdsInOrder(runs: readonly KeyedRun[]): readonly KeyedRun[] {
     start: { ...start, id: ids[index] ?? start.id },
     keys,
   }));
-}
-
-export function refuseWorkflow(name: string, version: number | undefined): never {
-  const wanted = version === undefined ? name : `${name}, version ${version},`;
-  throw new AppError("workflow_not_found", `Workflow ${wanted} not found.`, { name, version });
 }
 
 /** @throws AppError invalid_workflow */

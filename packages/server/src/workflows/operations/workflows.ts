@@ -24,7 +24,8 @@ import { changeVersions } from "../transactions/change-versions.ts";
 import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../transactions/wake-for-code.ts";
 import type { WorkflowContext } from "./context.ts";
-import { readDefinition, refuseWorkflow } from "./run-starts.ts";
+import { refuseWorkflow } from "../dispatch/keyed-run.ts";
+import { readDefinition } from "./run-starts.ts";
 
 export interface PutOptions extends Precondition {
   /** A definition that any version had changes nothing, for programs that send it each time they start. */

@@ -11,6 +11,7 @@ import {
   type Message,
 } from "../domain/messages/message.ts";
 import { runIdAt } from "./run-key.ts";
+import { hasOtherKey, type RunSubscription } from "./run-subscription.ts";
 import type { RunRow } from "./run.ts";
 
 export interface MessageRow {
@@ -53,18 +54,23 @@ export async function messagePayload(db: Db, row: MessageRow): Promise<string | 
   return found?.payload;
 }
 
+export interface OfEvent {
+  /** By which an app event has found the run. */
+  readonly rule?: Omit<RunSubscription, "runId"> | undefined;
+}
+
 export async function messageInsert(
   tx: Db,
   namespaceId: number,
-  { to, id, payload }: Message,
+  { to, id, payload, rule }: Message & OfEvent,
   row: MessageRow,
 ): Promise<void> {
   await tx.query(
     sql`
-    insert into baton.run_message (run_id, arrival, namespace_id, read_in, is_start, id, key_hash, name, payload, start)
+    insert into baton.run_message (run_id, arrival, namespace_id, read_in, is_start, id, key_hash, name, payload, start, rule_id, rule_key)
     values (${row.run_id}, ${row.arrival}, ${namespaceId}, ${row.read_in}, ${row.is_start}, ${id},
             ${typeof to === "string" ? null : keyHashOf(namespaceId, to)}, ${row.name}, ${payload},
-            ${row.is_start ? null : (JSON.stringify(startOf(to)) ?? null)})`,
+            ${row.is_start ? null : (JSON.stringify(startOf(to)) ?? null)}, ${rule?.ruleId ?? null}, ${rule?.key ?? null})`,
     "message_insert",
   );
   await valuesOwn(
@@ -83,7 +89,7 @@ export async function mailboxSet(tx: Db, row: RunRow, mailbox: Mailbox): Promise
   return { ...row, state };
 }
 
-/** Marks the first unread message of a name as read. */
+/** Marks the first unread message of a name as read. The signal for an earlier key stays unread: the payment of one order would ship another. */
 export async function messageTake(
   tx: Db,
   { id, generation }: RunRow,
@@ -93,7 +99,9 @@ export async function messageTake(
     sql`
     update baton.run_message set read_in = ${generation}
      where run_id = ${id}
-       and arrival = (select min(arrival) from baton.run_message where run_id = ${id} and name = ${name} and read_in is null)
+       and arrival = (select min(arrival) from baton.run_message as unread
+                       where run_id = ${id} and name = ${name} and read_in is null
+                         and (rule_id is null or not ${hasOtherKey(sql`unread.run_id`, sql`unread.rule_id`, sql`rule_key`)}))
     returning arrival, payload`,
     "message_take",
   );

@@ -1,6 +1,6 @@
 /** Statements about the rules of `cancelOn` and `signalOn`, and the keys that runs have for them. */
 import { textArray, uuidArray } from "../../db/array-parameter.ts";
-import { sql, type Db } from "../../db/sql.ts";
+import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { ruleId, rulesOf } from "../domain/messages/event-rules.ts";
 import type { EventRule } from "../domain/program.ts";
 import type { RunRow } from "./run.ts";
@@ -40,6 +40,12 @@ export interface RunSubscription {
   readonly runId: string;
   readonly ruleId: string;
   readonly key: string | undefined;
+}
+
+/** The condition that a run's key for a rule is no longer this one. */
+export function hasOtherKey(runId: Statement, rule: Statement, key: Statement): Statement {
+  return sql`exists (select from baton.run_subscription as own
+                      where own.run_id = ${runId} and own.rule_id = ${rule} and own.key is distinct from ${key} offset 0)`;
 }
 
 /** Replaces the keys of runs. One that has not changed keeps its place among the events. */

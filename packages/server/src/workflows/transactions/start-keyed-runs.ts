@@ -76,8 +76,8 @@ export function isBatchable({ start, keys }: KeyedRun): boolean {
  * @returns what became of each, in order
  * @throws AppError idempotency_conflict, run_limit_reached
  */
-export function startKeyedRuns(
-  database: Database,
+export async function startKeyedRuns(
+  tx: Transaction,
   parts: RunParts,
   runs: readonly KeyedRun[],
   {
@@ -85,35 +85,33 @@ export function startKeyedRuns(
     requestId,
   }: { readonly isRepeat: boolean; readonly requestId: RequestId | undefined },
 ): Promise<{ readonly started: readonly StartedRun[]; readonly effects: Effects }> {
-  return database.transaction(async (tx) => {
-    const claimed = (await claimKeys(tx, runs)).map((answer) => {
-      if (answer instanceof AppError) throw answer;
-      return answer;
-    });
-    const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
-    const renewed = runs.flatMap(({ start }) => {
-      const id = replaced.holderIds.get(start.id);
-      return id === undefined ? [] : { id, programId: start.programId };
-    });
-    await subscribeRuns(tx, parts, renewed);
-    const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);
-    const started = claimed.map((answer) => {
-      const runId = replaced.holderIds.get(answer.runId) ?? holderIds.get(answer.runId);
-      return runId === undefined ? answer : { runId, isDuplicate: true };
-    });
-    const delayed = runs.map(({ start, keys }) => ({
-      start: { ...start, delay: replaced.delays.get(start.id) ?? start.delay },
-      keys,
-    }));
-    const effects = mergeEffects([
-      replaced.effects,
-      await startLimitedRuns(tx, parts, await newRuns(tx, delayed, started, isRepeat)),
-    ]);
-    const namespaceId = runs[0]?.start.namespaceId;
-    if (requestId !== undefined && namespaceId !== undefined)
-      await receiptInsert(tx, [{ namespaceId, requestId, items: started.map(itemOf) }], isRepeat);
-    return { started, effects };
+  const claimed = (await claimKeys(tx, runs)).map((answer) => {
+    if (answer instanceof AppError) throw answer;
+    return answer;
   });
+  const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
+  const renewed = runs.flatMap(({ start }) => {
+    const id = replaced.holderIds.get(start.id);
+    return id === undefined ? [] : { id, programId: start.programId };
+  });
+  await subscribeRuns(tx, parts, renewed);
+  const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);
+  const started = claimed.map((answer) => {
+    const runId = replaced.holderIds.get(answer.runId) ?? holderIds.get(answer.runId);
+    return runId === undefined ? answer : { runId, isDuplicate: true };
+  });
+  const delayed = runs.map(({ start, keys }) => ({
+    start: { ...start, delay: replaced.delays.get(start.id) ?? start.delay },
+    keys,
+  }));
+  const effects = mergeEffects([
+    replaced.effects,
+    await startLimitedRuns(tx, parts, await newRuns(tx, delayed, started, isRepeat)),
+  ]);
+  const namespaceId = runs[0]?.start.namespaceId;
+  if (requestId !== undefined && namespaceId !== undefined)
+    await receiptInsert(tx, [{ namespaceId, requestId, items: started.map(itemOf) }], isRepeat);
+  return { started, effects };
 }
 
 /**
@@ -245,6 +243,7 @@ async function claimKeys(
   const taken = new Map<string, StartAnswer>();
   for (const [namespaceId, own] of [...byNamespace].sort(([a], [b]) => a - b)) {
     const holders = await holdersOf(tx, namespaceId, own);
+    if (holders === undefined) continue;
     for (const claim of own) {
       const { key, given, jobId, isFreedAtEnd, keepMs } = claim;
       const holder = holders.get(key);
@@ -274,17 +273,21 @@ async function isHeldByEarlierRelease(
   return earlier !== undefined && isHeldFor(holder, earlier);
 }
 
-/** Who has each key after its first claim. A claim that loses locks the key's row too, which serializes concurrent callers. */
+/** Who has each key after its first claim. A claim that loses locks the key's row too, which serializes concurrent callers. @returns undefined if all claims have won */
 async function holdersOf(
   tx: Transaction,
   namespaceId: number,
   claims: readonly (IdempotencyClaim & { readonly keepMs: number })[],
-): Promise<ReadonlyMap<string, HeldKey>> {
+): Promise<ReadonlyMap<string, HeldKey> | undefined> {
   const firsts = [...new Map(claims.toReversed().map((claim) => [claim.key, claim])).values()];
   firsts.sort((a, b) => (a.key < b.key ? -1 : 1));
-  const won = await idempotencyClaim(tx, namespaceId, firsts, firsts[0]?.keepMs ?? 0);
-  const keys = firsts.map(({ key }) => key);
-  const held = won.length === keys.length ? won : await idempotencyHeld(tx, namespaceId, keys);
+  const lost = await idempotencyClaim(tx, namespaceId, firsts, firsts[0]?.keepMs ?? 0);
+  if (lost.length === 0 && firsts.length === claims.length) return undefined;
+  const held = await idempotencyHeld(
+    tx,
+    namespaceId,
+    firsts.map(({ key }) => key),
+  );
   return new Map(held.map((holder) => [holder.key, holder]));
 }
 

@@ -98,9 +98,8 @@ async function startOf(
     workflow: name,
     workflowVersion: workflow.version,
     input: spec.input,
-    scheduleId: owner?.id,
+    scheduleId: owner.id,
     correlationId: run?.correlationId,
-    ...(run?.delayMs !== undefined && { delay: { forMs: run.delayMs } }),
     tags: spec.tags,
     traceParent: spec.traceParent,
   };

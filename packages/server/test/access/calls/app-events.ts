@@ -22,6 +22,15 @@ export const APP_EVENT_CASES = {
       rpc(Service.emit, () => ({ event: name, id: "", payload: Buffer.alloc(0), traceParent: "" })),
     ],
   },
+  appEventEmitGroup: {
+    changes: [
+      rpc(Service.emitGroup, () => ({
+        events: [
+          { event: name, id: crypto.randomUUID(), payload: Buffer.alloc(0), traceParent: "" },
+        ],
+      })),
+    ],
+  },
   appEventList: {
     shows: [
       rest("GET /api/v1/app-events"),

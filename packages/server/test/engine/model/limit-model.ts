@@ -16,8 +16,7 @@ import { limitPut } from "../../../src/engine/store/limits/job-limit.ts";
 import { jobPermitsPut } from "../../../src/engine/store/limits/limit-change.ts";
 import { cancelJob } from "../../../src/engine/transactions/change-jobs.ts";
 import { endAttempts, type AttemptEnd } from "../../../src/engine/transactions/end-jobs.ts";
-import { enqueueKeyed } from "../../../src/engine/transactions/enqueue-keyed.ts";
-import { enqueuePlain } from "../../../src/engine/transactions/enqueue.ts";
+import { admit, admitPlain } from "../admit.ts";
 import { NO_OWNERS } from "../../../src/engine/transactions/job-owner.ts";
 import { leaseLimited } from "../../../src/engine/transactions/lease-limited.ts";
 import { countChanged } from "../../../src/engine/transactions/permits.ts";
@@ -178,7 +177,7 @@ class Play {
       return { job, idempotency: undefined, onConflict: "return_existing" } as const;
     });
     const options = { keepMs: 1, isAllOrNone: this.#random(2) === 0, isRepeat: false };
-    await enqueueKeyed(this.#db, 1, items, options);
+    await admit(this.#db, 1, items, options);
   }
 
   async #submit(): Promise<void> {
@@ -193,7 +192,7 @@ class Play {
       const priority = this.#random(3);
       return aNewJob(this.#pick(this.#laneIds), { priority, extra: { permits } });
     });
-    await enqueuePlain(this.#db, jobs);
+    await admitPlain(this.#db, jobs);
   }
 
   async #lease(laneId: number): Promise<void> {

@@ -4,8 +4,7 @@ import fc from "fast-check";
 
 import { newJobId } from "../../../src/base/job-id.ts";
 import type { NewJob } from "../../../src/engine/store/jobs/job-insert.ts";
-import { enqueueAgain, enqueueKeyed } from "../../../src/engine/transactions/enqueue-keyed.ts";
-import { enqueuePlain } from "../../../src/engine/transactions/enqueue.ts";
+import { admit, admitAgain, admitPlain } from "../admit.ts";
 import { present } from "../a-job.ts";
 import { command, someQueue, someSeconds, someWorker, sometimes } from "./job-command.ts";
 import type { KeyedWish, Wish } from "./job-model.ts";
@@ -65,8 +64,8 @@ export const submitPlain = fc
         const wishes = shapes.map(wishOf);
         const jobs = wishes.map((wish) => newJobOf(wish, tables));
 
-        const states = await enqueuePlain(tables.db, jobs);
-        const repeated = isRepeated ? await enqueueAgain(tables.db, jobs) : states;
+        const states = await admitPlain(tables.db, jobs);
+        const repeated = isRepeated ? await admitAgain(tables.db, jobs) : states;
 
         const expected = wishes.map((wish) => model.submit(wish).state);
         assert.deepEqual(states, expected);
@@ -100,7 +99,7 @@ export const submitKeyed = fc
         }));
         const submit = async (isRepeat: boolean) => {
           const options = { keepMs: KEEP_MS, isAllOrNone, isRepeat };
-          return (await enqueueKeyed(tables.db, NAMESPACE, items, options)).results;
+          return (await admit(tables.db, NAMESPACE, items, options)).results;
         };
 
         const answers = await submit(false);

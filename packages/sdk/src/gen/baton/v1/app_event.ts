@@ -41,6 +41,15 @@ export interface EmittedAppEvent {
   quarantinedCount: number;
 }
 
+export interface EmitGroupRequest {
+  events: EmitRequest[];
+}
+
+export interface EmitGroupResponse {
+  /** In order. One without an id has failed: send it with Emit, which gives its error. */
+  events: EmittedAppEvent[];
+}
+
 export interface AppEvent {
   name: string;
   id: string;
@@ -110,7 +119,21 @@ export interface AppSubscriptionSpec {
     | string
     | undefined;
   /** JSON: template of the input. Absent: the payload. */
-  input?: Buffer | undefined;
+  input?:
+    | Buffer
+    | undefined;
+  /** In place of task and workflow, so that a server that would ignore the options refuses the subscription. */
+  target?: AppSubscriptionTarget | undefined;
+}
+
+export interface AppSubscriptionTarget {
+  /** Exactly one of task and workflow. */
+  task?: string | undefined;
+  workflow?:
+    | string
+    | undefined;
+  /** JSON: options of the job or run, as in the REST API. Keys, tags and runAt can be templates. */
+  options: Buffer;
 }
 
 export interface AppSubscription {
@@ -142,6 +165,8 @@ export interface AppSubscription {
     | undefined;
   /** The last worker that registered its target declares it differently, or not at all. */
   isUndeclared: boolean;
+  /** JSON: options of the job or run. */
+  options?: Buffer | undefined;
 }
 
 export interface ListAppSubscriptionsRequest {
@@ -352,6 +377,116 @@ export const EmittedAppEvent: MessageFns<EmittedAppEvent> = {
     message.isDuplicate = object.isDuplicate ?? false;
     message.subscriberCount = object.subscriberCount ?? 0;
     message.quarantinedCount = object.quarantinedCount ?? 0;
+    return message;
+  },
+};
+
+function createBaseEmitGroupRequest(): EmitGroupRequest {
+  return { events: [] };
+}
+
+export const EmitGroupRequest: MessageFns<EmitGroupRequest> = {
+  encode(message: EmitGroupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.events ?? []) {
+      EmitRequest.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EmitGroupRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEmitGroupRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.events.push(EmitRequest.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EmitGroupRequest>, I>>(base?: I): EmitGroupRequest {
+    return EmitGroupRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EmitGroupRequest>, I>>(object: I): EmitGroupRequest {
+    const message = createBaseEmitGroupRequest();
+    message.events = object.events?.map((e) => EmitRequest.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseEmitGroupResponse(): EmitGroupResponse {
+  return { events: [] };
+}
+
+export const EmitGroupResponse: MessageFns<EmitGroupResponse> = {
+  encode(message: EmitGroupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.events ?? []) {
+      EmittedAppEvent.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EmitGroupResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEmitGroupResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.events.push(EmittedAppEvent.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EmitGroupResponse>, I>>(base?: I): EmitGroupResponse {
+    return EmitGroupResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EmitGroupResponse>, I>>(object: I): EmitGroupResponse {
+    const message = createBaseEmitGroupResponse();
+    message.events = object.events?.map((e) => EmittedAppEvent.fromPartial(e)) || [];
     return message;
   },
 };
@@ -917,7 +1052,7 @@ export const ListAppEventsResponse: MessageFns<ListAppEventsResponse> = {
 };
 
 function createBaseAppSubscriptionSpec(): AppSubscriptionSpec {
-  return { event: "", task: undefined, workflow: undefined, filter: undefined, input: undefined };
+  return { event: "", task: undefined, workflow: undefined, filter: undefined, input: undefined, target: undefined };
 }
 
 export const AppSubscriptionSpec: MessageFns<AppSubscriptionSpec> = {
@@ -936,6 +1071,9 @@ export const AppSubscriptionSpec: MessageFns<AppSubscriptionSpec> = {
     }
     if (message.input !== undefined) {
       writer.uint32(42).bytes(message.input);
+    }
+    if (message.target !== undefined) {
+      AppSubscriptionTarget.encode(message.target, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -993,6 +1131,14 @@ export const AppSubscriptionSpec: MessageFns<AppSubscriptionSpec> = {
             message.input = Buffer.from(reader.bytes());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.target = AppSubscriptionTarget.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1015,6 +1161,88 @@ export const AppSubscriptionSpec: MessageFns<AppSubscriptionSpec> = {
     message.workflow = object.workflow ?? undefined;
     message.filter = object.filter ?? undefined;
     message.input = object.input ?? undefined;
+    message.target = (object.target !== undefined && object.target !== null)
+      ? AppSubscriptionTarget.fromPartial(object.target)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseAppSubscriptionTarget(): AppSubscriptionTarget {
+  return { task: undefined, workflow: undefined, options: Buffer.alloc(0) };
+}
+
+export const AppSubscriptionTarget: MessageFns<AppSubscriptionTarget> = {
+  encode(message: AppSubscriptionTarget, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.task !== undefined) {
+      writer.uint32(10).string(message.task);
+    }
+    if (message.workflow !== undefined) {
+      writer.uint32(18).string(message.workflow);
+    }
+    if (message.options.length !== 0) {
+      writer.uint32(26).bytes(message.options);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppSubscriptionTarget {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppSubscriptionTarget();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.task = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.options = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AppSubscriptionTarget>, I>>(base?: I): AppSubscriptionTarget {
+    return AppSubscriptionTarget.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AppSubscriptionTarget>, I>>(object: I): AppSubscriptionTarget {
+    const message = createBaseAppSubscriptionTarget();
+    message.task = object.task ?? undefined;
+    message.workflow = object.workflow ?? undefined;
+    message.options = object.options ?? Buffer.alloc(0);
     return message;
   },
 };
@@ -1033,6 +1261,7 @@ function createBaseAppSubscription(): AppSubscription {
     runKey: undefined,
     source: undefined,
     isUndeclared: false,
+    options: undefined,
   };
 }
 
@@ -1073,6 +1302,9 @@ export const AppSubscription: MessageFns<AppSubscription> = {
     }
     if (message.isUndeclared !== false) {
       writer.uint32(96).bool(message.isUndeclared);
+    }
+    if (message.options !== undefined) {
+      writer.uint32(106).bytes(message.options);
     }
     return writer;
   },
@@ -1186,6 +1418,14 @@ export const AppSubscription: MessageFns<AppSubscription> = {
             message.isUndeclared = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.options = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1215,6 +1455,7 @@ export const AppSubscription: MessageFns<AppSubscription> = {
     message.runKey = object.runKey ?? undefined;
     message.source = object.source ?? undefined;
     message.isUndeclared = object.isUndeclared ?? false;
+    message.options = object.options ?? undefined;
     return message;
   },
 };
@@ -1589,6 +1830,15 @@ export const AppEventServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Up to 1,000 calls of Emit, each with an id. Each succeeds or fails by itself. */
+    emitGroup: {
+      name: "EmitGroup",
+      requestType: EmitGroupRequest as typeof EmitGroupRequest,
+      requestStream: false,
+      responseType: EmitGroupResponse as typeof EmitGroupResponse,
+      responseStream: false,
+      options: {},
+    },
     /** Newest first, without payloads and deliveries. */
     list: {
       name: "List",
@@ -1673,6 +1923,16 @@ export const AppEventServiceService = {
     requestDeserialize: (value: Buffer): EmitRequest => EmitRequest.decode(value),
     responseSerialize: (value: EmittedAppEvent): Buffer => Buffer.from(EmittedAppEvent.encode(value).finish()),
     responseDeserialize: (value: Buffer): EmittedAppEvent => EmittedAppEvent.decode(value),
+  },
+  /** Up to 1,000 calls of Emit, each with an id. Each succeeds or fails by itself. */
+  emitGroup: {
+    path: "/baton.v1.AppEventService/EmitGroup" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EmitGroupRequest): Buffer => Buffer.from(EmitGroupRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EmitGroupRequest => EmitGroupRequest.decode(value),
+    responseSerialize: (value: EmitGroupResponse): Buffer => Buffer.from(EmitGroupResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EmitGroupResponse => EmitGroupResponse.decode(value),
   },
   /** Newest first, without payloads and deliveries. */
   list: {
@@ -1764,6 +2024,8 @@ export const AppEventServiceService = {
 export interface AppEventServiceServer extends UntypedServiceImplementation {
   /** Commits an event with its deliveries. Safe to repeat if it has an id. */
   emit: handleUnaryCall<EmitRequest, EmittedAppEvent>;
+  /** Up to 1,000 calls of Emit, each with an id. Each succeeds or fails by itself. */
+  emitGroup: handleUnaryCall<EmitGroupRequest, EmitGroupResponse>;
   /** Newest first, without payloads and deliveries. */
   list: handleUnaryCall<ListAppEventsRequest, ListAppEventsResponse>;
   get: handleUnaryCall<AppEventRequest, AppEvent>;
@@ -1796,6 +2058,22 @@ export interface AppEventServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: EmittedAppEvent) => void,
+  ): ClientUnaryCall;
+  /** Up to 1,000 calls of Emit, each with an id. Each succeeds or fails by itself. */
+  emitGroup(
+    request: EmitGroupRequest,
+    callback: (error: ServiceError | null, response: EmitGroupResponse) => void,
+  ): ClientUnaryCall;
+  emitGroup(
+    request: EmitGroupRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: EmitGroupResponse) => void,
+  ): ClientUnaryCall;
+  emitGroup(
+    request: EmitGroupRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: EmitGroupResponse) => void,
   ): ClientUnaryCall;
   /** Newest first, without payloads and deliveries. */
   list(

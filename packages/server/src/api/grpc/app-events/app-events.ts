@@ -1,6 +1,10 @@
 /** baton.v1.AppEventService. */
 import {
   AppEventServiceDefinition,
+  AppEventServiceService,
+  EmitGroupRequest,
+  EmitGroupResponse,
+  encoderOf,
   type AppSubscriptionSpec,
   type EmitRequest,
 } from "@baton/sdk/contract";
@@ -8,13 +12,16 @@ import {
 import {
   EVENT_SELECTIONS,
   type AppEventView,
+  type Emitted,
   type NewAppEvent,
   type SubscriptionSpec,
   type SubscriptionView,
 } from "../../../app-events/domain/app-event.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { memberOf } from "../../../base/pages.ts";
+import { decodeMessage } from "../decode.ts";
 import { requestIdOf } from "../entrance-request.ts";
+import { groupMethod } from "../group-method.ts";
 import type { Method, MethodContext } from "../methods.ts";
 import { presentText, requireJson } from "../present.ts";
 import { serve } from "../serve.ts";
@@ -23,30 +30,57 @@ export function appEventMethods(
   context: MethodContext,
   payloadBytesMax: number,
 ): readonly Method[] {
-  return serve(context, AppEventServiceDefinition, {
-    emit: (request, operations, call) =>
-      operations.appEventEmit(eventOf(request, payloadBytesMax), requestIdOf(call)),
-    list: async ({ name, only: text, limit, cursor }, operations) => {
-      const only = text === "" ? undefined : memberOf(EVENT_SELECTIONS, text, "only");
-      const page = await operations.appEventList({ name: presentText(name), only, limit, cursor });
-      return { ...page, events: page.items.map(eventMessage) };
+  return serve(
+    context,
+    AppEventServiceDefinition,
+    {
+      emit: (request, operations, call) =>
+        operations.appEventEmit(eventOf(request, payloadBytesMax), requestIdOf(call)),
+      list: async ({ name, only: text, limit, cursor }, operations) => {
+        const only = text === "" ? undefined : memberOf(EVENT_SELECTIONS, text, "only");
+        const page = await operations.appEventList({
+          name: presentText(name),
+          only,
+          limit,
+          cursor,
+        });
+        return { ...page, events: page.items.map(eventMessage) };
+      },
+      get: async ({ name, id }, operations) => eventMessage(await operations.appEventGet(name, id)),
+      retry: async ({ name, id }, operations) =>
+        eventMessage(await operations.appEventRetry(name, id)),
+      dismiss: async ({ name, id }, operations) =>
+        eventMessage(await operations.appEventDismiss(name, id)),
+      listSubscriptions: async (_request, operations) => ({
+        subscriptions: (await operations.appSubscriptionList()).map(subscriptionMessage),
+      }),
+      putSubscription: async (spec, operations) =>
+        subscriptionMessage(await operations.appSubscriptionPut(specOf(spec))),
+      applySubscriptions: async (request, operations) => {
+        const subscriptions = request.subscriptions.map(specOf);
+        const { warnings } = await operations.appSubscriptionApply({ ...request, subscriptions });
+        return { warnings };
+      },
+      deleteSubscription: ({ id }, operations) => operations.appSubscriptionDelete(id),
     },
-    get: async ({ name, id }, operations) => eventMessage(await operations.appEventGet(name, id)),
-    retry: async ({ name, id }, operations) =>
-      eventMessage(await operations.appEventRetry(name, id)),
-    dismiss: async ({ name, id }, operations) =>
-      eventMessage(await operations.appEventDismiss(name, id)),
-    listSubscriptions: async (_request, operations) => ({
-      subscriptions: (await operations.appSubscriptionList()).map(subscriptionMessage),
-    }),
-    putSubscription: async (spec, operations) =>
-      subscriptionMessage(await operations.appSubscriptionPut(specOf(spec))),
-    applySubscriptions: async (request, operations) => {
-      const subscriptions = request.subscriptions.map(specOf);
-      const { warnings } = await operations.appSubscriptionApply({ ...request, subscriptions });
-      return { warnings };
-    },
-    deleteSubscription: ({ id }, operations) => operations.appSubscriptionDelete(id),
+    { emitGroup: emitGroupMethod(context, payloadBytesMax) },
+  );
+}
+
+const FAILED: Emitted = { id: "", isDuplicate: false, subscriberCount: 0, quarantinedCount: 0 };
+
+function emitGroupMethod(context: MethodContext, payloadBytesMax: number): Method {
+  const encode = encoderOf(EmitGroupResponse);
+  return groupMethod<EmitGroupRequest, Emitted | undefined>(context, {
+    path: AppEventServiceService.emitGroup.path,
+    singlePath: AppEventServiceService.emit.path,
+    decode: decodeMessage(EmitGroupRequest),
+    responseSerialize: (answers) => encode({ events: answers.map((one) => one ?? FAILED) }),
+    callsOf: ({ events }) => events.length,
+    accept: ({ events }, operations) =>
+      operations.appEventEmitGroup(events.map((event) => eventOf(event, payloadBytesMax))),
+    // Their ids make them safe to send again.
+    recover: () => Promise.resolve([]),
   });
 }
 
@@ -61,8 +95,15 @@ export function eventOf(
   return { name, payload: text, id: presentText(id), traceParent: presentText(traceParent) };
 }
 
-function specOf({ input, ...spec }: AppSubscriptionSpec): SubscriptionSpec {
-  return { ...spec, input: input && requireJson(parseJsonText(input), "input").text };
+function specOf({ input, target, ...spec }: AppSubscriptionSpec): SubscriptionSpec {
+  return {
+    ...spec,
+    input: input && requireJson(parseJsonText(input), "input").text,
+    ...(target && {
+      ...target,
+      options: requireJson(parseJsonText(target.options), "options").text,
+    }),
+  };
 }
 
 function eventMessage(view: AppEventView) {
@@ -70,5 +111,8 @@ function eventMessage(view: AppEventView) {
 }
 
 function subscriptionMessage(view: SubscriptionView) {
-  return { ...view, input: view.input === undefined ? undefined : Buffer.from(view.input) };
+  const [input, options] = [view.input, view.options].map((text) =>
+    text === undefined ? undefined : Buffer.from(text),
+  );
+  return { ...view, input, options };
 }

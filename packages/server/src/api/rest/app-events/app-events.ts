@@ -96,6 +96,7 @@ export function appEventRoutes(app: HttpApp): void {
       request.operations.appSubscriptionPut({
         ...withoutNulls(request.body),
         input: memberText(request, "input"),
+        options: request.body.options === null ? undefined : memberText(request, "options"),
       }),
   });
 

@@ -6,12 +6,14 @@ import type {
   AppSubscriptionSpec,
   Client,
 } from "@baton/sdk";
+import { START_OPTIONS } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { CliError } from "../../failure.ts";
 import { limitOption, take } from "../../input/list-limit.ts";
 import { parseJsonText } from "../../output/json-text.ts";
+import { optionsOfFlags, withOptionFlags } from "../../input/option-flags.ts";
 import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
@@ -117,8 +119,10 @@ function repairCommand(action: keyof typeof REPAIRS, description: string): Comma
     );
 }
 
+const START_FLAGS = { ...START_OPTIONS.workflow, ...START_OPTIONS.task };
+
 function subscribeCommand(): Command {
-  return clientCommand(
+  const command = clientCommand(
     "subscribe",
     "Lets an event start a task or workflow, and prints the subscription's id.",
   )
@@ -126,20 +130,27 @@ function subscribeCommand(): Command {
     .option("--task <task>", "submit a job of this task")
     .option("--workflow <workflow>", "start a run of this workflow")
     .option("--filter <condition>", "ignore events for which this is false")
-    .option("--input <json>", "template of the input (default: the payload)")
-    .action(
-      async (
-        event: string,
-        flags: ClientFlags & Omit<AppSubscriptionSpec, "event"> & { readonly input?: string },
-      ) => {
-        const { task, workflow, filter } = flags;
-        const input = flags.input === undefined ? undefined : parseJsonText(flags.input, "--input");
-        const saved = await useClient(flags, (client) =>
-          client.appEvents.subscribe({ event, task, workflow, filter, input }),
-        );
-        await (flags.json ? writeView(saved) : writeLine(saved.id));
-      },
-    );
+    .option("--input <json>", "template of the input (default: the payload)");
+  return withOptionFlags(command, START_FLAGS, "Job or run").action(
+    async (
+      event: string,
+      flags: ClientFlags & Omit<AppSubscriptionSpec, "event"> & { readonly input?: string },
+    ) => {
+      const { task, workflow, filter } = flags;
+      const input = flags.input === undefined ? undefined : parseJsonText(flags.input, "--input");
+      const saved = await useClient(flags, (client) =>
+        client.appEvents.subscribe({
+          event,
+          task,
+          workflow,
+          filter,
+          input,
+          ...optionsOfFlags(START_FLAGS, flags),
+        }),
+      );
+      await (flags.json ? writeView(saved) : writeLine(saved.id));
+    },
+  );
 }
 
 function unsubscribeCommand(): Command {

@@ -1,4 +1,4 @@
-/** Inserts the jobs that the engine starts by itself: ticks of schedules. Their specs were checked when their owner was made. */
+/** Inserts the jobs that the engine starts by itself: ticks of schedules and steps of runs. Their specs were checked when their owner was made. */
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { PermitsOfJob } from "../../domain/job-limit.ts";
@@ -6,7 +6,7 @@ import { isWithoutDefinition, queueOf } from "../../domain/new-job.ts";
 import { wantsText } from "../../domain/wants.ts";
 import { jobTakeBack } from "../../store/jobs/job-change.ts";
 import { refersToValues, valuesOwn } from "../../store/value-owner.ts";
-import { mergeEffects, type Effects } from "../../transactions/effects.ts";
+import { NO_EFFECTS, type Effects } from "../../transactions/effects.ts";
 import type { OwnedJob } from "../../transactions/job-owner.ts";
 import { inheritTurns, isOrdered } from "../../transactions/turns.ts";
 import type { Lane } from "../lane.ts";
@@ -43,9 +43,12 @@ export class OwnedJobs {
     if (unknown.length > 0) await Promise.all(unknown.map((job) => this.#makeLane(job)));
     const all = placed.map((job) => this.#admit(job));
     if (refersToValues(all)) await valuesOwn(tx, all);
-    const inserted = this.#placement.insert(tx, all);
-    if (!all.some(isOrdered)) return inserted;
-    return mergeEffects([await inserted, await inheritTurns(tx, all)]);
+    await this.#placement.admit(
+      tx,
+      all.map((job) => ({ job })),
+      { source: "owner" },
+    );
+    return all.some(isOrdered) ? inheritTurns(tx, all) : NO_EFFECTS;
   };
 
   #placed(job: NumberedJob): PlacedJob {

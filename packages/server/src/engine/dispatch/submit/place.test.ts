@@ -15,6 +15,7 @@ import type { PlayedSession } from "../../../../test/engine/a-session.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { sql } from "../../../db/sql.ts";
+import type { Transaction } from "../../../db/transaction.ts";
 import type { Owner } from "../../domain/job.ts";
 import { jobGet } from "../../store/jobs/job-read.ts";
 import type { Lane } from "../lane.ts";
@@ -37,17 +38,21 @@ describe("jobs that are inserted in a transaction of another part", () => {
     lane.markEmpty(lane.wakeUps);
     worker = await dispatch.join({ queues: [lane.queue], slots: 2 });
   });
+  const admit = (tx: Transaction, jobs: readonly CheckedJob[]) =>
+    dispatch.placement.admit(
+      tx,
+      jobs.map((job) => ({ job })),
+      { source: "owner" },
+    );
   const stateOf = async (jobId: string) => (await jobGet(db, 1, jobId))?.state;
 
   it("go to free slots right after the commit, and the others are queued", async () => {
     const jobs = [1, 2, 3].map(() => aCheckedJob(lane));
 
-    const effects = await db.transaction(async (tx) => {
-      const caused = await dispatch.placement.insert(tx, jobs);
+    await db.transaction(async (tx) => {
+      await admit(tx, jobs);
       assert.equal(worker.jobs.length, 0);
-      return caused;
     });
-    dispatch.announcer.announce(effects);
 
     const [first, second, third] = jobs.map((job) => job.id);
     assert.deepEqual(
@@ -66,7 +71,7 @@ describe("jobs that are inserted in a transaction of another part", () => {
     const owner: Owner = { kind: "run", id: randomUUID(), step: 3, branch: 7 };
     const jobs = [1, 2, 3].map(() => ownedBy(owner, aCheckedJob(lane)));
 
-    dispatch.announcer.announce(await db.transaction((tx) => dispatch.placement.insert(tx, jobs)));
+    await db.transaction((tx) => admit(tx, jobs));
     const other = await dispatch.join({ queues: [lane.queue] });
     dispatch.leaser.wakeLanes([lane]);
     await until(() => other.jobs.length > 0);
@@ -82,7 +87,7 @@ describe("jobs that are inserted in a transaction of another part", () => {
     const job = aCheckedJob(lane);
 
     const failing = db.transaction(async (tx) => {
-      await dispatch.placement.insert(tx, [job]);
+      await admit(tx, [job]);
       assert.equal(worker.session.loadCount, 1);
       throw new Error("changed its mind");
     });
@@ -96,8 +101,8 @@ describe("jobs that are inserted in a transaction of another part", () => {
     const [first, second] = [aCheckedJob(lane), aCheckedJob(lane)];
 
     await db.transaction(async (tx) => {
-      await dispatch.placement.insert(tx, [first]);
-      await tx.savepoint((part) => dispatch.placement.insert(part, [second]));
+      await admit(tx, [first]);
+      await tx.savepoint((part) => admit(part, [second]));
     });
 
     assert.deepEqual(worker.jobs.map((job) => job.id).sort(), [first.id, second.id].sort());
@@ -107,16 +112,15 @@ describe("jobs that are inserted in a transaction of another part", () => {
   it("free their slots when only their part of the transaction is rolled back", async () => {
     const [undone, kept] = [aCheckedJob(lane), aCheckedJob(lane)];
 
-    const effects = await db.transaction(async (tx) => {
+    await db.transaction(async (tx) => {
       const part = tx.savepoint(async (savepoint) => {
-        await dispatch.placement.insert(savepoint, [undone]);
+        await admit(savepoint, [undone]);
         await savepoint.query(sql`select 1 / 0`);
       });
       await assert.rejects(part, /division by zero/);
       await until(async () => worker.session.freeCount === 2);
-      return dispatch.placement.insert(tx, [kept]);
+      return admit(tx, [kept]);
     });
-    dispatch.announcer.announce(effects);
 
     assert.deepEqual(
       worker.jobs.map((job) => job.id),
@@ -133,11 +137,11 @@ describe("jobs that are inserted in a transaction of another part", () => {
     await db.query(sql`update baton.lane set is_held = true where id = ${lane.id}`);
 
     for (const job of [step, aCheckedJob(lane)]) {
-      const { wakeUps } = lane;
-      lane.markEmpty(wakeUps);
-      await db.transaction((tx) => dispatch.placement.insert(tx, [job]));
+      lane.markEmpty(lane.wakeUps);
+      dispatch.told.queued.length = 0;
+      await db.transaction((tx) => admit(tx, [job]));
 
-      assert.ok(lane.wakeUps > wakeUps);
+      assert.deepEqual(dispatch.told.queued, [lane]);
       await until(async () => worker.session.freeCount === 2);
       assert.deepEqual([await stateOf(job.id), worker.jobs.length], ["queued", 0]);
     }
@@ -147,7 +151,7 @@ describe("jobs that are inserted in a transaction of another part", () => {
     const job = aCheckedJob(lane);
     db.loseCommit(brokenConnection());
 
-    await assert.rejects(db.transaction((tx) => dispatch.placement.insert(tx, [job])));
+    await assert.rejects(db.transaction((tx) => admit(tx, [job])));
     await until(async () => worker.jobs.length > 0);
 
     assert.deepEqual(

@@ -1,99 +1,97 @@
 /**
- * The one way in: every new job is inserted with the help of this. A job whose lane has a free slot and no backlog is inserted
+ * The one way in: every source hands its new jobs to this. A job whose lane has a free slot and no backlog is inserted
  * as leased to that slot's worker, so that it starts right after the commit; others are queued.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { jobInsert, type InsertedJob, type NewJob } from "../../store/jobs/job-insert.ts";
-import { memberAdd } from "../../store/limits/limit-member.ts";
-import type { Effects } from "../../transactions/effects.ts";
-import { enqueuePlain, expectedState } from "../../transactions/enqueue.ts";
-import { findPlaces, takePlaces } from "../../transactions/place-shared.ts";
+import {
+  admitJobs,
+  type AdmitOptions,
+  type Admitted,
+} from "../../transactions/admission/admit-jobs.ts";
+import { jobsOf, stateOf, type Entrant } from "../../transactions/admission/entrant.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../transactions/effects.ts";
 import type { JobDelivery } from "../workers/worker-session.ts";
 import type { ReservedSlot } from "../workers/reserved-slot.ts";
 import type { Workers } from "../workers/workers.ts";
 import { isDelayed, type CheckedJob } from "./submit-check.ts";
 
-/** Jobs on their way into the table, some with reserved slots. Exactly one of `deliver` and `release` must be called. */
-export interface Placed {
-  /** In the order of the jobs. */
-  readonly rows: readonly NewJob[];
-  /**
-   * Gives the leased jobs to their workers, after the commit.
-   *
-   * @param states of the rows, as inserted
-   */
-  readonly deliver: (states: readonly string[]) => void;
-  /** Frees the slots. What was inserted all the same, because only the answer was lost, is found and delivered. */
-  release(): void;
+export interface PlacementOptions {
+  readonly workers: Workers;
+  readonly idempotencyMs: number;
+  readonly announce: (effects: Effects) => void;
 }
 
+interface Admission extends Pick<AdmitOptions, "source" | "isRepeat" | "receiptsOf"> {
+  /** Delays the delivery after the commit. It must call `deliver` once. */
+  readonly defer?: ((deliver: () => void) => void) | undefined;
+}
+
+type Slots = readonly (ReservedSlot | undefined)[];
+/** Undefined for a job that was not inserted. */
+type States = readonly (string | undefined)[];
+
 export class Placement {
+  readonly #options: PlacementOptions;
   readonly #workers: Workers;
 
-  constructor(workers: Workers) {
-    this.#workers = workers;
+  constructor(options: PlacementOptions) {
+    this.#options = options;
+    this.#workers = options.workers;
   }
 
   /**
-   * Inserts jobs in a transaction. The commit delivers them to their workers; a rollback frees the slots.
+   * Admits jobs in a transaction. The commit delivers them to their workers, and announces the others. A rollback frees the slots, and
+   * delivers what was inserted all the same, because only the answer was lost.
    *
-   * @returns what to announce after the commit
+   * @param entrants see {@link admitJobs}; of one namespace if any has a key
    */
-  async insert(tx: Transaction, jobs: readonly CheckedJob[]): Promise<Effects> {
-    const placed = this.reserve(jobs);
-    tx.onRollback(() => placed.release());
-    if (jobs.every(isForeseeable)) return insertUnawaited(tx, jobs, placed);
-    const places = await findPlaces(tx, placed.rows);
-    const states = await enqueuePlain(tx, placed.rows);
-    await takePlaces(tx, placed.rows, states, places);
-    // They always wait: what they belong to has no answer to a refusal.
-    const capped = placed.rows.filter(({ extra }) => extra?.caps !== undefined);
-    if (capped.length > 0) {
-      const ids = capped.map(({ id }) => id);
-      await memberAdd(tx, ids);
-    }
-    // Not left to the announcer of the effects: when these are lost, the slots must not be.
-    tx.onCommit(() => placed.deliver(states));
-    return effectsOf(jobs, states);
-  }
-
-  /**
-   * Reserves slots for those of these jobs that can start at once.
-   *
-   * @param withLimits also for those with limits: what inserts them looks for their permits
-   */
-  reserve(jobs: readonly CheckedJob[], withLimits = false): Placed {
+  async admit(
+    tx: Transaction,
+    entrants: readonly Entrant<CheckedJob>[],
+    { defer = (deliver) => deliver(), ...admission }: Admission,
+  ): Promise<Admitted["verdicts"]> {
+    const { idempotencyMs: keepMs, announce } = this.#options;
+    const jobs = jobsOf(entrants);
     const startMs = performance.now();
-    const slots = this.#slotsFor(jobs, withLimits);
-    jobs.forEach((job, index) => {
-      job.workerId = slots[index]?.session.id;
-      // Known before the commit, so that no job overtakes this one meanwhile.
-      if (job.workerId === undefined) job.lane.markBacklog();
-    });
-    return {
-      rows: jobs,
-      deliver: (states) => {
-        const createdAt = new Date();
-        const deliveries = jobs.map((job, index) =>
-          states[index] === "running" && slots[index] ? toDelivery(job, createdAt) : undefined,
-        );
-        const leasedCount = deliveries.filter(Boolean).length;
-        this.#workers.assignSeconds.observe((performance.now() - startMs) / 1_000, leasedCount);
-        this.#workers.deliver(deliveries, slots);
-        jobs.forEach(({ lane, priority }, index) => {
-          if (states[index] !== "queued" || lane.isHeld) return;
-          for (const group of this.#workers.groupsOf(lane)) group.recallBelow(priority);
-        });
+    let slots: Slots = [];
+    const { verdicts, effects } = await admitJobs(tx, entrants, {
+      keepMs,
+      namespaceId: jobs[0]?.lane.namespaceId ?? 0,
+      place: (fresh, mayStart) => {
+        const only = fresh.length < jobs.length ? new Set(fresh) : undefined;
+        slots = this.#slotsFor(jobs, (job) => only?.has(job) !== false && mayStart(job));
+        tx.onRollback(() => this.#workers.unreserve(slots));
+        jobs.forEach((job, index) => (job.workerId = slots[index]?.session.id));
+        // Known before the commit, so that no job overtakes this one meanwhile.
+        for (const job of fresh) if (job.workerId === undefined) job.lane.markBacklog();
       },
-      release: () => this.#workers.unreserve(slots),
-    };
+      ...admission,
+    });
+    tx.onCommit(() => {
+      const states = verdicts().map(stateOf);
+      defer(() => this.#deliver(jobs, states, slots, startMs));
+      const own = effectsOf(jobs, states);
+      announce(effects === NO_EFFECTS ? own : mergeEffects([own, effects]));
+    });
+    return verdicts;
+  }
+
+  #deliver(jobs: readonly CheckedJob[], states: States, slots: Slots, startMs: number): void {
+    const createdAt = new Date();
+    const deliveries = jobs.map((job, index) =>
+      states[index] === "running" && slots[index] ? toDelivery(job, createdAt) : undefined,
+    );
+    const leasedCount = deliveries.filter(Boolean).length;
+    this.#workers.assignSeconds.observe((performance.now() - startMs) / 1_000, leasedCount);
+    this.#workers.deliver(deliveries, slots);
+    jobs.forEach(({ lane, priority }, index) => {
+      if (states[index] !== "queued" || lane.isHeld) return;
+      for (const group of this.#workers.groupsOf(lane)) group.recallBelow(priority);
+    });
   }
 
   /** For each job a slot, if there is one; the most urgent jobs choose first. */
-  #slotsFor(
-    jobs: readonly CheckedJob[],
-    withLimits: boolean,
-  ): readonly (ReservedSlot | undefined)[] {
+  #slotsFor(jobs: readonly CheckedJob[], mayStart: (job: CheckedJob) => boolean): Slots {
     const slots = jobs.map((): ReservedSlot | undefined => undefined);
     const first = jobs[0]?.priority;
     const isMixed = jobs.some((job) => job.priority !== first);
@@ -102,45 +100,15 @@ export class Placement {
       : jobs.keys();
     for (const index of order) {
       const job = jobs[index];
-      if (job === undefined || isDelayed(job) || (job.lane.isLimited && !withLimits)) continue;
+      if (job === undefined || isDelayed(job) || !mayStart(job)) continue;
       slots[index] = this.#workers.reserveFor(job.lane, job.priority);
     }
     return slots;
   }
 }
 
-/** Whether a job's state is known before its insert, unless a pause has just begun. */
-function isForeseeable(job: CheckedJob): boolean {
-  return !job.lane.isLimited && !job.lane.isHeld && !isDelayed(job);
-}
-
-async function insertUnawaited(
-  tx: Transaction,
-  jobs: readonly CheckedJob[],
-  placed: Placed,
-): Promise<Effects> {
-  const states = jobs.map(expectedState);
-  const effects = effectsOf(jobs, states);
-  const noteHeld = (held: readonly InsertedJob[]): void => {
-    const heldIds = new Set(held.map(({ id }) => id));
-    jobs.forEach(({ id, lane, priority }, index) => {
-      if (!heldIds.has(id)) return;
-      states[index] = "queued";
-      // The end of the pause wakes the lanes that have a backlog.
-      lane.markBacklog();
-      lane.leaseStart.queued(priority);
-    });
-  };
-  await jobInsert(tx.unawaited(noteHeld), jobs, false);
-  tx.onCommit(() => placed.deliver(states));
-  return effects;
-}
-
-/** What the insert of jobs caused. @param states of each; undefined for one that was not inserted */
-export function effectsOf(
-  jobs: readonly CheckedJob[],
-  states: readonly (string | undefined)[],
-): Effects {
+/** What the insert of jobs caused. */
+function effectsOf(jobs: readonly CheckedJob[], states: States): Effects {
   const queuedLaneIds = new Set<number>();
   let dueInMs: number | undefined;
   let isWhole = true;

@@ -18,7 +18,6 @@ import {
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { wantsText } from "../../domain/wants.ts";
 import type { NewJob } from "../../store/jobs/job-insert.ts";
-import type { Receipt, ReceiptItem } from "../../store/jobs/receipt.ts";
 import type { LaneName } from "../../store/lane.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
@@ -52,16 +51,6 @@ export interface SubmitCall {
   readonly requestId?: RequestId | undefined;
   readonly resolve: (results: readonly SubmitResult[]) => void;
   readonly reject: (error: unknown) => void;
-}
-
-/** The receipt of a call, if it has a request id. */
-export function receiptsOf(
-  { requestId, jobs }: SubmitCall,
-  items: readonly ReceiptItem[] = jobs,
-): readonly Receipt[] {
-  const [first] = jobs;
-  if (requestId === undefined || first === undefined) return [];
-  return [{ namespaceId: first.lane.namespaceId, requestId, items }];
 }
 
 export class SubmitCheck {
@@ -98,7 +87,8 @@ export class SubmitCheck {
   /** The hot path: everything is known here already, and no two jobs of the call can be in each other's way. */
   admitNow(namespaceId: number, specs: readonly JobSpec[]): CheckedJob[] | undefined {
     const { lanes } = this.#options;
-    if (specs.length > 1 && specs.some(hasKey)) return undefined;
+    const keys = specs.length > 1 && specs.some(hasKey) ? new Map<string, number>() : undefined;
+    if (keys && specs.some((spec, index) => repeatedKey(keys, spec, index))) return undefined;
     const jobs: CheckedJob[] = [];
     let hasSchema = false;
     for (const spec of specs) {

@@ -14,14 +14,15 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
-import { SubmitCheck, type Caller } from "./submit-check.ts";
-import { KeyedSubmissions } from "./submit-keyed.ts";
+import { SubmitCheck } from "./submit-check.ts";
+import { PACED_JOBS_MIN } from "./submit-pace.ts";
+import { Submissions } from "./submit.ts";
 
-const INSERT = "job_insert_skip";
+const CLAIM = "job_idempotency_claim";
 /** JSON that PostgreSQL takes for no text. */
 const UNFIT_INPUT = '"\0"';
 
-describe("KeyedSubmissions", () => {
+describe("submits with keys", () => {
   const cleanup = suiteCleanup();
   let db: TroubledDatabase;
   let dispatch: Dispatch;
@@ -61,9 +62,15 @@ describe("KeyedSubmissions", () => {
   };
   /** One that three jobs may wait in. */
   const aSmallBatcher = () =>
-    new KeyedSubmissions({
+    new Submissions({
+      ...dispatch,
       db,
-      idempotencyMs: 60_000,
+      now: () => 0,
+      check: new SubmitCheck({
+        lanes: dispatch.lanes,
+        payloadBytesMax: 1_000,
+        onError: assert.ifError,
+      }),
       bounds: {
         batchRowsMax: 10,
         batchBytesMax: 10_000,
@@ -71,29 +78,15 @@ describe("KeyedSubmissions", () => {
         pendingBytesMax: 10_000,
         what: "jobs",
       },
-      announce: () => undefined,
       onError: (error) => assert.fail(String(error)),
     });
   /** Adds a bulk of two. */
-  const addTo = async (
-    submissions: KeyedSubmissions,
-    key: string,
-    caller: Caller = { hasLeft: false },
-  ): Promise<readonly SubmitResult[]> => {
-    const check = new SubmitCheck({
-      lanes: dispatch.lanes,
-      payloadBytesMax: 1_000,
-      onError: assert.ifError,
-    });
-    const jobs = await check.admit(1, [aSpec({ idempotencyKey: key }), aSpec()], []);
-    return new Promise((resolve, reject) => {
-      submissions.add({ jobs, resolve, reject, caller }, jobs.length, 0);
-    });
-  };
+  const addTo = (submissions: Submissions, key: string) =>
+    submissions.submit(DEFAULT_SCOPE, [aSpec({ idempotencyKey: key }), aSpec()]);
   const insertsOf = async (work: () => Promise<unknown>): Promise<number> => {
-    const earlier = db.count(INSERT);
+    const earlier = db.count("job_insert_skip");
     await work();
-    return db.count(INSERT) - earlier;
+    return db.count("job_insert_skip") - earlier;
   };
 
   describe("of single jobs", () => {
@@ -200,11 +193,11 @@ describe("KeyedSubmissions", () => {
     });
 
     it("waits for an unreachable database, and passes every other failure on", async () => {
-      db.refuse(INSERT, brokenConnection());
+      db.refuse(CLAIM, brokenConnection());
       assert.equal((await submit({ idempotencyKey: "1" })).isDuplicate, false);
 
       const failure = new Error("disk full");
-      db.refuse(INSERT, failure);
+      db.refuse(CLAIM, failure);
       await assert.rejects(submit({ idempotencyKey: "2" }), failure);
     });
 
@@ -233,6 +226,23 @@ describe("KeyedSubmissions", () => {
         details: { items: [{ index: 1, code: "unique_conflict", message }], itemCount: 1 },
       });
       assert.deepEqual(await inputs(), ["0"]);
+    });
+
+    it("refuses only the bad one among calls that share a commit, also after a lost answer", async () => {
+      await submit({ idempotencyKey: "held", input: "0" });
+      db.loseCommit(brokenConnection());
+
+      const answers = await Promise.allSettled([
+        submit({ idempotencyKey: "1", input: "1" }),
+        submitMany([{ input: "2" }, { idempotencyKey: "held", input: "3" }]),
+        submitMany([{ input: "4" }, { uniqueKey: "5", input: "5" }]),
+      ]);
+
+      assert.deepEqual(
+        answers.map(({ status }) => status),
+        ["fulfilled", "rejected", "fulfilled"],
+      );
+      assert.deepEqual(await inputs(), ["0", "1", "4", "5"]);
     });
 
     it("keeps no key of a bulk that was refused", async () => {
@@ -268,15 +278,17 @@ describe("KeyedSubmissions", () => {
     });
 
     it("does not make single jobs wait for a bulk", async () => {
-      const holding = db.holdAnswer(INSERT);
-      const bulk = submitMany([{ idempotencyKey: "1" }, {}]);
+      const holding = db.holdAnswer(CLAIM);
+      const bulk = submitMany(
+        Array.from({ length: PACED_JOBS_MIN }, (_, n) => ({ idempotencyKey: `b${n}` })),
+      );
       const answer = await holding;
 
       const single = await submit({ idempotencyKey: "2" });
       answer();
 
       assert.equal(single.isDuplicate, false);
-      assert.equal((await bulk).length, 2);
+      assert.equal((await bulk).length, PACED_JOBS_MIN);
     });
 
     it("knows its own jobs when the answer to its commit is lost", async () => {
@@ -291,13 +303,17 @@ describe("KeyedSubmissions", () => {
       assert.equal((await inputs()).length, 3);
     });
 
-    it("are not written any more when their callers were refused meanwhile", async () => {
+    it("are not written any more when their callers were refused meanwhile", async (t) => {
       const submissions = aSmallBatcher();
-      const holding = db.holdAnswer(INSERT);
+      const holding = db.holdAnswer(CLAIM);
       const underWay = addTo(submissions, "1");
       const answer = await holding;
 
-      void addTo(submissions, "2", { hasLeft: true });
+      t.mock.timers.enable({ apis: ["setTimeout"] });
+      const late = addTo(submissions, "2");
+      t.mock.timers.runAll();
+      t.mock.timers.reset();
+      await assert.rejects(late, { code: "unavailable" });
       answer();
       await underWay;
       await submissions.idle();
@@ -307,7 +323,7 @@ describe("KeyedSubmissions", () => {
 
     it("are refused when too many of them wait", async () => {
       const submissions = aSmallBatcher();
-      const holding = db.holdAnswer(INSERT);
+      const holding = db.holdAnswer(CLAIM);
       const underWay = addTo(submissions, "1");
       const answer = await holding;
 

@@ -3,7 +3,8 @@ import { setImmediate } from "node:timers/promises";
 
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
-import type { BadJob } from "../../../base/errors.ts";
+import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
+import { inRounds } from "./in-rounds.ts";
 import type { RequestId } from "../../../base/job-id.ts";
 import {
   BATCH_BYTES_MAX,
@@ -19,20 +20,14 @@ import { withinMs, withRetry } from "../../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
 import { valuesOwn, refersToValues } from "../../store/value-owner.ts";
 import { requireValues } from "../require-values.ts";
-import type { Effects } from "../../transactions/effects.ts";
-import { enqueueAgain } from "../../transactions/enqueue-keyed.ts";
-import { enqueueLimited, enqueuePlain } from "../../transactions/enqueue.ts";
+import type { Receipt } from "../../store/jobs/receipt.ts";
+import { inOwnCommit } from "../../transactions/admission/admit-jobs.ts";
+import { isRefusal, type Verdict } from "../../transactions/admission/entrant.ts";
 import type { Workers } from "../workers/workers.ts";
-import { effectsOf, type Placement } from "./place.ts";
+import { answerOf, entrantOf, keysOf } from "./answers.ts";
+import type { Placement } from "./place.ts";
 import { requireOrder } from "./require-order.ts";
-import {
-  receiptsOf,
-  type Caller,
-  type CheckedJob,
-  type SubmitCall,
-  type SubmitCheck,
-} from "./submit-check.ts";
-import { KeyedSubmissions } from "./submit-keyed.ts";
+import type { Caller, CheckedJob, SubmitCall, SubmitCheck } from "./submit-check.ts";
 import { SubmitPace, PACE_MS_MAX, PACED_JOBS_MIN } from "./submit-pace.ts";
 
 export interface SubmissionsOptions {
@@ -40,8 +35,8 @@ export interface SubmissionsOptions {
   readonly check: SubmitCheck;
   readonly workers: Workers;
   readonly placement: Placement;
-  readonly idempotencyMs: number;
-  readonly announce: (effects: Effects) => void;
+  /** @default those of a server */
+  readonly bounds?: BatcherBounds;
   readonly now: () => number;
   readonly onError: (error: unknown) => void;
 }
@@ -60,35 +55,26 @@ type Batchers = Readonly<Record<"singles" | "bulks", Batcher<SubmitCall>>>;
 export class Submissions {
   readonly batches = new BatchMeasure();
   readonly #options: SubmissionsOptions;
-  readonly #plain: Batchers;
-  /** Jobs with limits, apart: they may have to wait for each other's permits. */
-  readonly #limited: Batchers;
-  readonly #keyed: KeyedSubmissions;
+  /** By the locks that a batch can wait for, which must not delay jobs that need none of them. */
+  readonly #batchers: Readonly<Record<"none" | "permits" | "keys", Batchers>>;
   readonly #pace: SubmitPace;
 
   constructor(options: SubmissionsOptions) {
     this.#options = options;
-    const bounds = { ...BOUNDS, measure: this.batches };
-    const { onError } = options;
-    const batchers = (withLimits: boolean): Batchers => ({
+    const { onError, bounds = BOUNDS } = options;
+    const shared = { ...bounds, measure: this.batches, onError };
+    const batchers = (writesMax: number): Batchers => ({
       singles: new Batcher({
-        ...bounds,
-        onError,
-        writesMax: 2,
+        ...shared,
+        writesMax,
         isEager: true,
-        write: (calls) => this.#write(calls, withLimits),
+        write: (calls) => this.#write(calls),
       }),
-      bulks: new Batcher({
-        ...bounds,
-        onError,
-        writesMax: 1,
-        write: (calls) => this.#writeBulks(calls, withLimits),
-      }),
+      bulks: new Batcher({ ...shared, writesMax: 1, write: (calls) => this.#writeBulks(calls) }),
     });
-    this.#plain = batchers(false);
-    this.#limited = batchers(true);
+    // Calls with one key must take turns: of debounced ones, the last wins.
+    this.#batchers = { none: batchers(2), permits: batchers(2), keys: batchers(1) };
     this.#pace = new SubmitPace(options);
-    this.#keyed = new KeyedSubmissions({ ...options, bounds });
   }
 
   /** Accepts 1 to BULK_JOBS_MAX jobs, all or none. @param id for a lone job @see Operations.submit */
@@ -113,109 +99,150 @@ export class Submissions {
         );
         await withRetry(db, async () => valuesOwn(db, jobs));
       }
-      return add(this.#wayOf(jobs), { jobs, caller, callerTasks: scope.caller.tasks, requestId });
+      const { singles, bulks } = this.#batchersOf(jobs);
+      const call = { jobs, caller, callerTasks: scope.caller.tasks, requestId };
+      return add(jobs.length < PACED_JOBS_MIN ? singles : bulks, call);
     });
   }
 
-  /** @returns undefined unless all are good, need no lookup, and can neither refuse nor delay each other */
-  admitGroup(namespaceId: number, specs: readonly JobSpec[]): readonly CheckedJob[] | undefined {
+  /** @returns undefined unless all are good, need no lookup, and no limit can refuse some or delay the others */
+  checkGroup(namespaceId: number, specs: readonly JobSpec[]): readonly CheckedJob[] | undefined {
     const jobs = this.#options.check.admitNow(namespaceId, specs);
-    if (jobs === undefined || jobs.some(canConflict) || refersToValues(jobs)) return undefined;
+    if (jobs === undefined || jobs.some(isCapped) || refersToValues(jobs)) return undefined;
     return jobs.every(isLimited) || !jobs.some(isLimited) ? jobs : undefined;
   }
 
-  /** @param jobs from {@link admitGroup} */
+  /** @param jobs from {@link checkGroup} */
   async submitGroup(
+    { caller: { tasks: callerTasks } }: Scope,
     jobs: readonly CheckedJob[],
     requestId?: RequestId,
   ): Promise<readonly SubmitResult[]> {
     await this.#pace.roomFor(jobs);
     const { singles } = this.#batchersOf(jobs);
-    return withDeadline((caller) => add(singles, { jobs, caller, requestId }));
+    return withDeadline((caller) => add(singles, { jobs, caller, callerTasks, requestId }));
   }
 
   /** Waits until everything accepted is written. */
   async idle(): Promise<void> {
-    const ways = [...Object.values(this.#plain), ...Object.values(this.#limited), this.#keyed];
-    await Promise.all(ways.map((way) => way.idle()));
-  }
-
-  #wayOf(jobs: readonly CheckedJob[]): Way {
-    if (jobs.some(canConflict)) return this.#keyed;
-    const { singles, bulks } = this.#batchersOf(jobs);
-    return jobs.length < PACED_JOBS_MIN ? singles : bulks;
+    const all = Object.values(this.#batchers).flatMap(({ singles, bulks }) => [singles, bulks]);
+    await Promise.all(all.map((batcher) => batcher.idle()));
   }
 
   #batchersOf(jobs: readonly CheckedJob[]): Batchers {
-    return jobs.some(isLimited) ? this.#limited : this.#plain;
+    const { none, permits, keys } = this.#batchers;
+    if (jobs.some((job) => isKeyed(job) || isCapped(job))) return keys;
+    return jobs.some(isLimited) ? permits : none;
   }
 
   /** Writes bulks, in parts that find free slots where waiting for these is worth while. */
-  async #writeBulks(calls: readonly SubmitCall[], withLimits: boolean): Promise<void> {
+  async #writeBulks(calls: readonly SubmitCall[]): Promise<void> {
     const deadlineMs = this.#options.now() + PACE_MS_MAX;
     let rest = calls;
     while (rest.length > 0) {
       const part = await this.#pace.nextPart(rest, deadlineMs);
       rest = rest.slice(part.length);
-      await this.#write(part, withLimits);
+      await this.#write(part);
     }
   }
 
-  #write(batch: readonly SubmitCall[], withLimits: boolean): Promise<void> {
-    const calls = batch.filter((call) => call.caller?.hasLeft !== true);
-    return isolateCalls(calls, (some) => this.#insert(some, withLimits));
+  async #write(batch: readonly SubmitCall[]): Promise<void> {
+    for (const round of roundsOf(batch)) {
+      const calls = round.filter((call) => call.caller?.hasLeft !== true);
+      // Shared by the halves of a batch that fails after a try whose answer was lost: they would insert its jobs again.
+      const doubt: Doubt = {};
+      await isolateCalls(calls, (some) => this.#admit(some, doubt));
+      // That try may have committed only after its slots were freed: the table knows who has which job.
+      for (const id of doubt.workerIds ?? []) this.#options.workers.reconcile(id);
+    }
   }
 
-  /** @returns what delivers the jobs and answers the calls */
-  async #insert(calls: readonly SubmitCall[], withLimits: boolean): Promise<() => void> {
-    const { db, placement, announce, onError } = this.#options;
-    const jobs = calls.flatMap((call) => call.jobs);
-    const placed = placement.reserve(jobs, withLimits);
-    const receipts = calls.flatMap((call) => receiptsOf(call));
-    const enqueue = withLimits ? enqueueLimited : enqueuePlain;
-    let states: readonly string[];
-    let wasRepeated = false;
-    try {
-      states = await withRetry(db, (isRepeat) => {
-        wasRepeated = isRepeat;
-        return (isRepeat ? enqueueAgain : enqueue)(db, placed.rows, receipts);
+  /** @returns what answers the calls */
+  async #admit(calls: readonly SubmitCall[], doubt: Doubt): Promise<() => void> {
+    const { db, placement, onError } = this.#options;
+    const entrants = calls.flatMap(({ jobs, callerTasks }) =>
+      jobs.map((job) => entrantOf(job, callerTasks)),
+    );
+    const defer =
+      calls.length === 1 && this.#pace.answersFirst(calls[0]?.jobs ?? [])
+        ? (deliver: () => void) => void setImmediate().then(deliver).catch(onError)
+        : undefined;
+    const receiptsOf = (all: readonly Verdict[]): readonly Receipt[] =>
+      byCall(calls, all, receiptsOfCall).flat();
+    const verdicts = await withRetry(db, (isRetry) => {
+      if (isRetry) doubt.workerIds ??= new Set(entrants.flatMap(({ job }) => job.workerId ?? []));
+      const isRepeat = doubt.workerIds !== undefined;
+      return inOwnCommit(db, entrants, isRepeat, (tx) =>
+        placement.admit(tx, entrants, { source: "call", isRepeat, receiptsOf, defer }),
+      );
+    });
+    return () =>
+      byCall(calls, verdicts(), (call, own) => {
+        const { results, problems } = answersOf(call, own);
+        if (problems.length === 0) call.resolve(results);
+        else call.reject(problems[0]?.error);
       });
-    } catch (error) {
-      placed.release();
-      throw error;
-    }
-    return () => {
-      // An earlier try may have inserted the jobs, and others may run them by now: only the table knows who has which.
-      if (wasRepeated) placed.release();
-      else if (this.#pace.answersFirst(jobs))
-        setImmediate(states).then(placed.deliver).catch(onError);
-      else placed.deliver(states);
-      announce(effectsOf(jobs, states));
-      let index = 0;
-      for (const call of calls) {
-        const first = index;
-        index += call.jobs.length;
-        call.resolve(
-          call.jobs.map(({ id: jobId }, offset) => ({
-            jobId,
-            isDuplicate: false,
-            state: states[first + offset] ?? "queued",
-          })),
-        );
-      }
-    };
   }
 }
 
-type Way = Batcher<SubmitCall> | KeyedSubmissions;
+/** Of a try whose answer was lost. */
+interface Doubt {
+  workerIds?: ReadonlySet<number>;
+}
+
+/** The calls that can share an admission. */
+function roundsOf(calls: readonly SubmitCall[]): readonly (readonly SubmitCall[])[] {
+  if (calls.length === 1 || !calls.some(({ jobs }) => jobs.some(isKeyed))) return [calls];
+  const byNamespace = Map.groupBy(calls, ({ jobs }) => jobs[0]?.lane.namespaceId);
+  return [...byNamespace.values()].flatMap((own) =>
+    inRounds(own, ({ jobs }) => jobs.flatMap(keysOf)),
+  );
+}
+
+/** @param verdicts of the jobs of all calls, in order */
+function byCall<Result>(
+  calls: readonly SubmitCall[],
+  verdicts: readonly Verdict[],
+  take: (call: SubmitCall, own: readonly Verdict[]) => Result,
+): readonly Result[] {
+  let end = 0;
+  return calls.map((call) => take(call, verdicts.slice(end, (end += call.jobs.length))));
+}
+
+function answersOf(
+  { jobs }: SubmitCall,
+  verdicts: readonly Verdict[],
+): { readonly results: readonly SubmitResult[]; readonly problems: readonly BadJob[] } {
+  const results: SubmitResult[] = [];
+  const problems: BadJob[] = [];
+  jobs.forEach((job, index) => {
+    const answer = answerOf(job, verdicts[index]);
+    if (answer instanceof AppError) problems.push({ index, error: answer });
+    else results.push(answer);
+  });
+  return { results, problems };
+}
+
+/** @throws AppError bulk_rejected, because a call is accepted whole. The other calls of its batch are then written without it */
+function receiptsOfCall(call: SubmitCall, verdicts: readonly Verdict[]): readonly Receipt[] {
+  const { jobs, requestId } = call;
+  const isRefused = verdicts.some(isRefusal);
+  if (isRefused && jobs.length > 1) refuseBadJobs(answersOf(call, verdicts).problems, jobs.length);
+  if (isRefused || requestId === undefined || jobs[0] === undefined) return [];
+  const items = jobs.map((job, index) => {
+    const verdict = verdicts[index];
+    return verdict?.kind === "duplicate" ? { id: verdict.jobId, isDuplicate: true } : job;
+  });
+  return [{ namespaceId: jobs[0].lane.namespaceId, requestId, items }];
+}
 
 function add(
-  way: Way,
+  batcher: Batcher<SubmitCall>,
   call: Omit<SubmitCall, "resolve" | "reject">,
 ): Promise<readonly SubmitResult[]> {
   const bytes = call.jobs.reduce((sum, { input }) => sum + input.length, 0);
   return new Promise((resolve, reject) => {
-    way.add({ resolve, reject, ...call }, call.jobs.length, bytes);
+    batcher.add({ resolve, reject, ...call }, call.jobs.length, bytes);
   });
 }
 
@@ -233,6 +260,10 @@ function isLimited({ lane }: CheckedJob): boolean {
   return lane.isLimited;
 }
 
-function canConflict(job: CheckedJob): boolean {
-  return job.keyed !== undefined || (isLimited(job) && job.extra?.caps !== undefined);
+function isKeyed({ keyed }: CheckedJob): boolean {
+  return keyed !== undefined;
+}
+
+function isCapped({ extra }: CheckedJob): boolean {
+  return extra?.caps !== undefined;
 }

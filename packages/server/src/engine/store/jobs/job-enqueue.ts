@@ -1,5 +1,6 @@
 /** Statements about the ids and keys of new jobs. */
 import type { Fingerprints } from "../../../base/json/fingerprints.ts";
+import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobState } from "../../domain/job.ts";
@@ -67,33 +68,35 @@ export function isHeldFor(holder: HeldKey, { fingerprint, unordered }: Fingerpri
  * Claims keys for new jobs; waits for transactions that claim the same. Keys that expired are claimed anew.
  *
  * @param claims distinct keys, sorted, so that two transactions never wait for each other
- * @returns the claims that were won
+ * @returns the keys that others hold
  */
-export function idempotencyClaim(
+export async function idempotencyClaim(
   tx: Db,
   namespaceId: number,
   claims: readonly IdempotencyClaim[],
   keepMs: number,
-): Promise<readonly HeldKey[]> {
-  return tx.query<HeldKey>(
+): Promise<readonly string[]> {
+  const column = new BatchColumns(claims);
+  const [row] = await tx.query<{ readonly won: readonly string[] | null }>(
     sql`
-    insert into baton.idempotency (namespace_id, key, fingerprint, unordered_fingerprint, job_id, expires_at)
-    select ${namespaceId}::integer, claim.key, claim.fingerprint, claim.unordered || claim.job_id, claim.job_id,
-           baton.clock() + ${keepMs}::bigint * interval '1 ms'
-      from unnest(
-             ${claims.map((claim) => claim.key)}::text[],
-             ${claims.map((claim) => claim.fingerprint)}::text[],
-             ${claims.map((claim) => claim.unordered)}::text[],
-             ${claims.map((claim) => claim.jobId)}::uuid[]
-           ) with ordinality as claim(key, fingerprint, unordered, job_id, n)
-     order by claim.n
-    on conflict (namespace_id, key) do update
-       set fingerprint = excluded.fingerprint, unordered_fingerprint = excluded.unordered_fingerprint,
-           job_id = excluded.job_id, expires_at = excluded.expires_at
-     where idempotency.expires_at <= baton.clock()
-    returning key, fingerprint, unordered_fingerprint, job_id`,
-    "job_idempotency_claim",
+    with claimed as (
+      insert into baton.idempotency (namespace_id, key, fingerprint, unordered_fingerprint, job_id, expires_at)
+      select ${namespaceId}::integer, ${column.text(({ key }) => key)}, ${column.text(({ fingerprint }) => fingerprint)},
+             ${column.text(({ unordered, jobId }) => unordered + jobId)}, ${column.uuid(({ jobId }) => jobId)},
+             (select baton.clock() + ${keepMs}::bigint * interval '1 ms')
+      on conflict (namespace_id, key) do update
+         set fingerprint = excluded.fingerprint, unordered_fingerprint = excluded.unordered_fingerprint,
+             job_id = excluded.job_id, expires_at = excluded.expires_at
+       where idempotency.expires_at <= baton.clock()
+      returning job_id
+    )
+    -- No row in the usual case, that all are won.
+    select array_agg(job_id) as won from claimed having count(*) < ${claims.length}`,
+    nameFor("job_idempotency_claim", claims),
   );
+  if (row === undefined) return [];
+  const won = new Set(row.won);
+  return claims.flatMap(({ key, jobId }) => (won.has(jobId) ? [] : key));
 }
 
 /** Who holds these keys. */

@@ -27,6 +27,7 @@ import {
   messageInsert,
   messagePayload,
   type MessageRow,
+  type OfEvent,
 } from "../../store/run-message.ts";
 import { runLock, runLockOne, runOutcome, type RunRow } from "../../store/run.ts";
 import { advanceRuns } from "../advance-runs.ts";
@@ -37,7 +38,7 @@ import type { RunParts } from "../run-parts.ts";
 import { startLimitedRuns } from "../start-limited-runs.ts";
 import { claimUniqueKeys, prepareStart } from "./unique-keys.ts";
 
-export interface Delivery extends Message {
+export interface Delivery extends Message, OfEvent {
   readonly id: string;
   readonly namespaceId: number;
   /** Refuses a run that cannot reply. */

@@ -1,24 +1,15 @@
 /** Lets new jobs with debounce keys replace the jobs that have the same keys and are not running. */
-import type { Db } from "../../db/db.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { LIVE_STATES } from "../domain/job.ts";
-import type { Debounce } from "../domain/job-spec.ts";
-import * as store from "../store/jobs/debounce.ts";
-import { jobLockMany } from "../store/jobs/job-change.ts";
-import type { IdempotencyClaim } from "../store/jobs/job-enqueue.ts";
-import type { NewJob } from "../store/jobs/job-insert.ts";
-import { valuesOwn } from "../store/value-owner.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { endIdleJobs } from "./end-jobs.ts";
-import { NO_OWNERS } from "./job-owner.ts";
-import { replaceInLine } from "./permits.ts";
-
-export interface DebouncedItem {
-  readonly job: NewJob;
-  readonly idempotency: Omit<IdempotencyClaim, "jobId"> | undefined;
-  /** Its key includes the task. */
-  readonly debounce?: Debounce | undefined;
-}
+import type { Db } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { LIVE_STATES } from "../../domain/job.ts";
+import * as store from "../../store/jobs/debounce.ts";
+import { jobLockMany } from "../../store/jobs/job-change.ts";
+import { valuesOwn } from "../../store/value-owner.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../effects.ts";
+import { endIdleJobs } from "../end-jobs.ts";
+import { NO_OWNERS } from "../job-owner.ts";
+import { replaceInLine } from "../permits.ts";
+import type { Entrant } from "./entrant.ts";
 
 /**
  * Locks the keys of those items that have one, and replaces what can be replaced.
@@ -29,7 +20,7 @@ export interface DebouncedItem {
 export async function replaceDebounced(
   tx: Db,
   namespaceId: number,
-  items: readonly DebouncedItem[],
+  items: readonly Entrant[],
 ): Promise<{ readonly holderIds: ReadonlyMap<string, string>; readonly effects: Effects }> {
   const none = { holderIds: new Map<string, string>(), effects: NO_EFFECTS };
   const claims = claimsOf(items);
@@ -75,7 +66,7 @@ export async function replaceDebounced(
 export async function holdDebounced(
   tx: Transaction,
   namespaceId: number,
-  inserted: readonly DebouncedItem[],
+  inserted: readonly Entrant[],
 ): Promise<Effects> {
   const claims = claimsOf(inserted);
   if (claims.length === 0) return NO_EFFECTS;
@@ -91,6 +82,6 @@ export async function holdDebounced(
   return (await endIdleJobs(tx, NO_OWNERS, idleIds, "cancelled", reason)).effects;
 }
 
-function claimsOf(items: readonly DebouncedItem[]): readonly store.DebounceClaim[] {
+function claimsOf(items: readonly Entrant[]): readonly store.DebounceClaim[] {
   return items.flatMap(({ job, debounce }) => (debounce ? [{ ...debounce, id: job.id }] : []));
 }

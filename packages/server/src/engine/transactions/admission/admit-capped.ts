@@ -1,38 +1,41 @@
 /** Lets jobs in whose limits do not let them wait: some are refused, some end at once, and some take the place of others. */
-import type { Transaction } from "../../db/transaction.ts";
-import { limitIdOf } from "../domain/job-limit.ts";
-import { LIVE_STATES } from "../domain/job.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { limitIdOf } from "../../domain/job-limit.ts";
+import { LIVE_STATES } from "../../domain/job.ts";
 import {
   decideCaps,
   reachedText,
   type CapDecision,
   type CapKey,
   type ReachedCap,
-  type Submitter,
-} from "../domain/when-full.ts";
-import { jobLockMany } from "../store/jobs/job-change.ts";
-import type { NewJob } from "../store/jobs/job-insert.ts";
-import { limitGet } from "../store/limits/job-limit.ts";
-import * as store from "../store/limits/limit-member.ts";
-import { cancelJobsIn } from "./change-jobs.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { NO_OWNERS } from "./job-owner.ts";
-import { locksOf } from "./key-locks.ts";
+} from "../../domain/when-full.ts";
+import { jobLockMany } from "../../store/jobs/job-change.ts";
+import { limitGet } from "../../store/limits/job-limit.ts";
+import * as store from "../../store/limits/limit-member.ts";
+import { cancelJobsIn } from "../change-jobs.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../effects.ts";
+import { NO_OWNERS } from "../job-owner.ts";
+import { locksOf } from "../key-locks.ts";
+import type { Entrant } from "./entrant.ts";
 
 /** Reasons that jobs of one call end with. Each takes statements of its own, and a bulk may bring thousands of keys. */
 const REASONS_MAX = 20;
 
-const NOTHING: CapDecision = { refused: new Map(), dropped: new Map(), replaced: new Map() };
+export const ALL_WAIT: CapDecision = {
+  refused: new Map(),
+  dropped: new Map(),
+  replaced: new Map(),
+};
 
 /** Decides about jobs that this transaction is about to insert. Others with the same keys wait until it ends. */
 export async function decideCapped(
   tx: Transaction,
-  items: readonly (Submitter & { readonly job: NewJob })[],
+  items: readonly Entrant[],
 ): Promise<CapDecision> {
   const capped = items.flatMap(({ job: { id, extra }, task, callerTasks }) =>
     extra?.caps ? [{ id, caps: extra.caps, task, callerTasks }] : [],
   );
-  if (capped.length === 0) return NOTHING;
+  if (capped.length === 0) return ALL_WAIT;
   const keys = [...new Set(capped.flatMap(({ caps }) => caps.map(({ key }) => key)))];
   // Sent behind the locks: it sees what was written under them.
   const [, members, limits] = await Promise.all([

@@ -1,23 +1,18 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { beforeStatement } from "../../../test/before-statement.ts";
-import { aDatabase } from "../../../test/database.ts";
-import { aLane, aNewJob, aRunningJob, aWorker, present } from "../../../test/engine/a-job.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
-import type { Database } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import type { NewJob } from "../store/jobs/job-insert.ts";
-import { jobSucceed } from "../store/jobs/job-finish.ts";
-import { jobGet } from "../store/jobs/job-read.ts";
-import { limitPut } from "../store/limits/job-limit.ts";
-import {
-  enqueueAgain,
-  enqueueKeyed,
-  type EnqueueItem,
-  type EnqueueResult,
-} from "./enqueue-keyed.ts";
-import { enqueuePlain } from "./enqueue.ts";
+import { beforeStatement } from "../../../../test/before-statement.ts";
+import { aDatabase } from "../../../../test/database.ts";
+import { aLane, aNewJob, aRunningJob, aWorker, present } from "../../../../test/engine/a-job.ts";
+import { suiteCleanup } from "../../../../test/suite.ts";
+import type { Database } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { NewJob } from "../../store/jobs/job-insert.ts";
+import { jobSucceed } from "../../store/jobs/job-finish.ts";
+import { jobGet } from "../../store/jobs/job-read.ts";
+import { limitPut } from "../../store/limits/job-limit.ts";
+import { admit, admitAgain, admitPlain } from "../../../../test/engine/admit.ts";
+import type { Entrant, Verdict } from "./entrant.ts";
 
 describe("jobs with keys", () => {
   const cleanup = suiteCleanup();
@@ -32,7 +27,7 @@ describe("jobs with keys", () => {
     readonly fingerprint?: string;
     readonly unique?: string;
     readonly onConflict?: "reject";
-  }): EnqueueItem => ({
+  }): Entrant => ({
     job: aNewJob(laneId, keys.unique === undefined ? {} : { extra: { uniqueKey: keys.unique } }),
     idempotency:
       keys.idempotency === undefined
@@ -45,15 +40,15 @@ describe("jobs with keys", () => {
     onConflict: keys.onConflict ?? "return_existing",
   });
   const enqueue = async (
-    items: readonly EnqueueItem[],
+    items: readonly Entrant[],
     options: {
       readonly isAllOrNone?: boolean;
       readonly isRepeat?: boolean;
       readonly keepMs?: number;
     } = {},
-  ): Promise<readonly EnqueueResult[]> =>
+  ): Promise<readonly Verdict[]> =>
     (
-      await enqueueKeyed(db, 1, items, {
+      await admit(db, 1, items, {
         keepMs: 60_000,
         isAllOrNone: false,
         isRepeat: false,
@@ -171,7 +166,7 @@ describe("a submit that is repeated while its first try is still under way", () 
   });
   /** The first try comes through late, and its job runs and succeeds at once. */
   const runFirst = async (job: NewJob): Promise<void> => {
-    await enqueuePlain(db, [{ ...job, workerId }]);
+    await admitPlain(db, [{ ...job, workerId }]);
     await jobSucceed(db, [{ jobId: job.id, attempt: 1, result: undefined, durationMs: 0 }]);
   };
   const keyed = { keepMs: 60_000, isAllOrNone: false, isRepeat: true };
@@ -183,7 +178,7 @@ describe("a submit that is repeated while its first try is still under way", () 
   it("does not insert a plain job again that ended between two statements", async () => {
     const job = aNewJob(laneId);
 
-    const states = await enqueueAgain(
+    const states = await admitAgain(
       beforeStatement(db, 2, () => runFirst(job)),
       [job],
     );
@@ -194,7 +189,7 @@ describe("a submit that is repeated while its first try is still under way", () 
   it("does not insert a job with a key again that ended between two statements", async () => {
     const job = aNewJob(laneId, { extra: { uniqueKey: "ended" } });
 
-    const { results } = await enqueueKeyed(
+    const { results } = await admit(
       beforeStatement(db, 2, () => runFirst(job)),
       1,
       [{ job, idempotency: undefined, onConflict: "return_existing" }],
@@ -208,8 +203,8 @@ describe("a submit that is repeated while its first try is still under way", () 
   it("does not take the job for another one that holds its unique key", async () => {
     const job = aNewJob(laneId, { extra: { uniqueKey: "own" } });
 
-    const { results } = await enqueueKeyed(
-      beforeStatement(db, 2, () => enqueuePlain(db, [job])),
+    const { results } = await admit(
+      beforeStatement(db, 2, () => admitPlain(db, [job])),
       1,
       [{ job, idempotency: undefined, onConflict: "reject" }],
       keyed,
@@ -226,7 +221,7 @@ describe("a submit with a limit that is repeated after a lost answer", () => {
     const limit = present(await limitPut(db, 1, { name: "one", count: 1, whenFull: "refuse" }, 10));
     const key = `${limit.id}:`;
     const cap = { key, limit: "one", permits: 1, whenFull: "refuse" } as const;
-    const item = (): EnqueueItem => ({
+    const item = (): Entrant => ({
       job: aNewJob(laneId, { extra: { permits: { [key]: 1 }, caps: [cap] } }),
       idempotency: { key: "pay", fingerprint: "same", unordered: "same" },
       onConflict: "return_existing",
@@ -234,13 +229,13 @@ describe("a submit with a limit that is repeated after a lost answer", () => {
     const options = { keepMs: 60_000, isAllOrNone: false, isRepeat: false };
     const first = item();
 
-    const repeated = await enqueueKeyed(
-      beforeStatement(db, 2, () => enqueueKeyed(db, 1, [first], options)),
+    const repeated = await admit(
+      beforeStatement(db, 2, () => admit(db, 1, [first], options)),
       1,
       [first],
       { ...options, isRepeat: true },
     );
-    const next = await enqueueKeyed(db, 1, [item()], options);
+    const next = await admit(db, 1, [item()], options);
 
     assert.deepEqual(repeated.results, [{ kind: "accepted", state: "queued" }]);
     assert.deepEqual(next.results, [{ kind: "duplicate", jobId: first.job.id, state: "queued" }]);
@@ -254,7 +249,7 @@ describe("a bulk of which a limit drops jobs with many keys", () => {
     const limit = present(
       await limitPut(db, 1, { name: "one", key: "${input}", count: 1, whenFull: "drop" }, 10),
     );
-    const bulk = (): readonly EnqueueItem[] =>
+    const bulk = (): readonly Entrant[] =>
       Array.from({ length: 100 }, (_, n) => {
         const key = `${limit.id}:${n}`;
         const cap = { key, limit: "one", permits: 1, whenFull: "drop" } as const;
@@ -262,13 +257,13 @@ describe("a bulk of which a limit drops jobs with many keys", () => {
         return { job, idempotency: undefined, onConflict: "return_existing" };
       });
     const options = { keepMs: 60_000, isAllOrNone: true, isRepeat: false };
-    await enqueueKeyed(db, 1, bulk(), options);
+    await admit(db, 1, bulk(), options);
     let isLong = false;
     const counted = beforeStatement(db, 50, async () => {
       isLong = true;
     });
 
-    const { results } = await enqueueKeyed(counted, 1, bulk(), options);
+    const { results } = await admit(counted, 1, bulk(), options);
 
     assert.deepEqual(
       new Set(results.map((result) => "state" in result && result.state)),
@@ -286,9 +281,9 @@ describe("plain jobs whose answer was lost", () => {
     const done = await aRunningJob(db, laneId, worker);
     await jobSucceed(db, [{ jobId: done.id, attempt: 1, result: undefined, durationMs: 0 }]);
     const [waiting, missing] = [aNewJob(laneId), aNewJob(laneId)];
-    await enqueuePlain(db, [waiting]);
+    await admitPlain(db, [waiting]);
 
-    const states = await enqueueAgain(db, [aNewJob(laneId, { id: done.id }), waiting, missing]);
+    const states = await admitAgain(db, [aNewJob(laneId, { id: done.id }), waiting, missing]);
 
     const [rows] = await db.query<{ count: number }>(sql`select count(*) as count from baton.job`);
     assert.deepEqual(states, ["succeeded", "queued", "queued"]);

@@ -1,0 +1,36 @@
+/** The options that a subscription gives to its jobs or runs. */
+import type { JobOptions, RunOptions } from "../gen/options.ts";
+import { JOB_OPTIONS, RUN_OPTIONS } from "../jobs/option-table.ts";
+import type { OptionTable } from "../jobs/option.ts";
+import { readOptions } from "../time/time-options.ts";
+
+const { inputContentType: _payloadsAreJson, ...OF_JOBS } = JOB_OPTIONS;
+
+/** By the kind of subscriber. */
+export const START_OPTIONS: {
+  readonly task: Omit<typeof JOB_OPTIONS, "inputContentType">;
+  readonly workflow: typeof RUN_OPTIONS;
+} = { task: OF_JOBS, workflow: RUN_OPTIONS };
+
+/** Those of jobs for a task, and those of runs for a workflow. Keys, tags and `runAt` can be templates. */
+export type StartOptions = Omit<JobOptions, "inputContentType"> & RunOptions;
+
+export function isStartOption(kind: keyof typeof START_OPTIONS, name: string): boolean {
+  return [name, `${name}Ms`].some((one) => Object.hasOwn(START_OPTIONS[kind], one));
+}
+
+/** With durations as milliseconds. The server checks the values. @throws BatonError invalid_argument */
+export function readStartOptions(table: OptionTable, given: object): object {
+  const entries = Object.entries(readOptions(given, Object.keys(table))).map(
+    ([name, value]: [string, unknown]) => {
+      const option = table[name];
+      return [
+        name,
+        option?.kind === "group" && value instanceof Object
+          ? readStartOptions(option.fields, value)
+          : value,
+      ] as const;
+    },
+  );
+  return Object.fromEntries(entries);
+}

@@ -1,0 +1,101 @@
+/** Writes emits in batches: those that come while a transaction is under way share the next one. */
+import { Batcher } from "../../base/batcher.ts";
+import {
+  BATCH_BYTES_MAX,
+  INTAKE_PENDING_BYTES_MAX,
+  INTAKE_PENDING_MAX,
+  RUN_BATCH_MAX,
+} from "../../base/limits.ts";
+import { isolateCalls } from "../../db/isolate.ts";
+import { withRetry } from "../../db/retry.ts";
+import type { Quotas } from "../../engine/dispatch/submit/quotas.ts";
+import type { CheckedJob } from "../../engine/dispatch/submit/submit-check.ts";
+import { TurnReads } from "../../engine/dispatch/turn-reads.ts";
+import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import type { Emitted } from "../domain/app-event.ts";
+import type { NamedEvent } from "../domain/delivery.ts";
+import { subscribersOf, type Subscribers } from "../store/subscription.ts";
+import type { StartParts } from "../transactions/deliver-starts.ts";
+import { emitEvents, type Emit } from "../transactions/emit.ts";
+import { withStarts, type PlanParts } from "./plan-starts.ts";
+
+export interface EmitParts extends PlanParts, StartParts<CheckedJob> {
+  readonly quotas: Quotas;
+  readonly onError: (error: unknown) => void;
+}
+
+interface EmitCall extends Emit<CheckedJob> {
+  readonly resolve: (emitted: Emitted) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class Emits {
+  readonly #parts: EmitParts;
+  readonly #subscribers = new TurnReads<Subscribers>();
+  readonly #batcher: Batcher<EmitCall>;
+
+  constructor(parts: EmitParts) {
+    this.#parts = parts;
+    this.#batcher = new Batcher({
+      write: async (calls) => {
+        for (const own of Map.groupBy(calls, ({ event }) => event.namespaceId).values())
+          await this.#write(own);
+      },
+      writesMax: 2,
+      batchRowsMax: RUN_BATCH_MAX,
+      batchBytesMax: BATCH_BYTES_MAX,
+      pendingRowsMax: INTAKE_PENDING_MAX,
+      pendingBytesMax: INTAKE_PENDING_BYTES_MAX,
+      what: "app events",
+      onError: parts.onError,
+    });
+  }
+
+  /** Resolves after the commit. @throws AppError idempotency_conflict, resource_exhausted, request_id_used, unavailable */
+  async emit(event: NamedEvent, requestId: string | undefined): Promise<Emitted> {
+    const { db, quotas } = this.#parts;
+    const { namespaceId, name } = event;
+    const { subscriptions, hasRules } = await this.#subscribers.read(`${namespaceId} ${name}`, () =>
+      withRetry(db, () => subscribersOf(db, namespaceId, name)),
+    );
+    return withStarts(this.#parts, { event, subscriptions }, (planned) => {
+      const starts = planned.filter(({ delivery }) => delivery.state !== "skipped");
+      const write = (): Promise<Emitted> => this.#add({ event, starts, requestId }, hasRules);
+      const jobCount = starts.filter(({ delivery }) => delivery.task !== undefined).length;
+      return withRequestId(db, { namespaceId, requestId }, () =>
+        jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
+      );
+    });
+  }
+
+  /** Waits until everything accepted is written. */
+  idle(): Promise<void> {
+    return this.#batcher.idle();
+  }
+
+  #add(emit: Emit<CheckedJob>, hasRules: boolean): Promise<Emitted> {
+    const { event, starts } = emit;
+    const bytes = starts.reduce(
+      (sum, { job, run }) => sum + ((job ?? run?.start)?.input.length ?? 0),
+      event.payload.length,
+    );
+    return new Promise((resolve, reject) => {
+      const call = { resolve, reject, ...emit };
+      // These can take seconds, which others would wait for.
+      if (hasRules || bytes > BATCH_BYTES_MAX) void this.#write([call]);
+      else this.#batcher.add(call, Math.max(1, starts.length), bytes);
+    });
+  }
+
+  #write(batch: readonly EmitCall[]): Promise<void> {
+    const { db } = this.#parts;
+    // Also for the halves of a batch that fails after a try whose answer was lost.
+    let wasRepeated = false;
+    return isolateCalls(batch, async (calls) => {
+      const answers = await withRetry(db, (isRepeat) =>
+        db.transaction((tx) => emitEvents(tx, this.#parts, calls, (wasRepeated ||= isRepeat))),
+      );
+      return () => answers.forEach((answer, index) => calls[index]?.resolve(answer));
+    });
+  }
+}

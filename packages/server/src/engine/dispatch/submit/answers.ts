@@ -1,0 +1,83 @@
+/** From checked jobs to the admission, and from its verdicts to what callers get. */
+import assert from "node:assert/strict";
+
+import { AppError } from "../../../base/errors.ts";
+import type { SubmitResult } from "../../domain/job-spec.ts";
+import { debounceKeyOf, fingerprintOf } from "../../domain/new-job.ts";
+import {
+  isRefusal,
+  type Entrant,
+  type Refusal,
+  type Verdict,
+} from "../../transactions/admission/entrant.ts";
+import type { CheckedJob } from "./submit-check.ts";
+
+/** Jobs that have one of these in common cannot be in one admission. */
+export function keysOf({ keyed }: CheckedJob): readonly string[] {
+  if (keyed === undefined) return [];
+  const { idempotencyKey = "", uniqueKey = "" } = keyed;
+  return [`i${idempotencyKey}`, `u${uniqueKey}`, `d${debounceKeyOf(keyed) ?? ""}`].filter(
+    (key) => key.length > 1,
+  );
+}
+
+export function answerOf(job: CheckedJob, verdict: Verdict | undefined): SubmitResult | AppError {
+  assert(verdict !== undefined, "each job has a verdict");
+  if (isRefusal(verdict)) return refusal(job, verdict);
+  const isDuplicate = verdict.kind === "duplicate";
+  return {
+    jobId: isDuplicate ? verdict.jobId : job.id,
+    isDuplicate,
+    state: verdict.state ?? "queued",
+  };
+}
+
+function refusal(job: CheckedJob, result: Refusal): AppError {
+  if (result.kind === "limit_reached") {
+    return new AppError(
+      "job_limit_reached",
+      `${result.message} Try again later, or raise the limit: baton limits set <name> <count>`,
+    );
+  }
+  const { jobId } = result;
+  const holder = jobId === undefined ? "another job" : `job ${jobId}`;
+  const details = jobId === undefined ? {} : { jobId };
+  return result.kind === "idempotency_conflict"
+    ? new AppError(
+        "idempotency_conflict",
+        `The idempotency key ${JSON.stringify(job.keyed?.idempotencyKey)} belongs to ${holder}, which was submitted with ` +
+          "another task, input or options. This call has had no effect. Check whether that job already does this work.",
+        details,
+      )
+    : new AppError(
+        "unique_conflict",
+        `The unique key ${JSON.stringify(job.keyed?.uniqueKey)} is held by ${jobId === undefined ? holder : `unfinished ${holder}`}.`,
+        details,
+      );
+}
+
+/** @param callerTasks those that its submitter is restricted to */
+export function entrantOf(job: CheckedJob, callerTasks?: ReadonlySet<string>): Entrant<CheckedJob> {
+  const { keyed, extra, lane } = job;
+  if (keyed === undefined) return { job, task: lane.task, callerTasks };
+  const debounceKey = debounceKeyOf(keyed);
+  // A replacement leaves no job with its id. This key, which no caller can give, tells a repeated write that it was committed.
+  const key = keyed.idempotencyKey ?? (debounceKey === undefined ? undefined : `\n${job.id}`);
+  const isMarked = callerTasks !== undefined && extra?.uniqueKey !== undefined;
+  return {
+    job: isMarked
+      ? {
+          ...job,
+          extra: { ...extra, options: { ...extra.options, callerTasks: [...callerTasks] } },
+        }
+      : job,
+    task: lane.task,
+    callerTasks,
+    idempotency: key === undefined ? undefined : { key, ...fingerprintOf(keyed) },
+    debounce:
+      keyed.debounce && debounceKey !== undefined
+        ? { ...keyed.debounce, key: debounceKey }
+        : undefined,
+    onConflict: keyed.onConflict,
+  };
+}

@@ -1,0 +1,17 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+/** Lets the calls of one turn of the event loop share a read. It begins after all of them, so each sees what was committed before its call. */
+export class TurnReads<Result> {
+  readonly #waiting = new Map<string, Promise<Result>>();
+
+  read(key: string, read: () => Promise<Result>): Promise<Result> {
+    const reading =
+      this.#waiting.get(key) ??
+      nextTurn().then(() => {
+        this.#waiting.delete(key);
+        return read();
+      });
+    this.#waiting.set(key, reading);
+    return reading;
+  }
+}

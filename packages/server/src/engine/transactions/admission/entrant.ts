@@ -1,0 +1,48 @@
+/** What the stages of the admission share. */
+import type { Debounce } from "../../domain/job-spec.ts";
+import type { Submitter } from "../../domain/when-full.ts";
+import type { IdempotencyClaim } from "../../store/jobs/job-enqueue.ts";
+import type { NewJob } from "../../store/jobs/job-insert.ts";
+
+/** A job with its keys, on its way in. */
+export interface Entrant<Job extends NewJob = NewJob> extends Submitter {
+  readonly job: Job;
+  readonly idempotency?: Omit<IdempotencyClaim, "jobId"> | undefined;
+  /** Its key includes the task. */
+  readonly debounce?: Debounce | undefined;
+  /** @default "return_existing" */
+  readonly onConflict?: "return_existing" | "reject" | undefined;
+}
+
+export type Refusal =
+  /** Without an id when the holder is unknown, or not for the caller to see. */
+  | { readonly kind: "idempotency_conflict" | "unique_conflict"; readonly jobId?: string }
+  | { readonly kind: "limit_reached"; readonly message: string };
+
+export type Verdict =
+  | { readonly kind: "accepted"; readonly state: string }
+  | { readonly kind: "duplicate"; readonly jobId: string; readonly state: string | undefined }
+  | Refusal;
+
+/** By the ids of new jobs. Each stage adds those that it decides. */
+export type Verdicts = Map<string, Verdict>;
+
+export function isRefusal(verdict: Verdict): verdict is Refusal {
+  return verdict.kind !== "accepted" && verdict.kind !== "duplicate";
+}
+
+export function undecided<One extends Entrant>(
+  entrants: readonly One[],
+  verdicts: Verdicts,
+): readonly One[] {
+  return verdicts.size === 0 ? entrants : entrants.filter(({ job }) => !verdicts.has(job.id));
+}
+
+export function jobsOf<Job extends NewJob>(entrants: readonly Entrant<Job>[]): readonly Job[] {
+  return entrants.map(({ job }) => job);
+}
+
+/** @returns undefined for a job that was not inserted */
+export function stateOf(verdict: Verdict | undefined): string | undefined {
+  return verdict?.kind === "accepted" ? verdict.state : undefined;
+}

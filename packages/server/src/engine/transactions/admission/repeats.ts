@@ -1,0 +1,51 @@
+/** An admission that follows one whose answer was lost. The earlier one may have committed, or may still do so. */
+import type { Db } from "../../../db/db.ts";
+import { requireReplicated } from "../../../db/replication.ts";
+import { isFinal } from "../../domain/job.ts";
+import { jobPresent } from "../../store/jobs/job-enqueue.ts";
+import type { Entrant, Verdicts } from "./entrant.ts";
+
+/** Rolls back a repeat whose earlier try was committed after the repeat began. */
+class Overtaken extends Error {}
+
+/** Starts a transaction over when an earlier try was committed meanwhile. Each earlier try causes one restart at most. */
+export function untilNotOvertaken<Result>(transact: () => Promise<Result>): Promise<Result> {
+  return transact().catch((error: unknown) => {
+    if (error instanceof Overtaken) return untilNotOvertaken(transact);
+    throw error;
+  });
+}
+
+/** Accepts the jobs that an earlier try inserted, and that may have run since. If there are any, the commit waits for standbys. */
+export async function acceptPresent(
+  tx: Db,
+  entrants: readonly Entrant[],
+  verdicts: Verdicts,
+): Promise<void> {
+  const rows = await jobPresent(
+    tx,
+    entrants.map(({ job }) => job.id),
+  );
+  if (rows.length > 0) await requireReplicated(tx);
+  for (const { id, state } of rows) verdicts.set(id, { kind: "accepted", state });
+}
+
+/**
+ * The jobs of an earlier try can be committed, run and end after the repeat has looked for them. It would then insert them again, or
+ * refuse them because of themselves. So this check comes after the insert, whose rows keep other transactions from inserting the same ids.
+ *
+ * @param absent jobs that did not exist when the repeat began
+ * @throws for {@link untilNotOvertaken}
+ */
+export async function refuseOvertaken(
+  tx: Db,
+  absent: readonly Entrant[],
+  verdicts: Verdicts,
+): Promise<void> {
+  const rows = await jobPresent(
+    tx,
+    absent.map(({ job }) => job.id),
+  );
+  if (rows.some(({ id, state }) => isFinal(state) || verdicts.get(id)?.kind !== "accepted"))
+    throw new Overtaken();
+}

@@ -1,0 +1,111 @@
+/** From a request to the run that it starts, with its keys. */
+import { AppError } from "../../base/errors.ts";
+import { newJobId } from "../../base/job-id.ts";
+import { refuse } from "../../base/pages.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import { checkRunOptions } from "../../engine/domain/check-spec.ts";
+import { delayLeftMs } from "../../engine/domain/new-job.ts";
+import { opaqueRefusal } from "../domain/opaque-input.ts";
+import { impliedSchemaOf, type Program } from "../domain/program.ts";
+import { runFingerprints } from "../domain/run-fingerprints.ts";
+import { limitOfRun } from "../domain/run-limit.ts";
+import type { RunRequest } from "../domain/run-request.ts";
+import type { RunParts, RunStart } from "../transactions/run-parts.ts";
+import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
+import type { WorkflowLookup } from "./workflow-lookup.ts";
+
+export type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
+
+interface FoundRun {
+  readonly request: RunRequest;
+  readonly program: RunProgram;
+  readonly compiled: Program | undefined;
+}
+
+/** @param input with the defaults of its schema */
+export function keyedRun(
+  context: { readonly namespaceId: number; readonly idempotencyMs: number },
+  { request, program, compiled }: FoundRun,
+  input: string,
+): KeyedRun {
+  const { namespaceId } = context;
+  const { correlationId, tags, debounce, uniqueKey } = request;
+  // Its interpreter reads the input before the run starts.
+  if (debounce !== undefined && compiled?.dialect !== undefined) {
+    refuse({ field: "debounce", message: "debounce is not supported for Conductor's workflows" });
+  }
+  const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
+  const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
+  const { traceParent, jobDefaults, depth } = request;
+  const inherited = { traceParent, jobDefaults, depth, given: request.given };
+  const id = request.entryId ?? newJobId(Date.now());
+  // No caller can give this key.
+  const idempotencyKey = request.idempotencyKey ?? ((debounce ?? uniqueKey) && `\n${id}`);
+  const delay = delayOf(request);
+  const given = {
+    input,
+    correlationId,
+    tags,
+    uniqueKey,
+    limit,
+    ...(delay && { delay: delayLeft(delay, request) }),
+  };
+  const start = { id, namespaceId, ...program, ...given, ...inherited };
+  const idempotency =
+    idempotencyKey === undefined
+      ? undefined
+      : {
+          key: idempotencyKey,
+          ...runFingerprints(request, program, delay),
+          keepMs: context.idempotencyMs,
+          isFreedAtEnd: request.isKeyFreedAtEnd === true,
+        };
+  // The keys of jobs begin with a task's name.
+  const scoped = debounce && { ...debounce, key: `\n${program.workflow}\n${debounce.key}` };
+  return { start, keys: { idempotency, whenFull, debounce: scoped } };
+}
+
+export interface SubscribedRunParts {
+  readonly db: Database;
+  readonly runs: RunParts;
+  readonly workflowLookup: WorkflowLookup;
+  readonly idempotencyMs: number;
+}
+
+/** The run that an app event starts. @throws AppError workflow_not_found, invalid_argument, and those of `checkInputs` */
+export async function subscribedRun(
+  { db, runs, workflowLookup, idempotencyMs }: SubscribedRunParts,
+  namespaceId: number,
+  request: RunRequest & { readonly workflow: string },
+): Promise<KeyedRun> {
+  const { workflow, version, input } = request;
+  refuse(checkRunOptions(request));
+  const found =
+    (await workflowLookup.find(namespaceId, workflow, version)) ??
+    refuseWorkflow(workflow, version);
+  const program = { programId: found.program_id, workflow, workflowVersion: found.version };
+  const compiled = await withRetry(db, () => runs.programs.get(db, program.programId));
+  const [filled = input] = await runs.checkInputs(namespaceId, [
+    { workflow, schema: impliedSchemaOf(compiled), input },
+  ]);
+  const checked = opaqueRefusal(compiled, workflow, input) ?? filled;
+  if (checked instanceof AppError) throw checked;
+  return keyedRun({ namespaceId, idempotencyMs }, { request, program, compiled }, checked);
+}
+
+export function refuseWorkflow(name: string, version: number | undefined): never {
+  const wanted = version === undefined ? name : `${name}, version ${version},`;
+  throw new AppError("workflow_not_found", `Workflow ${wanted} not found.`, { name, version });
+}
+
+function delayLeft(delay: NonNullable<RunStart["delay"]>, request: RunRequest): typeof delay {
+  return "forMs" in delay
+    ? { forMs: delayLeftMs({ delayMs: delay.forMs, waitedMs: request.waitedMs }) }
+    : delay;
+}
+
+function delayOf({ debounce, delayMs = debounce?.delayMs, runAt }: RunRequest): RunStart["delay"] {
+  if (runAt !== undefined) return { untilMs: runAt.getTime() };
+  return delayMs === undefined ? undefined : { forMs: delayMs };
+}

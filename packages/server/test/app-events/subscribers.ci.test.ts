@@ -1,0 +1,152 @@
+/** What events start gets the options, limits and order that a call gets. The pairs are in test/combinations. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { durable, task } from "@baton/sdk";
+
+import { present } from "../engine/a-job.ts";
+import { TestedBaton } from "../functions/a-baton.ts";
+import { until } from "../until.ts";
+
+describe("subscribers", () => {
+  const baton = new TestedBaton();
+  const emit = async (name: string, payload: unknown, id: string = crypto.randomUUID()) => {
+    await baton.client.emit(name, payload, { id });
+    return present((await baton.client.appEvents.get(name, id)).deliveries[0]);
+  };
+
+  it("debounce and deduplicate runs by fields of the payload", async () => {
+    const on = [
+      {
+        event: "edited",
+        debounce: { key: "${payload.id}", delay: "1h" },
+        tags: ["id:${payload.id}"],
+      },
+      { event: "booked", uniqueKey: "${payload.id}", runAt: "${payload.at}" },
+    ] as const;
+    await baton.worker({ workflows: [durable({ name: "later", on, run: async () => 1 })] });
+
+    const edits = await Promise.all([1, 1, 2].map((id) => emit("edited", { id })));
+    await emit("edited", { id: 1, last: true });
+    const booking = { id: 1, at: "2100-01-01T00:00:00Z" };
+    const [first, second] = [await emit("booked", booking), await emit("booked", booking)];
+
+    const { input, tags } = await baton.client.runs.get(present(edits[0]?.runId));
+    assert.equal(new Set(edits.map(({ runId }) => runId)).size, 2);
+    assert.deepEqual([input, tags], [{ id: 1, last: true }, ["id:1"]]);
+    assert.deepEqual(
+      [first.state, second.state, second.runId],
+      ["delivered", "skipped", first.runId],
+    );
+    assert.match(
+      (await emit("booked", { id: 2, at: "soon" })).error ?? "",
+      /runAt must be an instant/,
+    );
+  });
+
+  it("are refused with options that can never work", async () => {
+    const bad: [object, RegExp][] = [
+      [{ priority: 1_000 }, /priority/],
+      [{ priority: "high" }, /priority/],
+      [{ correlationId: "x" }, /correlationId/],
+      [{ debounce: { delay: "1s" } }, /debounce.key is required/],
+      [{ debounce: { key: "k", delay: "1s" }, delay: "1s" }, /mutually exclusive/],
+      [{ uniqueKey: "${input.id}" }, /can name payload/],
+      [{ queue: "${payload.queue}" }, /queue/],
+    ];
+    for (const [options, problem] of bad)
+      await assert.rejects(
+        baton.client.appEvents.subscribe({ event: "e", task: "t", ...options }),
+        problem,
+      );
+  });
+
+  it("get each of many concurrent events once, whichever of them are refused", async () => {
+    await baton.client.workflows.put({
+      name: "one",
+      limit: { key: "${input.id}", count: 1, whenFull: "refuse" },
+      steps: { a: { wait: { signal: "never" } } },
+    });
+    await baton.client.appEvents.subscribe({ event: "many", workflow: "one" });
+    await emit("many", { id: 0 }, "taken");
+    const events = [
+      ["a", 1],
+      ["taken", 9],
+      ["b", 0],
+      ["a", 1],
+      ["c", 2],
+    ] as const;
+
+    const answers = await Promise.allSettled(
+      events.map(([id, key]) => baton.client.emit("many", { id: key }, { id })),
+    );
+
+    assert.deepEqual(
+      answers.map((one) =>
+        one.status === "rejected"
+          ? one.reason.code
+          : [one.value.isDuplicate, one.value.quarantinedCount],
+      ),
+      [[false, 0], "idempotency_conflict", [false, 1], [true, 0], [false, 0]],
+    );
+    assert.equal(
+      (await baton.pool.query("select from baton.run where workflow = 'one'")).rowCount,
+      3,
+    );
+  });
+
+  for (const [repair, expected] of [
+    ["retry", [1, 500, -200]],
+    ["dismiss", [1, -200]],
+  ] as const)
+    it(`keep the turn of a quarantined event until its ${repair}`, async () => {
+      const { appEvents } = baton.client;
+      const booked: number[] = [];
+      const input = { account: "${payload.account}", cents: "${payload.cents}" };
+      const book = task({
+        name: repair,
+        on: { event: repair, input: { ...input, memo: "${payload.memo}" } },
+        limits: [{ key: "${input.account}", ordered: true }],
+        run: ({ cents }: { cents: number }) => booked.push(cents),
+      });
+      await baton.worker({ tasks: [book] });
+      const deposit = await emit(repair, { account: "A", cents: 500 }, "deposit");
+      const withdrawal = await emit(repair, { account: "A", cents: -200, memo: "" });
+      assert.equal((await appEvents.retry(repair, "deposit")).quarantinedCount, 1);
+      await emit(repair, { account: "B", cents: 1, memo: "" });
+      await until(() => booked.includes(1));
+
+      await appEvents.subscribe({ event: repair, task: repair, input });
+      await appEvents[repair](repair, "deposit");
+
+      await baton.client.job(present(withdrawal.jobId)).result();
+      assert.deepEqual([deposit.jobId, booked], [undefined, expected]);
+    });
+
+  for (const way of ["debounce", "continueAsNew", "restart"])
+    it(`read no signal of the key that they had before a ${way}`, async () => {
+      const { runs } = baton.client;
+      const fulfil = durable({
+        name: way,
+        signalOn: { event: way, key: "${payload.id}", runKey: "${input.id}", signal: "paid" },
+        run: async ({ id }: { id: number }, ctx): Promise<unknown> => {
+          if (id === 1) return ctx.continueAsNew({ id: 2 });
+          await ctx.publish("id", id);
+          return ctx.waitFor("paid");
+        },
+      });
+      const debounced = (delayMs: number) =>
+        way === "debounce" ? { debounce: { key: "cart", delayMs } } : {};
+      const run = await runs.start(fulfil, { id: 1 }, debounced(3_600_000));
+      await emit(way, { id: 1 });
+      if (way === "debounce") await runs.start(fulfil, { id: 2 }, debounced(1));
+      if (way === "restart") await runs.restart(run.id, { id: 2 });
+      await baton.worker({ workflows: [fulfil] });
+      await until(async () => (await runs.state(run.id, "id")) === 2);
+
+      await emit(way, { id: 2 });
+
+      assert.deepEqual(await run.result(), { id: 2 });
+      assert.match((await runs.get(run.id)).warnings.join(), /Unread messages/);
+    });
+});

@@ -1,0 +1,47 @@
+/** The admission without the dispatch around it. */
+import type { Database } from "../../src/db/db.ts";
+import type { NewJob } from "../../src/engine/store/jobs/job-insert.ts";
+import { admitJobs, inOwnCommit } from "../../src/engine/transactions/admission/admit-jobs.ts";
+import {
+  isRefusal,
+  stateOf,
+  type Entrant,
+  type Verdict,
+} from "../../src/engine/transactions/admission/entrant.ts";
+
+export async function admit(
+  db: Database,
+  namespaceId: number,
+  entrants: readonly Entrant[],
+  { keepMs = 60_000, isAllOrNone = false, isRepeat = false } = {},
+): Promise<{ readonly results: readonly Verdict[] }> {
+  let refused: readonly Verdict[] | undefined;
+  const receiptsOf = (verdicts: readonly Verdict[]) => {
+    if (!isAllOrNone || !verdicts.some(isRefusal)) return [];
+    refused = verdicts;
+    throw new Error("refused");
+  };
+  const options = { source: "call", namespaceId, keepMs, isRepeat, receiptsOf } as const;
+  try {
+    const { verdicts } = await inOwnCommit(db, entrants, isRepeat, (tx) =>
+      admitJobs(tx, entrants, options),
+    );
+    return { results: verdicts() };
+  } catch (error) {
+    if (refused === undefined) throw error;
+    return { results: refused };
+  }
+}
+
+/** @returns their states */
+export async function admitPlain(db: Database, jobs: readonly NewJob[], isRepeat = false) {
+  const { results } = await admit(
+    db,
+    1,
+    jobs.map((job) => ({ job })),
+    { isRepeat },
+  );
+  return results.map(stateOf);
+}
+
+export const admitAgain = (db: Database, jobs: readonly NewJob[]) => admitPlain(db, jobs, true);
