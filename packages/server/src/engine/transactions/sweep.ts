@@ -90,7 +90,7 @@ export function reapGoneWorker(
     const gone = await workerGoneHolding(tx, 1, among);
     // A lost worker also keeps the jobs that `takeBack` has set aside, and those it did start.
     const mayHaveBegun = gone[0] && (await workerWasLost(tx, gone[0].id));
-    return takeBack(tx, owners, gone, { ...GIVEN_BACK, mayHaveBegun });
+    return takeBack(tx, owners, gone, { ...GIVEN_BACK, mayHaveBegun, isUnstarted: !mayHaveBegun });
   });
 }
 
@@ -106,7 +106,7 @@ export function releaseWorker(
   return database.transaction(async (tx) => {
     const left = await workerLeave(tx, key);
     await noteGone(tx, "worker_left", left);
-    return takeBack(tx, owners, left, GIVEN_BACK);
+    return takeBack(tx, owners, left, { ...GIVEN_BACK, isUnstarted: true });
   });
 }
 

@@ -13,6 +13,7 @@ import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
+import { limitPut } from "../../store/limits/job-limit.ts";
 import { EndWriter } from "../outcomes/end-writer.ts";
 import { PREFETCH_WAIT_MS_MAX, PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { JobDelivery } from "./worker-session.ts";
@@ -85,6 +86,45 @@ describe("prefetched jobs", () => {
     await until(() => prefetched.count === 0);
     assert.deepEqual(await rows(), ["running 1", "queued 0 00:01:00", "queued 0 00:01:00"]);
   });
+
+  const LIMITS = [
+    [{ count: 10 }, 4],
+    [{ key: "${input}", ordered: true, count: 1 }, 2],
+    [{ rate: { count: 1_000, perMs: 1_000 } }, 1],
+  ] as const;
+  for (const [limit, leasedCount] of LIMITS) {
+    it(`keep the limit ${JSON.stringify(limit)}, and give their permits back`, async (t) => {
+      const queue = `queue-${(queueCount += 1)}`;
+      const stored = await limitPut(database, 1, { ...limit, name: queue, queue }, 100);
+      const dispatch = await aDispatch(database, t, { now: () => 0 });
+      await dispatch.lane(queue, {});
+      await dispatch.lanes.load();
+      await dispatch.submissions.submit(
+        DEFAULT_SCOPE,
+        ["1", "2", "1", "2"].map((input) => ({ task: "noop", queue, input })),
+      );
+      const prefetched = new PrefetchBuffer<JobDelivery>(() => 0);
+      for (let count = 0; count < 100; count += 1) prefetched.ended(1, 0);
+      const inUse = async () =>
+        (
+          await database.query<{ sum: number }>(
+            sql`select sum(in_use)::integer from baton.limit_key where limit_id = ${stored?.id}`,
+          )
+        )[0]?.sum;
+
+      const { session, jobs } = await dispatch.join({ queues: [queue], prefetched });
+      await until(() => jobs.length + prefetched.entries.length >= leasedCount);
+      await dispatch.leaser.stop();
+
+      assert.deepEqual(
+        [jobs.length, await inUse(), jobs[0]?.lane.arePermitsScarce],
+        [1, leasedCount, "ordered" in limit],
+      );
+      session.recall();
+      await dispatch.prefetcher.idle();
+      assert.equal(await inUse(), 1);
+    });
+  }
 
   it("return when the worker's stream breaks, also those of a statement under way", async (t) => {
     const { db, dispatch, session, submit, rows } = await aBusyWorker(t);
