@@ -16,6 +16,9 @@ from .signature import Signature, signature_of
 In = TypeVar("In", default=Any)
 Out = TypeVar("Out", default=Any)
 
+_MISSING = "the handler returned without calling item.succeed(result) or item.fail(error)"
+_RETURNED = "a batch handler cannot return its results; call item.succeed(result) for each item"
+
 
 class Batch(TypedDict, total=False):
     size: Required[Annotated[int, 1, 1_000]]
@@ -62,7 +65,7 @@ class BatchItem(Generic[In, Out]):
         return bool(self._outcomes)
 
     def succeed(self, result: Out | None = None) -> None:
-        """Call it once the effect is committed: it counts even if the handler raises later."""
+        """Call it once the effect is committed: a later error voids it only under `around`."""
         try:
             # Now, because the handler may reuse the object for its next item.
             self._outcomes.append((self._encode(result), None))
@@ -74,13 +77,14 @@ class BatchItem(Generic[In, Out]):
         raised = error if isinstance(error, BaseException) else RuntimeError(error)
         self._outcomes.append((None, raised))
 
+    @property
+    def _has_succeeded(self) -> bool:
+        return any(error is None for _, error in self._outcomes)
+
     def _result(self, raised: BaseException | None) -> Any:
         """`raised` is the error of the handler."""
         if not self._outcomes:
-            message = (
-                "the handler returned without calling item.succeed(result) or item.fail(error)"
-            )
-            raise BatonError("outcome_missing", message) if raised is None else raised
+            raise BatonError("outcome_missing", _MISSING) if raised is None else raised
         if len(self._outcomes) > 1:
             message = "the handler gave the item two outcomes; check item.has_outcome first"
             raise BatonError("outcome_conflict", message)
@@ -91,17 +95,19 @@ class BatchItem(Generic[In, Out]):
 
 
 def call_handler(handler: Callable[..., Any], items: list[BatchItem]) -> Awaitable[None] | None:
-    """A handler that returns its results has done its work, and each retry would repeat that."""
+    """A handler that gives no item an outcome has done its work, and a retry would repeat that."""
 
     def refuse_results(returned: object) -> None:
-        has_results = isinstance(returned, list) and any(one is not None for one in returned)
-        if has_results and not any(item.has_outcome for item in items):
-            message = (
-                "a batch handler cannot return its results; call item.succeed(result) for each "
-                "item. A redrive repeats the handler's effects"
-            )
-            for item in items:
-                item.fail(Fatal(message, code="invalid_result"))
+        if any(item.has_outcome for item in items):
+            return
+        if isinstance(returned, list) and any(one is not None for one in returned):
+            code, message = "invalid_result", _RETURNED
+        elif any(item._job and item._job.stop_reason for item in items):
+            return
+        else:
+            code, message = "outcome_missing", _MISSING
+        for item in items:
+            item.fail(Fatal(f"{message}. A redrive repeats the handler's effects", code=code))
 
     async def finish(running: Awaitable[object]) -> None:
         refuse_results(await running)

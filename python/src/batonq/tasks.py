@@ -54,6 +54,8 @@ class Limit(TypedDict, total=False):
     ordered: bool
     """The jobs of a key run one at a time, in their order. See docs/ordering.md."""
     when_dead: Literal["block", "skip"]
+    shared_as: str
+    """Ordered limits with the same name here keep one order for equal keys."""
     counts: Literal["items", "batches"]
 
 

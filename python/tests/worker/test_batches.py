@@ -2,8 +2,10 @@ import asyncio
 import threading
 from contextlib import contextmanager
 from datetime import date
+from typing import Annotated
 
 import pytest
+from pydantic import AfterValidator
 from worker_tasks import until
 
 from batonq import BatchItem, BatonError, Fatal, JobFailedError, current_job, task
@@ -162,3 +164,48 @@ def test_a_handler_that_returns_its_results_is_not_retried():
     [error] = run_batch(doubles, [1])
     assert isinstance(error, Fatal)
     assert error.code == "invalid_result"
+
+
+def test_a_handler_without_outcomes_is_not_repeated(baton):
+    sent = []
+
+    @task(batch={"size": 2}, retry={"base": "1ms"})
+    def mail(items):
+        sent.extend(item.input for item in items)
+
+    baton.worker([mail])
+
+    assert [*map(end_of, enqueue(baton, mail, range(2)))] == ["outcome_missing"] * 2
+    assert sent == [0, 1]
+
+
+def test_only_items_succeed_that_around_has_committed(baton):
+    written, committed = [], []
+
+    @contextmanager
+    def transaction():
+        written.clear()
+        yield
+        committed.extend(written)
+
+    @task(batch={"size": 3}, **ONCE)
+    def insert(items):
+        for item in items:
+            written.append(2 // (2 - item.input))
+            item.succeed()
+
+    baton.worker([insert], around=transaction, slots=1)
+
+    assert [*map(end_of, enqueue(baton, insert, range(3)))] == [None, None, "ZeroDivisionError"]
+    assert sorted(committed) == [1, 2]
+
+
+def test_a_validator_that_changes_an_ordered_key_is_reported(baton, caplog):
+    @task(limits=[{"key": "${input.account}", "ordered": True, "shared_as": "accounts"}])
+    def book(account: Annotated[str, AfterValidator(lambda text: text.lower())]) -> str:
+        return account
+
+    baton.worker([book])
+
+    assert baton.client.enqueue("book", {"account": "A"}).result(60) == "a"
+    assert "which its validator changes" in caplog.text

@@ -689,6 +689,8 @@ export type Limit = {
   readonly whenDead: "block" | "skip" | null;
   /** What `count` and `rate` count for a batch handler. Default `items`. */
   readonly counts: "items" | "batches" | null;
+  /** With `ordered`: limits with the same name here keep one order for equal keys. */
+  readonly sharedAs: string | null;
   readonly updatedAt: string;
   /** The keys that are blocked, and those with the most permits in use. */
   readonly keys: readonly ({
@@ -1601,6 +1603,8 @@ export type Task = {
     readonly whenDead?: "block" | "skip" | null;
     /** What `count` and `rate` count for a batch handler. Default `items`. */
     readonly counts?: "items" | "batches" | null;
+    /** With `ordered`: limits with the same name here keep one order for equal keys. */
+    readonly sharedAs?: string | null;
   })[];
   /** As the worker that connected last has declared it. */
   readonly batch: {

@@ -11,10 +11,14 @@ export async function callHandler(
 ): Promise<ItemOutcome> {
   try {
     if (items.length > 0) refuseResults(items, await handler([...items], contextOf(items)));
-    return failure(
-      "outcome_missing",
-      "the handler returned without calling item.succeed(result) or item.fail(error)",
-    );
+    const message = "the handler returned without calling item.succeed(result) or item.fail(error)";
+    if (items.some((item) => item.hasOutcome) || items.some((item) => item.signal.aborted))
+      return failure("outcome_missing", message);
+    // It has not left out some items, or given up. It has done its work like the handler of a single job, and each retry would repeat that.
+    const error = new Fatal(`${message}. A redrive repeats its effects`, {
+      code: "outcome_missing",
+    });
+    return { kind: "threw", error };
   } catch (error) {
     return { kind: "threw", error, isShared: items.length > 1 };
   }

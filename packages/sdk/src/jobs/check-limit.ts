@@ -1,5 +1,6 @@
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, isOneEditApart, withoutUnknown } from "../base/option-names.ts";
+import type { Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
 import { tolerate } from "../base/untidy.ts";
 import type { TaskLimit } from "./task-limit.ts";
@@ -17,6 +18,7 @@ const LIMIT_NAMES = [
   "ordered",
   "whenDead",
   "counts",
+  "sharedAs",
 ];
 const RATE_NAMES = ["count", "perMs", "burst", "isWindowed"];
 
@@ -48,4 +50,44 @@ export function checkLimit(limit: TaskLimit): void {
     throw new BatonError("invalid_argument", message);
   }
   if (limit.rate) withoutUnknown(limit.rate, RATE_NAMES);
+}
+
+type Validate = (input: unknown) => Validation | Promise<Validation>;
+
+/** The server orders jobs by their inputs as they are sent. Warns if the handler gets another key, as from a validator that lowercases it. */
+export function watchingKeys(
+  task: string,
+  validate: Validate,
+  limits: readonly TaskLimit[] = [],
+): Validate {
+  const paths = [...limits].flatMap(
+    ({ ordered, key = "" }) => (ordered && key.match(/\binput(\.\w+)*/g)) || [],
+  );
+  if (paths.length === 0) return validate;
+  return (input) => {
+    const compare = (validation: Validation): Validation => {
+      if (validation.kind === "invalid") return validation;
+      for (const path of paths) {
+        const [sent, read] = [keyAt(input, path), keyAt(validation.value, path)];
+        if (sent === undefined || read === undefined || sent === read) continue;
+        tolerate(
+          `task "${task}" is ordered by ${path}, which its validator changes; enqueue the changed value`,
+          "Jobs that spell a key differently run in any order.",
+        );
+      }
+      return validation;
+    };
+    const answer = validate(input);
+    return answer instanceof Promise ? answer.then(compare) : compare(answer);
+  };
+}
+
+function keyAt(input: unknown, path: string): string | undefined {
+  const value = path
+    .split(".")
+    .reduce<unknown>((outer, name) => Reflect.get(Object(outer), name), { input });
+  const parts: unknown[] = [value].flat();
+  return parts.every((one) => typeof one === "string" || typeof one === "number")
+    ? parts.join()
+    : undefined;
 }

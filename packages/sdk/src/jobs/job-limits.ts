@@ -49,6 +49,10 @@ export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
         const message = `The server is too old for ordered limits, and has set "${limit.name}" without order. Upgrade it.`;
         throw new BatonError("invalid_argument", message);
       }
+      if (limit.sharedAs !== undefined && stored.sharedAs === undefined) {
+        const message = `The server is too old for sharedAs, and has set "${limit.name}" with an order of its own. Upgrade it.`;
+        throw new BatonError("invalid_argument", message);
+      }
       return stored;
     },
     delete: async (name) => void (await ask(limits.delete, { name })),

@@ -43,6 +43,8 @@ export interface TaskLimit {
   readonly ordered?: boolean | undefined;
   /** With `ordered`: whether a dead job blocks its key until it is redriven or skipped. @default "block" */
   readonly whenDead?: "block" | "skip" | undefined;
+  /** With `ordered`: limits with the same name here, also of other tasks, keep one order for equal keys. */
+  readonly sharedAs?: string | undefined;
   /** What `count` and `rate` count for a batch handler. @default "items" */
   readonly counts?: "items" | "batches" | undefined;
 }
@@ -79,6 +81,7 @@ export function toWireLimit(
     ordered: limit.ordered,
     whenDead: limit.whenDead,
     counts: limit.counts,
+    sharedAs: limit.sharedAs,
     updatedAt,
     keys: [],
   };
@@ -93,7 +96,7 @@ export function toTaskLimit({
   return withChoices(toView(limit, "queue", "key", "permits", "weight"));
 }
 
-type Choice = "whenFull" | "ordered" | "whenDead" | "counts";
+type Choice = "whenFull" | "ordered" | "whenDead" | "counts" | "sharedAs";
 
 /** Defaults are absent. */
 export function withChoices<Limit extends Pick<WireLimit, Choice>>({
@@ -101,12 +104,14 @@ export function withChoices<Limit extends Pick<WireLimit, Choice>>({
   ordered,
   whenDead,
   counts,
+  sharedAs,
   ...limit
 }: Limit): Omit<Limit, Choice> & Pick<TaskLimit, Choice> {
   return {
     ...limit,
     whenFull: (["refuse", "drop", "replace"] as const).find((choice) => choice === whenFull),
     ...(ordered !== undefined && { ordered }),
+    ...(sharedAs !== undefined && { sharedAs }),
     ...(whenDead === "skip" && { whenDead: "skip" as const }),
     ...(counts === "batches" && { counts: "batches" as const }),
   };

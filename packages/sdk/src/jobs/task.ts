@@ -21,7 +21,7 @@ import {
   type TaskSchedule,
 } from "../schedules/schedule-options.ts";
 import { readKnownOptions } from "../time/time-options.ts";
-import { checkLimit, checkOrderDeclared } from "./check-limit.ts";
+import { checkLimit, checkOrderDeclared, watchingKeys } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
 import { readRetryPolicy, type OptionsAt } from "./enqueue-options.ts";
 import { checkFatal, type FatalErrors } from "./fatal-errors.ts";
@@ -167,7 +167,11 @@ export function task(given: LooseTaskOptions): Task {
         }
       : {
           hasSchema: true,
-          validate: (input) => validate(schema, input),
+          validate: watchingKeys(
+            settings.name,
+            (input) => validate(schema, input),
+            settings.limits,
+          ),
           handle,
           handleBatch,
           schedules,

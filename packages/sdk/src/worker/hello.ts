@@ -44,6 +44,8 @@ export function unenforced(
   for (const { name, limits, idempotent } of tasks.values()) {
     if (limits?.some((limit) => limit.ordered) && !features.includes("ordered"))
       return `task "${name}" has an ordered limit, but the server is too old to keep the order; upgrade it`;
+    if (limits?.some((limit) => limit.sharedAs) && !features.includes("shared-orders"))
+      return `task "${name}" has a limit with sharedAs, but the server is too old to share an order; upgrade it`;
     if (idempotent === false && !features.includes("at-most-once"))
       return `task "${name}" has idempotent: false, but the server is too old to run it at most once; upgrade it`;
   }

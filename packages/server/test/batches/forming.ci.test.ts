@@ -166,6 +166,9 @@ describe("a batch", () => {
     [{ count: 3 }, [3, 3, 3, 3]],
     [{ count: 1, counts: "batches" }, [4, 4, 4]],
     [{ rate: { count: 10, perMs: 1_000 }, counts: "batches" }, [4, 4, 4]],
+    [{ rate: { count: 4, perMs: 400 } }, [4, 4, 4]],
+    [{ rate: { count: 10, perMs: 1_000, burst: 3 } }, [3, 3, 3, 3]],
+    [{ ordered: true, counts: "batches", sharedAs: "all" }, [4, 4, 4]],
   ] as const) {
     it(`follows the limit ${JSON.stringify(limit)}`, async () => {
       const { made, calls } = aBatchTask({ size: 4, wait: "1h" }, echo, { limits: [limit] });
@@ -224,6 +227,54 @@ describe("a batch", () => {
       [0, 1],
       [2, 3],
     ]);
+  });
+
+  it("has the next jobs of an ordered key in their order, also after failures, if its limit counts batches", async () => {
+    const booked: number[] = [];
+    const failing = new Set([3, 8, 21]);
+    const { made, calls } = aBatchTask(
+      { size: 8 },
+      (items) => {
+        for (const { input, succeed } of items) {
+          if (failing.delete(input.n)) throw new Error("busy");
+          succeed(booked.push(input.n));
+        }
+      },
+      { limits: [{ key, ordered: true, counts: "batches" }], maxAttempts: 2 },
+    );
+    await baton.worker({ tasks: [made] });
+
+    await (
+      await enqueueAll(
+        baton.client,
+        made,
+        inputs(48, (n) => n % 2),
+      )
+    ).ends();
+
+    for (const tenant of [0, 1])
+      assert.deepEqual(
+        booked.filter((n) => n % 2 === tenant),
+        inputs(24).map(({ n }) => 2 * n + tenant),
+      );
+    assert.ok(calls.length <= 24, JSON.stringify(calls));
+  });
+
+  it("waits to fill from when its delayed jobs are due, also under a limit", async () => {
+    const { made, calls } = aBatchTask({ size: 3, wait: "1h" }, echo, { limits: [{ count: 100 }] });
+    await baton.worker({ tasks: [made] });
+    const { jobs, ends } = await enqueueAll(baton.client, made, inputs(3), { delay: "2h" });
+
+    for (const job of jobs) {
+      await baton.pool.query(
+        "update baton.job set created_at = created_at - interval '2h', run_at = baton.clock() where id = $1",
+        [job.id],
+      );
+      await until(async () => (await job.get()).state !== "scheduled");
+    }
+
+    await ends();
+    assert.deepEqual(calls, [[0, 1, 2]]);
   });
 
   for (const bad of ["tenant", "${inptu.tenant}"]) {

@@ -70,6 +70,15 @@ describe("an item", () => {
     });
   }
 
+  it("is not repeated by a handler that gives no outcome at all", async () => {
+    const { made, calls } = aBatchTask({ size: 2 }, () => undefined, { maxAttempts: 3 });
+    await baton.worker({ tasks: [made] });
+
+    const { ends } = await enqueueAll(baton.client, made, inputs(2));
+
+    assert.deepEqual([await ends(), calls], [["outcome_missing", "outcome_missing"], [[0, 1]]]);
+  });
+
   it("keeps an outcome from before a throw, while the others back off together", async () => {
     const { made } = aBatchTask(
       { size: 3 },

@@ -5,10 +5,12 @@ import type { Operations } from "../../src/app/operations.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
+import { pruneJobs } from "../../src/engine/dispatch/loops/prune-jobs.ts";
 import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
 import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
 import type { JobLimit } from "../../src/engine/domain/views/limit-view.ts";
 import { riskList } from "../../src/engine/store/risk.ts";
+import { pruneRuns } from "../../src/workflows/module.ts";
 import {
   anEngine,
   aPlayedWorker,
@@ -124,6 +126,116 @@ describe("an ordered limit", () => {
       assert.equal((await work(played, 2))[1], later);
     });
   }
+
+  it("is free when a graph ignores its dead step, although the run goes on", async () => {
+    const played = await worker(ORDER);
+    const steps = {
+      s: { task: "t", input: { key: "a" }, optional: true },
+      rest: { wait: { signal: "go" } },
+    };
+    await operations.workflowPut({ name: "w", steps });
+    await operations.runStart({ workflow: "w", input: "null" });
+    const dead = await played.job();
+    const later = await submit(spec("a"));
+    await end(played, dead, "failed");
+    assert.deepEqual(await work(played, 1), later);
+  });
+
+  it("lets a graph compensate before the jobs that its dead step blocks", async () => {
+    const played = await worker(ORDER);
+    const step = { task: "t", input: { key: "a" } };
+    await operations.workflowPut({
+      name: "w",
+      steps: { debit: { ...step, compensate: step }, fee: { ...step, needs: ["debit"] } },
+    });
+    const { runId } = await operations.runStart({ workflow: "w", input: "null" });
+    await work(played, 1);
+    const [later = ""] = await submit(spec("a"));
+    await end(played, await played.job(), "failed");
+    await work(played, 1);
+    assert.equal((await holdOf(later))?.command, `baton runs retry ${runId}`);
+    await operations.runRetry(runId);
+    assert.equal((await work(played, 3))[2], later);
+  });
+
+  it("keeps a blocker beyond retention, so that it can still run", async () => {
+    const { played, dead, later } = await aBlockedKey();
+    await db.query(
+      sql`create table baton.job_dead_20200101 partition of baton.job_dead for values from ('2020-01-01Z') to ('2020-01-02Z')`,
+    );
+    await db.query(sql`update baton.job_dead set finished_at = '2020-01-01Z' where id = ${dead}`);
+    await pruneJobs(db, { finishedDays: 1, deadDays: 1 })["job_dead"]?.();
+    await pruneRuns(db, { finishedDays: 1, deadDays: 1 })["runs"]?.();
+    await operations.redrive(dead);
+    assert.deepEqual(await work(played, 3), [dead, ...later]);
+  });
+
+  it("names the quarantined app event that has the turn", async () => {
+    const { dead, later } = await aBlockedKey();
+    await db.query(sql`
+      with gone as (delete from baton.job_dead where id = ${dead}),
+      event as (
+        insert into baton.app_event (uuid, namespace_id, subscriber_count, name, id, emitted_by, payload)
+        values (gen_random_uuid(), 1, 1, 'paid', 'order 1', '', 'null') returning number, uuid)
+      insert into baton.app_delivery (event_number, subscription_id, job_id, state, action)
+      select number, uuid, ${dead}, 'quarantined', 'start' from event`);
+    assert.equal((await holdOf(later[0] ?? ""))?.command, "baton app-events retry paid 'order 1'");
+  });
+
+  it("keeps one order for the accounts of several tasks, fields and lists, also beside older code", async () => {
+    const fields = { t: ["from", "to"], close: ["all"], book: ["from"] };
+    const declare = (queue: string, sharedAs?: string) => {
+      const tasks = Object.entries(fields).map(([task, names]) => ({
+        name: task,
+        limits: names.map((name) => ({ name, key: `\${input.${name}}`, ordered: true, sharedAs })),
+      }));
+      return aPlayedWorker(engine, { namespace, tasks, queues: [queue], slots: 1 });
+    };
+    const isWarned = async () =>
+      (await riskList(db)).some(({ examples }) => examples.join().includes("book/from"));
+    await declare("other");
+    assert.ok(await isWarned());
+    await declare("other", "accounts");
+    const jobs = Array.from({ length: 18 }, (_, n) => {
+      const [task = "", from, to] = [Object.keys(fields)[n % 3], n % 5, n % 7];
+      const input = JSON.stringify({ from, to, all: [from, to] });
+      return {
+        accounts: task === "book" ? [from] : [from, to],
+        spec: { task, input, priority: n },
+      };
+    });
+    const ids = await submit(...jobs.map((job) => job.spec));
+
+    const ran = await work(await declare("default"), ids.length);
+
+    for (let account = 0; account < 7; account += 1) {
+      const own = ids.filter((_, n) => jobs[n]?.accounts.includes(account));
+      assert.deepEqual(
+        ran.filter((id) => own.includes(id)),
+        own,
+      );
+    }
+    assert.notDeepEqual(ran, ids);
+    assert.ok(!(await isWarned()));
+    await assert.rejects(operations.limitDelete("accounts (shared order)"), /last limit/);
+    await assert.rejects(
+      db.query(
+        sql`insert into baton.server (name, version, keeps_order) values ('old', '0', true)`,
+      ),
+      /too old/,
+    );
+    const restricted = await engine.entrance.enterAs(
+      { ...LOCAL_ADMINISTRATOR, tasks: new Set(["own"]) },
+      namespace,
+    );
+    await assert.rejects(
+      restricted.taskPut({ name: "own", limits: [{ ...ORDER, sharedAs: "accounts" }] }),
+      /cannot join/,
+    );
+    for (const { name, sharedAs } of await operations.limitList())
+      if (sharedAs) await operations.limitDelete(name);
+    assert.deepEqual(await operations.limitList(), []);
+  });
 
   const releases = {
     "is skipped": (dead: string) => operations.jobSkip(dead),

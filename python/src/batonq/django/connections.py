@@ -12,6 +12,8 @@ class like_a_request(ContextDecorator):
     The ORM calls of an `async def` get a thread, whose connections end with the job.
     """
 
+    rolls_back = False
+
     def __enter__(self) -> None:
         reset_queries()
         close_old_connections()

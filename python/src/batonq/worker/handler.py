@@ -13,6 +13,7 @@ from ..tasks import Task
 from ..typed.shape import DECLARED_TAG, EXACT_TAG
 from .attempt import Attempt
 from .executor import outlast_threads
+from .order_keys import check_order_keys
 from .outcome import failed
 
 JSON_TYPES = ("", "application/json")
@@ -75,7 +76,9 @@ def arguments_of(task: Task[..., Any], job: LeasedJob) -> tuple[list[Any], dict[
     if job.input_content_type not in JSON_TYPES:
         text = b'"%b"' % base64.urlsafe_b64encode(text)
     try:
-        return task.signature.arguments_of(text)
+        value = task.signature.value_of(text)
+        check_order_keys(task, text, value)
+        return task.signature.split(value)
     except (BatonError, ValueError) as error:
         raise failed(job_error("invalid_input", str(error))) from None
 

@@ -68,7 +68,7 @@ class HeldBatch:
     _whole: _Whole | None = None
     _raised: BaseException | None = None
     _traceback: TracebackType | None = None
-    _has_returned = False
+    _has_returned = _has_committed = False
 
     def __init__(self, serials: Iterable[int]) -> None:
         self._live = set(serials)
@@ -89,7 +89,7 @@ class HeldBatch:
         self._call = self._call or asyncio.create_task(self._run(task))
         self._arrive(attempt.serial)
         await decided.wait()
-        item = self._items.get(attempt) or BatchItem(None)
+        item = self._settled(attempt) or BatchItem(None)
         is_alone = self._whole is None or len(self._whole.items) == 1
         if self._raised is not None and not item.has_outcome and not is_alone:
             self._sharing.add(attempt)
@@ -113,6 +113,13 @@ class HeldBatch:
             # For the log of failures. The server knows it.
             outcome.is_shared = self._size > 1
 
+    def _settled(self, attempt: Attempt) -> BatchItem | None:
+        """`around` may be a transaction, which rolls a success back unless the handler returns."""
+        item = self._items.get(attempt)
+        may_roll_back = any(getattr(one, "rolls_back", True) for one in attempt.host.around)
+        is_void = item and item._has_succeeded and may_roll_back and not self._has_committed
+        return None if is_void else item
+
     def _arrive(self, serial: int) -> None:
         self._awaited.discard(serial)
         if not self._awaited:
@@ -120,7 +127,7 @@ class HeldBatch:
 
     def _interrupt(self, attempt: Attempt) -> None:
         """The grace periods of all items are over. An outcome that the handler has given counts."""
-        item = self._items.get(attempt)
+        item = self._settled(attempt)
         if item and item.has_outcome and not attempt.holds_permits:
             self._joined[attempt].set()
         for interrupt in self._whole.interrupters if self._whole else ():
@@ -131,6 +138,7 @@ class HeldBatch:
             await self._is_complete.wait()
             whole = self._whole = _Whole(sorted(self._joined, key=lambda one: one.serial))
             await call_function(task, whole, partial(self._begin, task, whole))
+            self._has_committed = True
         except BaseException as error:
             self._raised, self._traceback = error, error.__traceback__
             # `around` has failed, perhaps to commit what the handler has done.

@@ -316,6 +316,8 @@ def _unenforced(hello: wire.Hello, features: list[str]) -> str | None:
     for task in hello.tasks:
         if any(one.ordered for one in task.limits) and "ordered" not in features:
             return "the server is too old for ordered limits; upgrade it"
+        if any(one.shared_as for one in task.limits) and "shared-orders" not in features:
+            return "the server is too old for shared_as; upgrade it"
         if task.HasField("idempotent") and not task.idempotent and "at-most-once" not in features:
             return f"the server is too old for idempotent=False of {task.name}; upgrade it"
     return None

@@ -97,7 +97,7 @@ export function LimitDialog({
 
 /** The server refuses the fields that the form hides. */
 function withoutHiddenFields(wish: LimitWish): LimitWish {
-  const { whenDead: _whenDead, ...unordered } = wish;
+  const { whenDead: _whenDead, sharedAs: _sharedAs, ...unordered } = wish;
   if (wish.ordered !== true) return unordered;
   return { ...wish, count: 1, permits: null, whenFull: null, counts: null };
 }

@@ -11,6 +11,7 @@ import {
   type Permits,
   type StoredLimit,
 } from "../domain/job-limit.ts";
+import { isSharedOrder, keepingShare } from "../domain/orders/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit } from "../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
@@ -20,8 +21,9 @@ import {
   limitPausedList,
   taskLimitPut,
 } from "../store/limits/job-limit.ts";
-import { hasServerWithoutOrder } from "../store/old-server.ts";
+import { hasServerWithoutAtMostOnce, hasServerWithoutOrder } from "../store/old-server.ts";
 import { incidentNote } from "../store/risk.ts";
+import { changeLimits } from "../transactions/change-limits.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
 
@@ -91,7 +93,7 @@ export class JobLimits {
     const stored = await limitList(this.#db, namespaceId);
     const paused = await this.#pausedFor(namespaceId, caller, stored);
     const declared = given.map((limit) =>
-      besidePaused(besideForeign(caller, limit, stored), paused),
+      besidePaused(besideForeign(caller, keepingShare(limit, stored), stored), paused),
     );
     const ordered = await this.#keepingOrder(
       namespaceId,
@@ -108,10 +110,13 @@ export class JobLimits {
       ...ordered,
       ...omitted.map((limit) => ({ ...limit, task: limit.ofTask ?? "" })),
     ];
+    requireOwnOrders(caller, stored, given);
     requireRoom(stored, names, wanted);
     await requireOrderKept(this.#db, wanted);
     const ids = await this.inTurn(namespaceId, () =>
-      taskLimitPut(this.#db, namespaceId, [...names], wanted),
+      changeLimits(this.#db, namespaceId, (tx) =>
+        taskLimitPut(tx, namespaceId, [...names], wanted),
+      ),
     );
     const effects: Effects[] = [];
     for (const id of ids) effects.push(await this.changed(id, JOB_LIMIT_MAX));
@@ -185,7 +190,7 @@ export class JobLimits {
     const known = this.#found.get(key);
     if (known !== undefined) return known;
     const own = limits.filter((limit) => covers(limit, queue, task));
-    const found = own.length === 0 ? UNLIMITED : new LimitedJobs(own);
+    const found = own.length === 0 ? UNLIMITED : new LimitedJobs(own, limits.filter(isSharedOrder));
     if (this.#found.size >= LANES_KEPT_MAX) this.#found.clear();
     this.#found.set(key, found);
     return found;
@@ -204,10 +209,31 @@ function covers(limit: JobLimit, queue: string, task: string): boolean {
 
 /** @throws AppError unavailable */
 export async function requireOrderKept(db: Db, limits: readonly JobLimit[]): Promise<void> {
-  if (!limits.some(({ ordered }) => ordered) || !(await hasServerWithoutOrder(db))) return;
-  const message =
-    "Cannot use an ordered limit while a server of an older release is running. Finish the upgrade.";
+  if (!limits.some(({ ordered }) => ordered)) return;
+  const isShared = limits.some(({ sharedAs }) => sharedAs !== undefined);
+  // Shared orders have come with the same release.
+  if (!(await (isShared ? hasServerWithoutAtMostOnce : hasServerWithoutOrder)(db))) return;
+  const message = `Cannot use ${isShared ? "sharedAs" : "an ordered limit"} while a server of an older release is running. Finish the upgrade.`;
   throw new AppError("unavailable", message);
+}
+
+/** A member's dead job blocks all others, so a caller with some tasks must not join the order of other ones. @throws AppError permission_denied */
+function requireOwnOrders(
+  { tasks }: Caller,
+  stored: readonly JobLimit[],
+  given: readonly JobLimit[],
+): void {
+  for (const { name, sharedAs } of given) {
+    if (tasks === undefined || sharedAs === undefined) continue;
+    const members = stored.filter((one) => one.sharedAs === sharedAs);
+    if (
+      members.some((one) => one.name === name) ||
+      members.every(({ task = "" }) => tasks.has(task))
+    )
+      continue;
+    const message = `The limit ${JSON.stringify(name)} cannot join the order ${JSON.stringify(sharedAs)}: that needs access to all of its tasks.`;
+    throw new AppError("permission_denied", message);
+  }
 }
 
 type TaskLimit = JobLimit & { readonly task: string };

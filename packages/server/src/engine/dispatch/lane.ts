@@ -1,3 +1,4 @@
+import { Outage } from "../domain/batches/outage.ts";
 import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
 import { readWants, type Wants } from "../domain/wants.ts";
 import type { LaneRow } from "../store/lane.ts";
@@ -24,6 +25,7 @@ export class Lane {
   /** Those who count the lanes that have a backlog. */
   readonly counters = new Set<BacklogCounter>();
   readonly leaseStart = new LeaseStart();
+  readonly outage = new Outage();
   /** Whether a rate limit covers its queue and task now. */
   readonly hasRate: () => boolean;
   /** Whether the last lease found that its limits, and not the slots, bound how many of its jobs run. */

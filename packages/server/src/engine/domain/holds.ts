@@ -110,17 +110,23 @@ export interface LimitFacts {
     readonly task: string;
     readonly worker: string;
   } | null;
-  /** The first job of an ordered key. Without a state and a task, it was dead and is deleted. */
-  readonly blocker?: {
-    readonly jobId: string;
-    readonly task: string | null;
-    readonly state: JobState | null;
-    readonly runId?: string | null;
-  } | null;
+  readonly blocker?: Blocker | null;
   /** In place of a blocker that the caller may not see. */
   readonly hiddenTurn?: "turn_awaited" | "key_blocked";
   /** Of its key. */
   readonly pause?: Pause | undefined;
+}
+
+/** The first job of an ordered key. Without a state and a task, it is deleted or does not exist yet. */
+interface Blocker {
+  readonly jobId: string;
+  readonly task: string | null;
+  readonly state: JobState | null;
+  /** Of a dead job: the run that its failure has reached. It has no state if it is deleted. */
+  readonly runId?: string | null;
+  readonly runState?: string | null;
+  /** The app event whose quarantined delivery would make the job. */
+  readonly event?: { readonly name: string; readonly id: string } | null;
 }
 
 /** What a hold depends on in the job itself. */
@@ -219,21 +225,39 @@ export function limitHold(facts: LimitFacts): Hold {
   };
 }
 
-function turnHold(rule: string, { jobId, state, runId }: NonNullable<LimitFacts["blocker"]>): Hold {
+function turnHold(rule: string, blocker: Blocker): Hold {
+  const { jobId, state, event } = blocker;
   if (state !== "dead" && state !== null) {
     const message = `${rule}, and job ${jobId} comes first. It is ${state}: baton explain ${jobId}`;
     return { kind: "turn_awaited", message };
   }
+  if (event) {
+    const named = `${quoted(event.name)} ${quoted(event.id)}`;
+    const command = `baton app-events retry ${named}`;
+    const message = `${rule}, and the quarantined app event ${named} blocks it. Fix the cause, and run "${command}". Or, to go on without it: baton app-events dismiss ${named}`;
+    return { kind: "key_blocked", message, command };
+  }
   const skip = `baton dlq skip ${jobId}`;
-  const command = state === null ? skip : `baton dlq redrive ${jobId}`;
-  const unless = runId ? `, unless its run ${runId} has gone on without it` : "";
-  const repair =
-    state === null ? "That job was deleted. To" : `Run it again with "${command}"${unless}. Or, to`;
+  const { outlook, command = skip } = repairOf(blocker);
   return {
     kind: "key_blocked",
-    message: `${rule}, and the dead job ${jobId} blocks it. ${repair} go on without it: ${skip}`,
+    message: `${rule}, and the dead job ${jobId} blocks it. ${outlook} go on without it: ${skip}`,
     command,
   };
+}
+
+/** A run refuses the redrive of a job whose failure it has caught or undone. */
+function repairOf({ jobId, state, runId, runState }: Blocker): {
+  outlook: string;
+  command?: string;
+} {
+  if (state === null) return { outlook: "That job was deleted. To" };
+  if (runState === "running")
+    return { outlook: `Its run ${runId} goes on, and frees the key if it succeeds. To` };
+  if (runId && (runState ?? "succeeded") === "succeeded")
+    return { outlook: `Its run ${runId} will not repeat it. To` };
+  const command = runId ? `baton runs retry ${runId}` : `baton dlq redrive ${jobId}`;
+  return { outlook: `Run it again with "${command}". Or, to`, command };
 }
 
 /** The hold that a pause is. */

@@ -25,6 +25,7 @@ import {
 import { checkName, checkText, checkWorkName, type SpecProblem } from "../../base/names.ts";
 import type { Share } from "./fair-share.ts";
 import type { JobSpec } from "./job-spec.ts";
+import { sharedOrderName } from "./orders/shared-order.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
 import type { JobLimit, JobRate } from "./views/limit-view.ts";
 import type { Cap } from "./when-full.ts";
@@ -76,19 +77,16 @@ const ORDER_NEEDS = [
   ["count", 1],
   ["permits", "1"],
   ["whenFull", "wait"],
-  ["counts", "items"],
 ] as const;
 
 function checkOrder(limit: JobLimit): SpecProblem | undefined {
-  const { ordered, whenDead, key = "${input}" } = limit;
+  const { ordered, sharedAs, key = "${input}" } = limit;
   if (ordered !== true) {
-    return (
-      whenDead && {
-        field: "whenDead",
-        message: "whenDead needs an ordered limit. Add: ordered: true",
-      }
-    );
+    const field = (["whenDead", "sharedAs"] as const).find((name) => limit[name] !== undefined);
+    return field && { field, message: `${field} needs an ordered limit. Add: ordered: true` };
   }
+  const badName = sharedAs === undefined ? undefined : checkName("sharedAs", sharedAs);
+  if (badName !== undefined) return badName;
   if (!key.includes("${")) {
     const message = `the key ${JSON.stringify(key)} is the same for all jobs. Write a template such as "\${input.account}", or no key for one order of all jobs`;
     return { field: "key", message };
@@ -195,6 +193,8 @@ export interface PermitsOfJob {
   readonly caps?: readonly Cap[] | undefined;
   /** Those of its keys in which it takes a turn. */
   readonly orderedKeys?: readonly string[] | undefined;
+  /** Whether it may share a batch with the jobs before it in these. */
+  readonly batchesTurns?: boolean;
   /** The permits are those of the closest job without the problem. */
   readonly problem?: SpecProblem | undefined;
   /** The problem is that a limit needs the content of an opaque value. */
@@ -214,14 +214,18 @@ const SHARE_WITHOUT_KEY: Share = { key: "", weight: 1 };
 /** Finds out what jobs of one queue and task take. */
 export class LimitedJobs {
   readonly #limits: readonly StoredLimit[];
+  readonly #orderIds: ReadonlyMap<string, number>;
+  readonly #batchesTurns: boolean;
   /** Whether what jobs take depends on their inputs. */
   readonly readsInput: boolean;
   /** Whether keys share the line. */
   readonly isShared: boolean;
   readonly hasRate: boolean;
 
-  /** @param limits that are for them, in any order */
-  constructor(limits: readonly StoredLimit[]) {
+  /** @param limits that are for them, in any order @param sharedOrders of their namespace */
+  constructor(limits: readonly StoredLimit[], sharedOrders: readonly StoredLimit[] = []) {
+    this.#orderIds = new Map(sharedOrders.map(({ name, id }) => [name, id]));
+    this.#batchesTurns = limits.every(({ ordered, counts }) => !ordered || counts === "batches");
     this.#limits = limits;
     this.hasRate = limits.some(({ rate }) => rate !== undefined);
     this.isShared = limits.some(({ weight }) => weight !== undefined);
@@ -244,11 +248,13 @@ export class LimitedJobs {
     const caps: Cap[] = [];
     for (const limit of this.#limits) {
       const needsKey = limit.ordered === true && (limit.task ?? limit.queue) !== undefined;
-      const value = textOf(limit.key ?? "", context) ?? (needsKey ? MISSING_KEY : undefined);
+      const listed: string[] | undefined = limit.ordered === true ? [] : undefined;
+      const value =
+        textOf(limit.key ?? "", context, listed) ?? (needsKey ? MISSING_KEY : undefined);
       if (value === undefined) continue;
       const isCounted = (limit.count ?? limit.rate) !== undefined;
       const taken = Number(textOf(limit.permits ?? "1", context) ?? 1);
-      const key = value.slice(0, KEY_CHARACTERS_MAX).replaceAll("\0", "").toWellFormed();
+      const key = storableKey(value);
       const fault =
         checkOrderedJob(limit, value, spec) ??
         (key === value ? checkPermits(taken, permitsMax(limit)) : badKey(value));
@@ -268,7 +274,15 @@ export class LimitedJobs {
       const ofKey = `${limit.id}:${key}`;
       const own = Math.min(permitsMax(limit), most);
       permits[ofKey] = own;
-      if (limit.ordered === true) (orderedKeys ??= []).push(ofKey);
+      if (listed !== undefined) {
+        // The whole list stays a key, as for stored jobs and on older servers. Its length bounds the number of members.
+        const turns = this.#turnsOf(limit, [
+          key,
+          ...listed.slice(0, KEY_CHARACTERS_MAX).map(storableKey),
+        ]);
+        for (const turn of turns) permits[turn] = 1;
+        orderedKeys = [...new Set([...(orderedKeys ?? []), ...turns])];
+      }
       if (limit.name !== RUNNING_QUOTA) keyCount += 1;
       const { name, whenFull = "wait" } = limit;
       if (whenFull !== "wait") caps.push({ key: ofKey, limit: name, permits: own, whenFull });
@@ -281,11 +295,20 @@ export class LimitedJobs {
       share,
       caps: caps.length === 0 ? undefined : caps,
       orderedKeys,
+      ...(orderedKeys && this.#batchesTurns && { batchesTurns: true }),
       problem,
     };
     return this.readsInput && hasOpaque(spec.input)
       ? { ...found, ...this.#opaqueProblem(context) }
       : found;
+  }
+
+  #turnsOf({ id, sharedAs }: StoredLimit, values: readonly string[]): readonly string[] {
+    const orderId =
+      sharedAs === undefined ? undefined : this.#orderIds.get(sharedOrderName(sharedAs));
+    return (orderId === undefined ? [id] : [id, orderId]).flatMap((one) =>
+      values.map((value) => `${one}:${value}`),
+    );
   }
 
   #opaqueProblem(context: ExpressionContext): Pick<PermitsOfJob, "problem" | "isOpaque"> {
@@ -344,6 +367,10 @@ function checkOrderedJob(
   );
 }
 
+function storableKey(value: string): string {
+  return value.slice(0, KEY_CHARACTERS_MAX).replaceAll("\0", "").toWellFormed();
+}
+
 function badKey(value: string): SpecProblem {
   return {
     field: "key",
@@ -365,18 +392,35 @@ export function templateContext(
   };
 }
 
-/** A template filled in; undefined when one of its references has no value. Equal numbers give the same text. */
-export function textOf(template: string, context: ExpressionContext): string | undefined {
+/**
+ * A template filled in; undefined when one of its references has no value. Equal numbers give the same text.
+ *
+ * @param listed if a reference is a list, gets the text for each of its members
+ */
+export function textOf(
+  template: string,
+  context: ExpressionContext,
+  listed?: string[],
+): string | undefined {
   if (!template.includes("${")) return template;
-  let isWhole = true;
+  const shown = (value: unknown): string =>
+    typeof value === "string" ? value : canonicalJson(value);
+  const values: unknown[] = [];
   const evaluate = (expression: Expression): string => {
-    const found = readableValue(expression, context);
-    isWhole &&= found !== null;
-    return typeof found === "string" ? found : canonicalJson(found);
+    values.push(readableValue(expression, context));
+    return shown(values.at(-1));
   };
   try {
     const text = fillText(template, evaluate, true);
-    return isWhole ? text : undefined;
+    if (values.includes(null)) return undefined;
+    for (const [index, value] of values.entries()) {
+      if (listed === undefined || !Array.isArray(value)) continue;
+      for (const member of value.slice(0, KEY_CHARACTERS_MAX).filter((one) => one !== null)) {
+        const parts = values.with(index, member);
+        listed.push(fillText(template, () => shown(parts.shift()), true));
+      }
+    }
+    return text;
   } catch (error) {
     if (error instanceof OpaqueError) return OPAQUE_KEY;
     // A comparison of values that cannot be compared.

@@ -47,6 +47,7 @@ export interface NewJobExtra {
   readonly caps?: readonly Cap[] | undefined;
   /** Those of its keys in which it takes a turn. */
   readonly orderedKeys?: readonly string[] | undefined;
+  readonly batchesTurns?: boolean;
   /** It is inserted as waiting for this, unless it is delayed. */
   readonly waitsFor?: string | undefined;
 }
@@ -117,7 +118,7 @@ export function newJobExtra(
   spec: JobSpec,
   task: TaskDefinition,
   namespaceId: number,
-  { permits, share, caps, orderedKeys }: Partial<PermitsOfJob> = {},
+  { permits, share, caps, orderedKeys, batchesTurns }: Partial<PermitsOfJob> = {},
 ): NewJobExtra | undefined {
   const { runAt, inputContentType, uniqueKey } = spec;
   const delayMs =
@@ -150,6 +151,7 @@ export function newJobExtra(
     share,
     caps,
     orderedKeys,
+    ...(batchesTurns && { batchesTurns }),
   };
 }
 

@@ -107,7 +107,10 @@ export function decideOutcome(
 
   const { batch } = ended;
   if (batch !== undefined && batch.size > 1 && mayBeOfOtherItem(reported)) {
-    const backoffMs = retryDelayMs(ended.retry, failureCount + 1, jitterOf(batch));
+    const backoffMs = Math.min(
+      retryDelayMs(ended.retry, failureCount + 1, jitterOf(batch)),
+      halvingMsMax(batch, ended.deadlineInMs),
+    );
     const next = again(reported.kind === "lost" ? 0 : (reported.delayMs ?? backoffMs));
     return next.kind === "finish" ? next : { ...next, batchSizeMax: Math.ceil(batch.size / 2) };
   }
@@ -151,6 +154,15 @@ export function decideOutcome(
       );
     }
   }
+}
+
+/**
+ * The longest backoff that leaves a healthy item time for all further halvings. A power of two, because the deadlines of the items differ a
+ * little, and with delays of their own they would return one by one.
+ */
+function halvingMsMax({ size }: Membership, deadlineInMs = Infinity): number {
+  const shareMs = deadlineInMs / (4 * Math.ceil(Math.log2(size)));
+  return shareMs < 1 ? 0 : 2 ** Math.floor(Math.log2(shareMs));
 }
 
 function leavesDoubt(reported: ReportedOutcome): boolean {

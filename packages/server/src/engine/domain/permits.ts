@@ -1,6 +1,7 @@
 /** Decides which jobs may start when their limits are nearly reached. */
 import type { Permits } from "./job-limit.ts";
 import type { JobLimit, JobRate } from "./views/limit-view.ts";
+import type { TaskBatch } from "./views/task-view.ts";
 
 /** A key as its row says while it is locked. */
 export interface PermitKey {
@@ -11,6 +12,10 @@ export interface PermitKey {
   readonly countsBatches?: boolean | undefined;
   /** Of an ordered key: the only job that may start. */
   readonly firstId?: string | undefined;
+  /** If it counts batches: for the jobs behind that one, the job before each. They may start with it. */
+  readonly predecessors?: ReadonlyMap<string | undefined, string | undefined> | undefined;
+  /** Of a rate that counts items, see {@link forBatches}. */
+  readonly together?: { readonly permits: number; readonly returningTimes: number };
   /** Snoozed jobs in whose places no other job may start. */
   readonly keptBy?: readonly string[] | undefined;
   /** Whether jobs may wait for it. */
@@ -61,6 +66,8 @@ export const TURN_PREFIX = "~";
 const GROUP_MS = 100;
 /** When smaller jobs have taken all permits of a key this number of times, others wait until the larger one has its own. */
 const OVERTAKEN_TIMES = 10;
+/** A batch mixes no keys, so more jobs must return before some fill one. */
+export const KEYED_TIMES = 10;
 /** Jobs that return when a closed key opens. */
 const OPENING_JOBS_MAX = 1_000;
 
@@ -120,17 +127,71 @@ function burstOf({ count, perMs, burst = 1 }: JobRate): number {
 }
 
 /**
+ * A rate that spaced the items of a batch would let each run alone. So what it allows within the batch's wait, or its burst if it has
+ * one, starts together, and the next start is that much later.
+ */
+export function forBatches(key: PermitKey, batch: TaskBatch): PermitKey {
+  const { rate, count = Infinity } = key;
+  if (rate === undefined || rate.isWindowed === true || key.countsBatches === true) return key;
+  const burst = burstOf(rate);
+  const inWait = rate.burst ?? Math.floor(rate.count * Math.min(1, batch.waitMs / rate.perMs));
+  let permits = Math.min(batch.size, count, Math.max(burst, inWait));
+  // Only whole batches fit into a period: at 25 a second, batches of 12 would start 36 items in one. That may cost a tenth of the rate.
+  while (permits > burst && rate.count % permits > rate.count / 10) permits -= 1;
+  const unused = permits > burst ? rate.count % permits : 0;
+  const together = { permits, returningTimes: batch.key === undefined ? 1 : KEYED_TIMES };
+  return permits === 1 ? key : { ...key, together, rate: { ...rate, count: rate.count - unused } };
+}
+
+/** The permits that rates have granted to batches for items that are still to start. */
+class Grants {
+  readonly #wanted = new Map<string, number>();
+  readonly #left = new Map<string, number>();
+
+  constructor(jobs: readonly Candidate[]) {
+    for (const { batchId, permits } of jobs) {
+      if (batchId === undefined) continue;
+      for (const [name, count] of Object.entries(permits ?? {})) {
+        const id = `${batchId} ${name}`;
+        this.#wanted.set(id, (this.#wanted.get(id) ?? 0) + count);
+      }
+    }
+  }
+
+  /** {@link isFree} for an item: the first asks the rate for all that start together. @param id of its batch and the key */
+  isFree(id: string, key: PermitKey, permits: number): boolean {
+    if (!isFree({ ...key, rate: undefined }, permits)) return false;
+    // Small batches would take each permit as it comes, and the waiting jobs would never find enough.
+    const asked =
+      key.hasWaiting === true
+        ? Math.max(permits, key.together?.permits ?? 0)
+        : this.#size(id, key, permits);
+    return (this.#left.get(id) ?? 0) >= permits || isFree({ ...key, inUse: 0 }, asked);
+  }
+
+  take(id: string, key: PermitKey, permits: number): void {
+    const left = this.#left.get(id) ?? 0;
+    this.#left.set(id, (left >= permits ? left : this.#size(id, key, permits)) - permits);
+    this.#wanted.set(id, (this.#wanted.get(id) ?? 0) - permits);
+  }
+
+  #size(id: string, { together }: PermitKey, permits: number): number {
+    return Math.max(permits, Math.min(together?.permits ?? 0, this.#wanted.get(id) ?? 0));
+  }
+}
+
+interface Candidate {
+  readonly id?: string;
+  readonly batchId?: string;
+  readonly permits?: Permits | null | undefined;
+}
+
+/**
  * Starts jobs in their order as long as there are slots and permits.
  *
  * @param keys those that have a limit: a key that is absent lost its own
  */
-export function decidePermits<
-  Job extends {
-    readonly id?: string;
-    readonly batchId?: string;
-    readonly permits?: Permits | null | undefined;
-  },
->(
+export function decidePermits<Job extends Candidate>(
   jobs: readonly Job[],
   slotCount: number,
   keys: ReadonlyMap<string, PermitKey>,
@@ -141,19 +202,28 @@ export function decidePermits<
   const taken = new Map<string, number>();
   const overtaken = new Map<string, Pick<PermitKey, "larger" | "overtaken">>();
   const paid = new Set<string>();
+  const grants = new Grants(jobs);
+  const batchIds = new Map<string | undefined, string>();
+  const hasTurn = ({ id, batchId }: Job, key: PermitKey | undefined): boolean =>
+    (key?.firstId ?? id) === id ||
+    (batchId !== undefined && batchIds.get(key?.predecessors?.get(id) ?? "") === batchId);
   for (const job of jobs) {
     if (started.length === slotCount) break;
     const all = Object.entries(job.permits ?? {});
     const wanted =
       paid.size === 0 ? all : all.filter(([name]) => !paid.has(`${job.batchId} ${name}`));
-    const early = all.find(([name]) => (keys.get(name)?.firstId ?? job.id) !== job.id);
+    const early = all.find(([name]) => !hasTurn(job, keys.get(name)));
     if (early !== undefined) {
       blocked.push({ job, key: TURN_PREFIX + early[0] });
       continue;
     }
     const full = wanted.find(([name, permits]) => {
       const key = now.get(name);
-      return key !== undefined && !isFree(seenBy(job.id, key), permits);
+      if (key === undefined) return false;
+      const seen = seenBy(job.id, key);
+      return !(key.together
+        ? grants.isFree(`${job.batchId} ${name}`, seen, permits)
+        : isFree(seen, permits));
     });
     if (full !== undefined) {
       const [name, permits] = full;
@@ -167,12 +237,14 @@ export function decidePermits<
       continue;
     }
     started.push(job);
+    if (job.batchId !== undefined) batchIds.set(job.id, job.batchId);
     for (const [name, permits] of wanted) {
       taken.set(name, (taken.get(name) ?? 0) + permits);
       const key = now.get(name);
       if (key === undefined) continue;
       if (key.countsBatches === true && job.batchId !== undefined)
         paid.add(`${job.batchId} ${name}`);
+      if (key.together) grants.take(`${job.batchId} ${name}`, key, permits);
       const next = { ...after(key, permits), keptBy: key.keptBy?.filter((id) => id !== job.id) };
       now.set(name, next);
       if (key.larger !== undefined) {
@@ -229,6 +301,14 @@ function openingOf(key: PermitKey, permits: number): Opening | undefined {
     return { inMs: Math.max(inMs, GROUP_MS), jobs: Math.min(key.rate.count, OPENING_JOBS_MAX) };
   }
   const everyMs = key.rate.perMs / key.rate.count;
+  if (key.together !== undefined) {
+    const { permits: size, returningTimes } = key.together;
+    const jobs = size * Math.max(1, Math.floor(GROUP_MS / everyMs / size));
+    return {
+      inMs: Math.max(inMs, waitMs({ ...key, inUse: 0 }, jobs)),
+      jobs: jobs * returningTimes,
+    };
+  }
   if (everyMs >= GROUP_MS) return { inMs, jobs: 1 };
   return { inMs: Math.max(inMs, GROUP_MS), jobs: Math.ceil(GROUP_MS / everyMs) };
 }

@@ -84,7 +84,12 @@ export const RISKS = {
   key_blocked: {
     what: "Dead jobs block the later jobs of their ordered keys",
     remedy:
-      "Fix the cause and run `baton dlq redrive <job>`, or go on without the job: `baton dlq skip <job>`.",
+      "Fix the cause and run `baton dlq redrive <job>`, or `baton runs retry` for the job of a run. Or go on without the job: `baton dlq skip <job>`.",
+  },
+  order_split: {
+    what: "Ordered limits look alike but keep separate orders, so their jobs can overtake each other",
+    remedy:
+      "If they order the same things, give them the same `sharedAs`. Delete the limit of a task that no longer exists once its jobs are done.",
   },
   order_undeclared: {
     what: "Limits stay ordered although a worker does not declare that",

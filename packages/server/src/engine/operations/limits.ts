@@ -11,10 +11,12 @@ import type { Db } from "../../db/sql.ts";
 import { applyLimitsOf } from "../dispatch/apply-limits.ts";
 import { requireOrderKept } from "../dispatch/job-limits.ts";
 import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job-limit.ts";
+import { isSharedOrder, keepingShare } from "../domain/orders/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
 import { limitDelete, limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
 import { resourceLock } from "../store/namespace.ts";
+import { changeLimits } from "../transactions/change-limits.ts";
 import { skipDeadJob } from "../transactions/turns.ts";
 import type { EngineContext } from "./context.ts";
 import { checkJobId, OF_JOB, requireJob } from "./job-policy.ts";
@@ -126,10 +128,10 @@ async function put(
       throw new AppError("invalid_argument", message, { field: "ordered" });
     }
     await requireOrderKept(tx, [limit]);
-    return limitPut(tx, namespaceId, limit, JOB_LIMITS_MAX);
+    return limitPut(tx, namespaceId, keepingShare(limit, stored ? [stored] : []), JOB_LIMITS_MAX);
   };
   const written = await withRetry(db, () =>
-    lanes.limits.inTurn(namespaceId, () => db.transaction(write)),
+    lanes.limits.inTurn(namespaceId, () => changeLimits(db, namespaceId, write)),
   );
   if (written === undefined) throw noRoom(limit.name);
   const { id, count = JOB_LIMIT_MAX } = written;
@@ -145,7 +147,16 @@ async function remove(
   { db, lanes, namespaceId, announce }: EngineContext,
   name: string,
 ): Promise<boolean> {
-  const id = await withRetry(db, () => limitDelete(db, namespaceId, name));
+  const write = async (tx: Db): Promise<number | undefined> => {
+    if ((await limitList(tx, namespaceId)).some((one) => one.name === name && isSharedOrder(one))) {
+      const message = `Cannot delete ${JSON.stringify(name)}: it ends with the last limit that shares it.`;
+      throw new AppError("invalid_argument", message, { field: "name" });
+    }
+    return limitDelete(tx, namespaceId, name);
+  };
+  const id = await withRetry(db, () =>
+    lanes.limits.inTurn(namespaceId, () => changeLimits(db, namespaceId, write)),
+  );
   if (id === undefined) return false;
   announce(await withRetry(db, () => lanes.limits.changed(id, Number.POSITIVE_INFINITY)));
   return true;

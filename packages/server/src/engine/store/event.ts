@@ -115,6 +115,11 @@ export const PARTITIONED = [
 ] as const;
 export type Partitioned = (typeof PARTITIONED)[number];
 
+/** Rows before it are about to be dropped. A day early, because midnight can pass before the drop. */
+export function expiryOf(daysKept: number): Statement {
+  return sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
+}
+
 /** Drops partitions whose day ended more than so many days ago. @returns their names */
 export async function partitionDrop(
   db: Db,

@@ -13,7 +13,7 @@ import { isSuspect } from "./jobs/suspect.ts";
 import { isWorkerPaused } from "./pause.ts";
 import { keepersOf } from "./limits/kept-place.ts";
 import { overdueHolderOf } from "./limits/overdue-attempt.ts";
-import { blockerOf } from "./limits/turn.ts";
+import { blockerOf } from "./limits/dead-turn.ts";
 
 /** Facts about jobs of one task in one queue. */
 export interface LaneFactsRow extends LaneName {

@@ -139,6 +139,9 @@ export function riskList(db: Db): Promise<readonly Risk[]> {
                   and (kind <> 'order_undeclared'
                        or (select definition->>'ordered' = 'true' from baton.job_limit
                             where job_limit.namespace_id = incident.namespace_id and name = subject))
+                  and (kind <> 'order_split'
+                       or (select definition->>'ordered' = 'true' and definition->>'sharedAs' is null from baton.job_limit
+                            where job_limit.namespace_id = incident.namespace_id and name = subject))
                 order by at desc
                 limit ${COUNTED_MAX}) as incident
        union all

@@ -6,8 +6,10 @@ import { withConflictRetry } from "../../db/retry.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { FormedBatch } from "../domain/batches/form-batches.ts";
 import type { Permits } from "../domain/job-limit.ts";
-import { decidePermits, type PermitKey } from "../domain/permits.ts";
+import { forBatches, decidePermits, type PermitKey } from "../domain/permits.ts";
+import type { TaskBatch } from "../domain/views/task-view.ts";
 import { batchPermitTake } from "../store/batches/batch-permit.ts";
+import { turnLines } from "../store/batches/batched-turn.ts";
 import { itemsLock } from "../store/batches/item.ts";
 import { lockedLease, type LeaseRow } from "../store/jobs/job-lease.ts";
 import type { ReadyJob } from "../store/limits/waiting.ts";
@@ -42,6 +44,7 @@ export function newBatchId(): string {
 export function leaseItems(
   database: Database,
   lane: { readonly id: number; readonly isLimited: boolean },
+  declared: TaskBatch,
   batches: readonly FormedBatch[],
   workerIds: readonly number[],
 ): Promise<LeasedItems> {
@@ -49,7 +52,7 @@ export function leaseItems(
     database.transaction(async (tx) => {
       const { ready, missedIds } = await lock(tx, lane.id, batches, workerIds);
       const [rows, effects] = lane.isLimited
-        ? await startLimited(tx, ready)
+        ? await startLimited(tx, ready, declared)
         : [await start(tx, ready, new Map()), NO_EFFECTS];
       const byId = new Map(rows.map((row) => [row.id, row]));
       return {
@@ -88,8 +91,18 @@ async function lock(
   return { ready, missedIds };
 }
 
-async function startLimited(tx: Transaction, ready: readonly LockedItem[]) {
-  const keys = await lockKeys(tx, ready);
+async function startLimited(tx: Transaction, ready: readonly LockedItem[], declared: TaskBatch) {
+  const locked = [...(await lockKeys(tx, ready))];
+  const keys = new Map(locked.map(([name, key]) => [name, forBatches(key, declared)]));
+  const ordered = locked
+    .filter(([, { firstId, countsBatches }]) => firstId !== undefined && countsBatches)
+    .map(([key]) => ({ key, most: ready.filter(({ permits }) => permits?.[key]).length }));
+  for (const { key: name, ids } of ordered.length === 0 ? [] : await turnLines(tx, ordered)) {
+    const key = keys.get(name);
+    const predecessors = new Map(ids.map((id, index) => [id, ids[index - 1]]));
+    // A job that passes a dead one takes no others along.
+    if (key !== undefined && key.firstId === ids[0]) keys.set(name, { ...key, predecessors });
+  }
   const decision = decidePermits(ready, ready.length, keys);
   return Promise.all([start(tx, decision.started, keys), writeDecision(tx, decision, keys)]);
 }

@@ -34,15 +34,19 @@ export function insertInOrder(
 
 /**
  * Lets jobs wait from the start that follow another of the same insert, so that a bulk for one key does not stand before other keys.
+ * Where they can share a batch, enough stay in line to fill one.
  * A predecessor from another insert could end without seeing them: a lease decides about those, under the key's lock.
  */
 function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
-  const taken = new Set<string>();
+  const taken = new Map<string, number>();
   return jobs.map((job) => {
-    const { orderedKeys = [], uniqueKey } = job.extra ?? {};
-    const key = orderedKeys.find((one) => taken.has(one));
+    const { orderedKeys = [], uniqueKey, batchesTurns } = job.extra ?? {};
+    const key = orderedKeys.find(
+      (one) => (taken.get(one) ?? 0) >= (batchesTurns ? LEASE_BATCH_MAX : 1),
+    );
     // With a unique key, it may not be inserted.
-    if (uniqueKey === undefined) for (const one of orderedKeys) taken.add(one);
+    if (uniqueKey === undefined)
+      for (const one of orderedKeys) taken.set(one, (taken.get(one) ?? 0) + 1);
     return key === undefined
       ? job
       : { ...job, extra: { ...job.extra, waitsFor: TURN_PREFIX + key } };

@@ -103,6 +103,8 @@ async function traceCall(
   const poisonAt = wanted.findIndex(({ act }) => act === "throw");
   const possible = (act: Act, index: number): Act => {
     if (batchBy === undefined) return act === "omit" || act === "conflict" ? "fail" : act;
+    // A call without any outcome is not retried.
+    if (wanted.every((one) => one.act === "omit")) return "fail";
     return poisonAt !== -1 && (index > poisonAt || act === "omit") ? "throw" : act;
   };
   const traced = wanted.map(({ item: { job, input, idempotencyKey }, act }, index) => ({

@@ -332,6 +332,8 @@ export interface RunState extends Inherited, RunNotices {
   isForced?: boolean;
   /** Some values stand in rows of their own. */
   hasRows?: boolean;
+  /** Its failures may block ordered keys. */
+  hasDeadTurns?: boolean;
   /** There are timers. */
   hasTimers?: boolean;
 }

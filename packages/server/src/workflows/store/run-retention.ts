@@ -2,20 +2,19 @@
 import { jobIdBefore, LOWEST_ID } from "../../base/job-id.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
+import { expiryOf } from "../../engine/store/event.ts";
+import { blockingRuns } from "../../engine/store/limits/dead-turn.ts";
 
-/** A day early, because midnight can pass before the drop. */
-function expiryOf(daysKept: number): Statement {
-  return sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
-}
+const awaitingRepair = sql`select run_id from baton.run_unresolved union all ${blockingRuns}`;
 
-/** Moves finished runs with unresolved steps to today's partition before they are dropped. @returns how many of at most `limit` */
+/** Moves finished runs that have unresolved steps, or block ordered keys, to today's partition before they are dropped. @returns how many of at most `limit` */
 export async function runUnresolvedRenew(db: Db, daysKept: number, limit: number): Promise<number> {
   const expiry = expiryOf(daysKept);
   const rows = await db.query(sql`
     update baton.run_finished set finished_at = baton.clock()
      where finished_at < ${expiry} and id = any(array(
              select id from baton.run_finished
-              where finished_at < ${expiry} and id = any(array(select run_id from baton.run_unresolved))
+              where finished_at < ${expiry} and id = any(array(${awaitingRepair}))
               limit ${limit}))
     returning id`);
   return rows.length;
@@ -55,7 +54,7 @@ export async function runHistoryRenew(
   const [last] = await db.query<{ id: string }>(sql`
     with old as (
       select id
-        from (select id from baton.run where created_at < ${expiry} union all select run_id from baton.run_unresolved) as run
+        from (select id from baton.run where created_at < ${expiry} union all ${awaitingRepair}) as run
        where id > ${afterId ?? LOWEST_ID}::uuid
        order by id
        limit ${limit}

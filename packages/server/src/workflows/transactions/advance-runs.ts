@@ -16,6 +16,7 @@ import { runAncestors, runChildren, type AncestorRow } from "../store/run-tree.t
 import * as store from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";
 import { startFollower } from "./child-runs.ts";
+import { adoptDeadTurns } from "./dead-turns.ts";
 import { behindEarlierRuns } from "./debounce-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { batchBudget, decideRun } from "./decide-run.ts";
@@ -83,8 +84,13 @@ export async function advanceRuns(
   const resumedIds: string[] = [];
   const continuedIds: string[] = [];
   const budget = batchBudget();
-  for (const own of rows) {
-    const happenings = [...happeningsOf(own)];
+  const byRun = new Map(rows.map((row) => [row.id, happeningsOf(row)]));
+  const holderIds = await adoptDeadTurns(tx, byRun);
+  for (const read of rows) {
+    const own = holderIds?.has(read.id)
+      ? { ...read, state: { ...read.state, hasDeadTurns: true } }
+      : read;
+    const happenings = [...(byRun.get(own.id) ?? [])];
     if (happenings.length === 0) continue;
     const program = programOf(programs, own.program_id);
     const isContinued = happenings.some(({ kind }) => kind === "continued" || kind === "repeated");

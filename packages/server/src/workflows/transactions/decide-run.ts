@@ -40,6 +40,8 @@ export async function decideRun(
         await closeMailbox(tx, parts, decided),
       ]),
     });
+  // A restart makes a new state.
+  if (run.row.state.hasDeadTurns === true) decided.state.hasDeadTurns = true;
   const stateText = writeState(decided.state);
   if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
     throw new Error(`the state of a run must be at most ${RUN_STATE_CHARACTERS_MAX} characters`);

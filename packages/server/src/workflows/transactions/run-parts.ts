@@ -137,6 +137,7 @@ export interface DecidedRun {
   };
   /** Of a durable function: what is appended to its history. */
   readonly records?: readonly NewRecord[];
+  readonly isContinuedAsNew?: boolean;
   readonly state: RunState;
   /** The same as text. */
   readonly stateText: string;

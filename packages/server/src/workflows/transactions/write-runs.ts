@@ -27,6 +27,7 @@ import {
   type NewTimer,
 } from "../store/timer.ts";
 import { rootOf } from "./child-runs.ts";
+import { passDeadTurns } from "./dead-turns.ts";
 import { lockForEnds, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "./run-parts.ts";
 import { subscribeRuns, unsubscribeRuns } from "./messages/subscribe-runs.ts";
@@ -107,6 +108,7 @@ export async function writeRuns(
   await unsubscribeRuns(tx, endedRuns);
   tx.onCommit(() => parts.feed.publish(runs));
   const stopped = await stopWork(tx, parts, runs);
+  const passed = await passDeadTurns(tx, runs);
   const settled = await tellSchedules(tx, parts, endedRuns);
   const hasNext = await wakeWaiting(tx, endedRows);
   // Last: the runs of a tree share its row.
@@ -119,6 +121,7 @@ export async function writeRuns(
   return mergeEffects([
     inserted,
     stopped,
+    passed,
     settled,
     ...runs.flatMap(({ effects }) => effects ?? []),
     {

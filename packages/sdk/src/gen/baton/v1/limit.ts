@@ -100,7 +100,11 @@ export interface JobLimit {
     | string
     | undefined;
   /** What count and rate count for a batch handler: items or batches. Absent: items. */
-  counts?: string | undefined;
+  counts?:
+    | string
+    | undefined;
+  /** With ordered: limits with the same name here keep one order for equal keys. A worker must stop unless Welcome.features has shared-orders. */
+  sharedAs?: string | undefined;
 }
 
 /** At most so many starts in a time, at equal distances but for a burst. */
@@ -569,6 +573,7 @@ function createBaseJobLimit(): JobLimit {
     ordered: undefined,
     whenDead: undefined,
     counts: undefined,
+    sharedAs: undefined,
   };
 }
 
@@ -615,6 +620,9 @@ export const JobLimit: MessageFns<JobLimit> = {
     }
     if (message.counts !== undefined) {
       writer.uint32(114).string(message.counts);
+    }
+    if (message.sharedAs !== undefined) {
+      writer.uint32(122).string(message.sharedAs);
     }
     return writer;
   },
@@ -744,6 +752,14 @@ export const JobLimit: MessageFns<JobLimit> = {
             message.counts = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.sharedAs = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -775,6 +791,7 @@ export const JobLimit: MessageFns<JobLimit> = {
     message.ordered = object.ordered ?? undefined;
     message.whenDead = object.whenDead ?? undefined;
     message.counts = object.counts ?? undefined;
+    message.sharedAs = object.sharedAs ?? undefined;
     return message;
   },
 };

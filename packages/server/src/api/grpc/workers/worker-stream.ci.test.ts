@@ -149,7 +149,7 @@ describe("WorkerService.Connect", () => {
       defaultLeaseMs: undefined,
       namesakes: undefined,
       features:
-        "streams messages ordered step-limits code-versions durable batches app-events at-most-once",
+        "streams messages ordered step-limits code-versions durable batches app-events at-most-once shared-orders",
       valueBytesMax: 0,
       stale: [presented],
       messageBytesMax: MESSAGE_BYTES_MAX,

@@ -88,7 +88,7 @@ async function serve(
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
             features:
-              "streams messages ordered step-limits code-versions durable batches app-events at-most-once",
+              "streams messages ordered step-limits code-versions durable batches app-events at-most-once shared-orders",
             valueBytesMax: options.valueBytesMax ?? 0,
           },
         },

@@ -43,7 +43,8 @@ function noneOnOlderServer(error: unknown): readonly StepLimitUse[] {
   throw error;
 }
 
-interface SetFlags extends ClientFlags, Pick<JobLimitView, "ordered" | "whenDead" | "counts"> {
+interface SetFlags
+  extends ClientFlags, Pick<JobLimitView, "ordered" | "whenDead" | "counts" | "sharedAs"> {
   readonly queue?: string;
   readonly task?: string;
   readonly key?: string;
@@ -85,6 +86,7 @@ function setCommand(): Command {
         "what it counts for a batch handler (default: items)",
       ).choices(["items", "batches"]),
     )
+    .option("--shared-as <order>", "keeps one order with other ordered limits that name it")
     .option("--queue <queue>", "only for jobs of this queue")
     .option("--task <task>", "only for jobs of this task")
     .option(
@@ -95,8 +97,8 @@ function setCommand(): Command {
     .option("--permits <template>", "permits that each job takes (default: 1)")
     .action(async (name: string, count: number | undefined, flags: SetFlags) => {
       const { queue, task, key, permits, weight, burst, windowed: isWindowed } = flags;
-      const { whenFull, ordered, whenDead, counts } = flags;
-      const choices = { whenFull, ordered, whenDead, counts };
+      const { whenFull, ordered, whenDead, counts, sharedAs } = flags;
+      const choices = { whenFull, ordered, whenDead, counts, sharedAs };
       const rate = flags.rate && { ...flags.rate, burst, isWindowed };
       const limit = await useClient(flags, (client) =>
         client.limits.set({ name, count, rate, queue, task, key, permits, weight, ...choices }),
@@ -108,10 +110,11 @@ function setCommand(): Command {
 }
 
 function countText(limit: Partial<JobLimitView>): string {
-  const { count, rate, weight, whenFull, ordered, whenDead, counts } = limit;
+  const { count, rate, weight, whenFull, ordered, whenDead, counts, sharedAs } = limit;
   const parts = [
     count === undefined ? "" : `${count} at the same time`,
     ordered === true ? "in order" : "",
+    sharedAs === undefined ? "" : `shared as ${sharedAs}`,
     whenDead === "skip" ? "skipping dead jobs" : "",
     counts === "batches" ? "counting batches" : "",
     whenFull === undefined ? "" : `then ${whenFull}`,

@@ -44,7 +44,7 @@ export class BatchLeaser {
     try {
       batches = isPlain ? await this.#leaseFull(lane, declared, workerIds, among) : [];
       if (batches[0]?.length) line.invalidate();
-      else batches = await this.#leaseDue(lane, line, workerIds, among);
+      else batches = await this.#leaseDue(lane, declared, line, workerIds, among);
     } catch (error) {
       line.invalidate();
       throw error;
@@ -85,6 +85,7 @@ export class BatchLeaser {
 
   async #leaseDue(
     lane: Lane,
+    declared: TaskBatch,
     line: BatchLine,
     workerIds: readonly number[],
     among: Among | undefined,
@@ -96,7 +97,7 @@ export class BatchLeaser {
       this.#wakeAt(lane, line.nextAtMs);
       return [];
     }
-    const leased = await leaseItems(this.#options.db, lane, due, workerIds);
+    const leased = await leaseItems(this.#options.db, lane, declared, due, workerIds);
     line.leased(due, leased);
     this.#options.announce(leased.effects);
     return leased.batches;

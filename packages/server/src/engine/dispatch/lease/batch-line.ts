@@ -53,7 +53,6 @@ export class BatchLine {
   #seen: "all" | "part" | "most" = "all";
   #seenCount = 0;
   #seenWakeUps = -1;
-  #seenAllAtMs = -Infinity;
   #restsUntilMs = -Infinity;
   /** When a limit last held back a job that was due. Such jobs do not wait again when they return. */
   #blockedAtMs = -Infinity;
@@ -75,7 +74,12 @@ export class BatchLine {
 
   /** When {@link due} can find more, if no job is queued before. */
   get nextAtMs(): number {
-    return this.#batches.reduce((atMs, { dueAtMs }) => Math.min(atMs, dueAtMs), this.#readAtMs);
+    const { outage } = this.#lane;
+    return this.#batches.reduce(
+      (atMs, { dueAtMs, patientUntilMs }) =>
+        Math.min(atMs, Math.max(dueAtMs, outage.nextAtMs(patientUntilMs))),
+      this.#readAtMs,
+    );
   }
 
   get #readAtMs(): number {
@@ -91,8 +95,10 @@ export class BatchLine {
     let [count, bytes] = [0, 0];
     for (const batch of this.#batches) {
       if (due.length === most || count >= LEASE_ITEMS_MAX || bytes >= BATCH_BYTES_MAX) break;
+      if (this.#isHeld(batch)) continue;
       if (!batch.isFull && this.#seen === "part") break;
       if (!batch.isFull && this.#seen === "all" && batch.dueAtMs > nowMs) continue;
+      if (batch.patientUntilMs > -Infinity) this.#lane.outage.tried(nowMs);
       due.push(batch);
       count += batch.items.length;
       bytes += batch.bytes;
@@ -121,13 +127,18 @@ export class BatchLine {
     this.#restsUntilMs = -Infinity;
   }
 
+  #isHeld({ patientUntilMs }: FormedBatch): boolean {
+    return this.#lane.outage.nextAtMs(patientUntilMs) > this.#now();
+  }
+
   #miss(ids: readonly string[]): void {
     for (const id of ids) this.#missedIds.add(id);
     this.#missedUntilMs = Math.min(this.#missedUntilMs, this.#now() + MISSED_MS);
   }
 
   async #refresh(among: Among | undefined): Promise<void> {
-    const isShort = (): boolean => this.#batches[0]?.isFull !== true;
+    const isShort = (): boolean =>
+      this.#batches.find((batch) => !this.#isHeld(batch))?.isFull !== true;
     const mayHaveMore = this.#seen !== "all" || this.#readAtMs < Infinity;
     const isUsedUp = mayHaveMore && isShort() && 2 * this.#items.size < this.#seenCount;
     if (isUsedUp || this.#now() >= this.#readAtMs) await this.#read(among);
@@ -167,17 +178,13 @@ export class BatchLine {
     else this.#seen = all.length === this.#window ? "part" : "all";
     if (this.#seen !== "all") return;
     this.#window = Math.min(this.#window, Math.max(this.#firstWindow, 2 * all.length));
-    // What a limit or a lock has kept out of sight was due before.
-    const isWhole = !this.#lane.isLimited && this.#items.size === all.length;
-    this.#seenAllAtMs = isWhole ? startMs : -Infinity;
   }
 
   #toItem(row: ItemRow, nowMs: number): Item {
     const { size, waitMs, key } = this.#declared;
     const { queue, task } = this.#lane;
     const input = row.input ?? "null";
-    // No row says when a delayed job became due. That was after the last read without it.
-    const sinceMs = Math.max(nowMs - Math.max(0, row.age_ms), this.#seenAllAtMs);
+    const sinceMs = nowMs - Math.max(0, row.age_ms);
     const expiresAtMs = nowMs + (row.expires_in_ms ?? Infinity);
     const spec = { task, input, tags: row.tags ?? undefined };
     return {
@@ -186,6 +193,8 @@ export class BatchLine {
       key: key === undefined ? "" : keyOf(key, templateContext(spec, queue, this.#readsInput)),
       sizeMax: Math.min(size, row.size_max ?? size),
       bytes: row.input_bytes + storedBytesOf(input),
+      turn: row.turn ?? undefined,
+      patientUntilMs: row.size_max === null ? undefined : (sinceMs + expiresAtMs) / 2,
       dueAtMs: Math.min(
         sinceMs + (row.size_max === null && sinceMs > this.#blockedAtMs ? waitMs : 0),
         (sinceMs + expiresAtMs) / 2,

@@ -1,3 +1,4 @@
+import { blockerRenew } from "../../store/limits/dead-turn.ts";
 import { incidentPrune } from "../../store/risk.ts";
 import { setAsidePrune } from "../../store/set-aside.ts";
 import { PARTITION_DAYS_AHEAD } from "../../../base/limits.ts";
@@ -26,7 +27,11 @@ export const pruneJobs: Prune = (db, retention) => {
     ...dropPartitions(db, retention.finishedDays, "job_ended"),
     event: async () =>
       partitionDrop(db, "event", Math.max(retention.finishedDays, await readerUnsentDays(db))),
-    ...dropPartitions(db, retention.deadDays, "job_dead"),
+    // One step: a blocker that is not renewed would be dropped.
+    job_dead: async () => {
+      await untilDone((limit) => blockerRenew(db, retention.deadDays, limit));
+      await partitionDrop(db, "job_dead", retention.deadDays);
+    },
     ...dropPartitions(db, days, "attempt", "log_line"),
     idempotency: () => untilDone((limit) => idempotencyPrune(db, limit)),
     debounce: () => untilDone((limit) => debouncePrune(db, limit)),

@@ -110,7 +110,12 @@ export class Outcomes {
         continue;
       }
       ended.push(held);
-      ends.push(this.#decide(session, held, outcome, held.lane.id));
+      const end = this.#decide(session, held, outcome, held.lane.id);
+      ends.push(end);
+      if (held.batch === undefined) continue;
+      if (end.outcome === "succeeded") held.lane.outage.succeeded();
+      else if (end.kind === "reschedule" && end.batchSizeMax !== undefined)
+        held.lane.outage.failed(held.batch.id, end.delayMs, nowMs);
     }
     let stale;
     try {

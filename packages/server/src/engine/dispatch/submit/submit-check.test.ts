@@ -101,7 +101,14 @@ describe("SubmitCheck", () => {
     Record<
       Exclude<
         keyof NewJobExtra,
-        "owner" | "attemptsBefore" | "permits" | "share" | "caps" | "orderedKeys" | "waitsFor"
+        | "owner"
+        | "attemptsBefore"
+        | "permits"
+        | "share"
+        | "caps"
+        | "orderedKeys"
+        | "batchesTurns"
+        | "waitsFor"
       >,
       Partial<JobSpec>
     >

@@ -17,6 +17,10 @@ export interface Item {
   /** The largest batch that it may be in. */
   readonly sizeMax: number;
   readonly bytes: number;
+  /** Of an ordered key whose jobs can share a batch. The position is a bigint. */
+  readonly turn?: { readonly key: string; readonly position: string } | undefined;
+  /** Of an item of a batch that has failed: until when it can wait for the end of an outage. */
+  readonly patientUntilMs?: number | undefined;
   /** When it has waited enough, by the monotonic clock. */
   readonly dueAtMs: number;
 }
@@ -26,6 +30,8 @@ export interface FormedBatch {
   bytes: number;
   isFull: boolean;
   dueAtMs: number;
+  /** The least of its items. */
+  patientUntilMs: number;
 }
 
 /** The key of a job, of bounded length. */
@@ -39,20 +45,30 @@ export function keyOf(template: string, context: ExpressionContext): string | un
 export function formBatches(items: Iterable<Item>): readonly FormedBatch[] {
   const batches: FormedBatch[] = [];
   const latest = new Map<string, FormedBatch>();
-  for (const item of items) {
+  for (const item of inTurns([...items])) {
     const isAlone = item.key === undefined || item.bytes >= INPUT_BYTES_MAX;
     const kind = isAlone ? "" : `${item.sizeMax} ${item.key}`;
     let batch = latest.get(kind);
     if (batch !== undefined && batch.bytes + item.bytes > INPUT_BYTES_MAX) batch.isFull = true;
     if (batch === undefined || batch.isFull) {
-      batch = { items: [], bytes: 0, isFull: false, dueAtMs: Infinity };
+      batch = { items: [], bytes: 0, isFull: false, dueAtMs: Infinity, patientUntilMs: Infinity };
       batches.push(batch);
       latest.set(kind, batch);
     }
     batch.items.push(item);
     batch.bytes += item.bytes;
     batch.isFull = isAlone || batch.items.length === item.sizeMax;
+    batch.patientUntilMs = Math.min(batch.patientUntilMs, item.patientUntilMs ?? -Infinity);
     batch.dueAtMs = Math.min(batch.dueAtMs, item.dueAtMs);
   }
   return batches;
+}
+
+/** Retries and priorities shuffle the jobs of an ordered key in their lane. A batch that lacked one could not take those behind it. */
+function inTurns(items: readonly Item[]): readonly Item[] {
+  if (items.every(({ turn }) => turn === undefined)) return items;
+  const positionOf = ({ turn }: Item): bigint => BigInt(turn?.position ?? 0);
+  return [...Map.groupBy(items, ({ id, turn }) => turn?.key ?? id).values()].flatMap((own) =>
+    own.sort((a, b) => Number(positionOf(a) - positionOf(b))),
+  );
 }

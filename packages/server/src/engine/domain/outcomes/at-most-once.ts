@@ -30,7 +30,12 @@ export function isDoubt(error: JobError | undefined): boolean {
 }
 
 /** Fatal errors of handlers that have done their work. */
-const LOST_RESULTS = new Set(["invalid_result", "result_undeliverable", "payload_too_large"]);
+const LOST_RESULTS = new Set([
+  "invalid_result",
+  "outcome_missing",
+  "result_undeliverable",
+  "payload_too_large",
+]);
 
 /** Whether a fatal error says that its attempt had no effect. */
 export function isRefusal(fatal: JobError | null | undefined): boolean {

@@ -76,6 +76,11 @@ export const limitOptions = {
       description: "What `count` and `rate` count for a batch handler. Default `items`.",
     }),
   ),
+  sharedAs: optional(
+    Type.String({
+      description: "With `ordered`: limits with the same name here keep one order for equal keys.",
+    }),
+  ),
 };
 
 export const LimitDefinition = Type.Object(

@@ -3,6 +3,7 @@ import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../domain/batches/membership.ts";
+import { KEYED_TIMES } from "../../domain/permits.ts";
 
 /** One row for each batch and key, with the permits of its first item. */
 function byBatchAndKey(items: readonly Membership[]): Statement {
@@ -50,8 +51,6 @@ export function batchPermitLeave(
   );
 }
 
-/** A batch mixes no keys, so more jobs must return before some fill one. */
-const KEYED_TIMES = 10;
 const RETURNING_MAX = 2_000;
 
 /** How many waiting jobs of a lane return to their line when a key has room for so many batches. */

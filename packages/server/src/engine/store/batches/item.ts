@@ -4,8 +4,10 @@ import { OPAQUE_MARKER } from "@baton/sdk/internal";
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
+import type { Item } from "../../domain/batches/form-batches.ts";
 import { isReadyIn, nameFor, openLane, type LaneShare } from "../jobs/job-lease.ts";
 import type { ReadyJob } from "../limits/waiting.ts";
+import { batchedTurn } from "./batched-turn.ts";
 
 export interface ItemHead {
   readonly id: string;
@@ -40,6 +42,8 @@ export interface ItemRow extends ItemHead {
   readonly input: string | null;
   readonly tags: readonly string[] | null;
   readonly size_max: number | null;
+  readonly turn: Item["turn"] | null;
+  /** Since it is due. */
   readonly age_ms: number;
   readonly expires_in_ms: number | null;
 }
@@ -52,10 +56,10 @@ export function itemsGet(
 ): Promise<readonly ItemRow[]> {
   return db.query(
     sql`
-    select ${headColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max,
+    select ${headColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max, ${batchedTurn} as turn,
            case when (${withInput}::boolean and job.input_content_type is null) or strpos(job.input, ${OPAQUE_MARKER}) > 0
                 then job.input end as input,
-           date_part('epoch', baton.clock() - job.created_at) * 1000 as age_ms,
+           date_part('epoch', baton.clock() - coalesce(job.due_at, job.created_at)) * 1000 as age_ms,
            date_part('epoch', least(job.start_by, job.finish_by) - baton.clock()) * 1000 as expires_in_ms
       from baton.job
      where job.id = any(${uuidArray(ids)}::uuid[])`,

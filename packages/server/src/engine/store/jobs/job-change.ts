@@ -277,7 +277,7 @@ export function jobPromote(
     ),
     moved as (
       update baton.job
-         set state = 'queued', is_in_line = true, run_at = null, queue_position = placed.queue_position
+         set state = 'queued', is_in_line = true, run_at = null, due_at = job.run_at, queue_position = placed.queue_position
         from placed
        where job.id = placed.id
          and job.id = any(array(select id from placed))

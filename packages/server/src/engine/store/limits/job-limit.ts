@@ -44,6 +44,7 @@ export function definitionOf(limit: JobLimit): string {
     ordered: ordered || undefined,
     whenDead: whenDead === "block" ? undefined : whenDead,
     counts: counts === "items" ? undefined : counts,
+    sharedAs: limit.sharedAs,
   });
 }
 

@@ -11,6 +11,7 @@ import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobState } from "../../domain/job.ts";
+import { turnsBatchedWith } from "../batches/batched-turn.ts";
 import { insertJobEvents } from "../event.ts";
 
 /** Subtracted from a position, it makes that negative. */
@@ -21,13 +22,15 @@ const createdPosition = sql`(extract(epoch from job.created_at) * 1000000)::bigi
 /** Of a row called `job`. */
 export const hasTurn = sql`case when job.permits is null then false else exists (select from baton.job_turn where job_id = job.id offset 0) end`;
 
-/** The id of the job whose turn it is. */
+/** The id of the job whose turn it is. A run that goes on after its dead job has that job's turn. */
 export function firstOf(key: Statement): Statement {
-  return sql`(select first.job_id from baton.job_turn as first where first.key = ${key} order by first.position, first.job_id limit 1)`;
+  return sql`(
+    select case when first.is_dead then coalesce(baton.turn_passer(first.key, first.passed_by), first.job_id) else first.job_id end
+      from baton.job_turn as first where first.key = ${key} order by first.position, first.job_id limit 1)`;
 }
 
 /** `block` or `skip`; null if the key's limit is deleted or not ordered. */
-function whenDeadOf(key: Statement): Statement {
+export function whenDeadOf(key: Statement): Statement {
   return sql`(select coalesce(definition->>'whenDead', 'block') from baton.job_limit
                where job_limit.id = split_part(${key}, ':', 1)::integer and definition->>'ordered' = 'true')`;
 }
@@ -145,7 +148,8 @@ export async function turnEnd(
     sql`
     with kept as (
       update baton.job_turn
-         set is_dead = ${blocks}, position = case when ${hasRun} and position > 0 then position - ${FRONT} else position end
+         set is_dead = ${blocks}, holder_id = null, passed_by = null,
+             position = case when ${hasRun} and position > 0 then position - ${FRONT} else position end
        where ${isGiven} and ${stays}
     )
     delete from baton.job_turn where ${isGiven} and not ${stays} returning key`,
@@ -188,7 +192,7 @@ export async function turnPrune(db: Db, limit: number): Promise<number> {
 }
 
 /**
- * Queues the first job of each key, if it waits for its turn. Of a key that has no order any more, it queues any `most`.
+ * Queues the first job of each key, if it waits for its turn, and those that can share its batch. Of a key that has no order any more, it queues any `most`.
  *
  * @returns the lanes of these jobs
  */
@@ -200,14 +204,15 @@ export async function turnWake(
   const rows = await db.query<{ readonly lane_id: number }>(
     sql`
     with line as materialized (
-      select '~' || given.key as awaited, case when ${whenDeadOf(sql`given.key`)} is not null then ${firstOf(sql`given.key`)} end as first_id
+      select given.key, '~' || given.key as awaited, case when ${whenDeadOf(sql`given.key`)} is not null then ${firstOf(sql`given.key`)} end as first_id
         from unnest(${textArray(keys)}::text[]) as given(key)
     ),
     next as materialized (
       select job.id
         from line
        -- "is true" keeps the planner from searching all jobs that wait for the key.
-       cross join lateral (select id from baton.job where id = line.first_id and (waits_for = line.awaited) is true
+       cross join lateral (select id from baton.job where id = any(line.first_id || ${turnsBatchedWith(sql`line.key`, sql`line.first_id`)})
+                              and (waits_for = line.awaited) is true
                               for update skip locked) as job
        union all
       select job.id
@@ -227,18 +232,4 @@ export async function turnWake(
     "turn_wake",
   );
   return rows.map((row) => row.lane_id);
-}
-
-/** The first job of a key as JSON, if the row called `job` is behind it. Without a state if retention has deleted it. */
-export function blockerOf(key: Statement): Statement {
-  return sql`(
-    select json_build_object('jobId', first.id, 'state', coalesce(
-             (select state from baton.job as live where live.id = first.id),
-             (select state from baton.job_dead as dead where dead.id = first.id)),
-             'task', (select task from baton.lane where id = coalesce(
-               (select lane_id from baton.job as live where live.id = first.id),
-               (select lane_id from baton.job_dead as dead where dead.id = first.id))),
-             'runId', (select run_id from baton.job_dead as dead where dead.id = first.id))
-      from (select ${firstOf(key)} as id) as first
-     where first.id <> job.id and ${whenDeadOf(key)} is not null)`;
 }

@@ -123,7 +123,19 @@ export const FUNCTION_DECIDER: Decider = {
     if (end !== undefined && !run.isEndedAgain)
       await startFollower(tx, parts, row, program, end, children);
     const decided = [{ jobs, timers, stopped, withdrawn, values: [], changes: [], awaited: [] }];
-    return { row, program, decided, children, records, state, end, plan, effects };
+    const isContinuedAsNew = run.anew?.input !== undefined;
+    return {
+      row,
+      program,
+      decided,
+      children,
+      records,
+      state,
+      end,
+      plan,
+      effects,
+      isContinuedAsNew,
+    };
   },
 
   async breakOff(tx, parts, locked, error) {

@@ -1,0 +1,109 @@
+/** Statements about the turns of dead jobs, which block their keys. */
+import { STEP_NUMBERS } from "../../../base/limits.ts";
+import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { expiryOf } from "../event.ts";
+import { firstOf, whenDeadOf } from "./turn.ts";
+
+interface RunStep {
+  readonly runId: string;
+  readonly step: number;
+}
+
+/** Makes runs the holders of the turns of their dead jobs, and of those that these children held. @returns the runs that got any */
+export async function deadTurnAdopt(
+  tx: Db,
+  runIds: readonly string[],
+  children: readonly (RunStep & { readonly childId: string })[],
+): Promise<ReadonlySet<string>> {
+  const rows = await tx.query<{ readonly holder_id: string }>(
+    sql`
+    with found as materialized (
+      select id, run_id, step
+        from baton.job_dead
+       where run_id = any(${uuidArray(runIds)}::uuid[]) and exists (select from baton.job_turn where is_dead)
+       union all
+      select turn.job_id, child.run_id, child.step
+        from unnest(${uuidArray(children.map(({ childId }) => childId))}::uuid[],
+                    ${uuidArray(children.map(({ runId }) => runId))}::uuid[],
+                    ${integerArray(children.map(({ step }) => step))}::integer[]) as child(id, run_id, step)
+       cross join lateral (select job_id from baton.job_turn where holder_id = child.id offset 0) as turn
+    )
+    update baton.job_turn
+       set holder_id = found.run_id, holder_step = found.step % ${STEP_NUMBERS}::integer
+      from found
+     where job_id = any(array(select id from found)) and job_id = found.id and is_dead
+    returning holder_id`,
+    "dead_turn_adopt",
+  );
+  return new Set(rows.map((row) => row.holder_id));
+}
+
+/**
+ * Lets the jobs of runs pass the turns that these hold, and ends the turns of failures that are handled.
+ *
+ * @param handled of these runs; without a step, all of its run
+ * @returns the keys of all these turns
+ */
+export async function deadTurnPass(
+  tx: Db,
+  runIds: readonly string[],
+  handled: readonly { readonly runId: string; readonly step?: number }[],
+): Promise<readonly string[]> {
+  const isHeld = sql`holder_id = any(${uuidArray(runIds)}::uuid[]) and is_dead`;
+  const rows = await tx.query<{ readonly key: string }>(sql`
+    with gone as (
+      delete from baton.job_turn
+       where ${isHeld}
+         and exists (select from unnest(${handled.map(({ runId }) => runId)}::uuid[], ${handled.map(({ step }) => step ?? null)}::integer[])
+                                   as handled(run_id, step)
+                      where run_id = holder_id and coalesce(step = holder_step, true))
+      returning job_id
+    ),
+    passed as (
+      update baton.job_turn set passed_by = holder_id
+       where ${isHeld} and passed_by is distinct from holder_id and job_id not in (select job_id from gone)
+    )
+    select distinct key from baton.job_turn where ${isHeld}`);
+  return rows.map(({ key }) => key);
+}
+
+/** Moves dead jobs that block to today's partition before theirs is dropped, so they can still run. @returns how many of at most `limit` */
+export async function blockerRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  const isOld = sql`finished_at < ${expiryOf(daysKept)}`;
+  const rows = await db.query(sql`
+    update baton.job_dead set finished_at = baton.clock()
+     where ${isOld} and id = any(array(
+             select id from baton.job_dead
+              where ${isOld} and id = any(array(select job_id from baton.job_turn where is_dead))
+              limit ${limit}))
+    returning id`);
+  return rows.length;
+}
+
+/** Selects `run_id`: the runs whose repair would free a key. */
+export const blockingRuns = sql`
+  select coalesce(holder_id, (select run_id from baton.job_dead where id = job_id)) as run_id from baton.job_turn where is_dead`;
+
+/** The first job of a key as a `Blocker` in JSON, if the row called `job` is behind it. */
+export function blockerOf(key: Statement): Statement {
+  return sql`(
+    select json_build_object(
+             'jobId', first.id, 'state', coalesce(live.state, dead.state),
+             'task', (select task from baton.lane where id = coalesce(live.lane_id, dead.lane_id)),
+             'runId', dead.holder_id,
+             'runState', coalesce((select 'running' from baton.run where id = dead.holder_id),
+                                  (select outcome::text from baton.run_finished where id = dead.holder_id limit 1)),
+             'event', case when coalesce(live.state, dead.state) is null then (
+               select json_build_object('name', event.name, 'id', event.id)
+                 from baton.app_event as event
+                where event.number = (select event_number from baton.app_delivery
+                                       where state = 'quarantined' and job_id = first.id limit 1)) end)
+      from (select ${firstOf(key)} as id offset 0) as first
+      left join lateral (select state, lane_id from baton.job where id = first.id offset 0) as live on true
+      left join lateral (
+             select state, lane_id, coalesce((select holder_id from baton.job_turn where job_id = first.id limit 1), run_id) as holder_id
+               from baton.job_dead where id = first.id offset 0) as dead on true
+     where first.id <> job.id and ${whenDeadOf(key)} is not null)`;
+}
