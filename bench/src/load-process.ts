@@ -2,21 +2,29 @@
  * A load generator: `load-process.ts <system or door> <target>`. Commands:
  *
  * - bulk {jobs, jobsPerCall, callsAtOnce, bytes, lanes, keys}: submits jobs in calls of many.
- * - singles {jobs or seconds, concurrency, perSecond, sleepMs, slowEvery, slowMs}: submits jobs with one awaited call each.
+ * - singles {jobs or seconds, concurrency, perSecond, sleepMs, slowEvery, slowMs, feature}: submits jobs with one awaited call each.
+ * - features: tells the numbers of those that its system offers.
  * - pace {perSecond, seconds}: submits at a steady rate, whatever the answers do.
  * - flood {jobsPerCall, callsAtOnce, backlog} until `calm`: keeps so many jobs unfinished; `ran {count}` tells it of progress.
  */
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 
 import { nowUs } from "./clock.ts";
+import { FEATURES, KEY_COUNT, LINES } from "./features/feature.ts";
 import { endWithParent, serve, type Lists, type Numbers } from "./messages.ts";
 import { systemOf } from "./systems/all.ts";
 import { openDoor } from "./systems/baton-doors.ts";
-import type { JobInput } from "./systems/system.ts";
+import type { Client, JobInput } from "./systems/system.ts";
 
 endWithParent();
 const [name = "", target = ""] = process.argv.slice(2);
 const client = openDoor(name, target) ?? (await systemOf(name).openClient(target));
+
+const features: NonNullable<Client["features"]> = {
+  plain: (input) => client.submit(input),
+  "8 KiB": (input) => client.submit({ lines: LINES, ...input }),
+  ...client.features,
+};
 
 const flood = { isOn: false, ranCount: 0, ended: Promise.resolve() };
 
@@ -26,6 +34,13 @@ serve(async (command, numbers): Promise<Lists> => {
       return timed(() => bulk(numbers));
     case "singles":
       return singles(numbers);
+    case "features":
+      return new Map([
+        [
+          "features",
+          Float64Array.from(FEATURES.flatMap((one, index) => (one in features ? index : []))),
+        ],
+      ]);
     case "pace":
       return pace(numbers);
     case "flood":
@@ -76,7 +91,9 @@ async function bulk(numbers: Numbers): Promise<void> {
 
 async function singles(numbers: Numbers): Promise<Lists> {
   const { jobs = Infinity, seconds = Infinity, concurrency = 1, perSecond = 0 } = numbers;
-  const { sleepMs = 0, slowEvery = 0, slowMs = 0 } = numbers;
+  const { sleepMs = 0, slowEvery = 0, slowMs = 0, feature = -1 } = numbers;
+  const row = FEATURES[feature];
+  const submitWith = row && features[row];
   const calledUs: number[] = [];
   const startUs = nowUs();
   const lists = await timed(() =>
@@ -84,7 +101,8 @@ async function singles(numbers: Numbers): Promise<Lists> {
       while (calledUs.length < jobs && nowUs() - startUs < seconds * 1e6) {
         const n = calledUs.push(nowUs()) - 1;
         const isSlow = slowEvery > 0 && n % slowEvery === slowEvery / 2;
-        await client.submit(sleepMs === 0 ? { n } : { n, sleepMs: isSlow ? slowMs : sleepMs });
+        if (submitWith) await submitWith({ n, key: n % KEY_COUNT });
+        else await client.submit(sleepMs === 0 ? { n } : { n, sleepMs: isSlow ? slowMs : sleepMs });
         if (perSecond > 0)
           await sleep(Math.max(0, (startUs + ((n + 1) * 1e6) / perSecond - nowUs()) / 1_000));
       }

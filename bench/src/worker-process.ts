@@ -1,7 +1,7 @@
 /**
  * A worker: `worker-process.ts <system> <target>`. Its jobs do nothing, or sleep. Tells its parent how many it has run. Commands:
  *
- * - start {queues, tasks, slots, failures, batchSize, batchMs}: begins; each job fails in its first so many attempts.
+ * - start {queues, tasks, slots, failures, batchSize, batchMs, hasFeatures}: begins; each job fails in its first so many attempts.
  * - halt: stops running jobs, until the next start.
  * - watch {jobs}: from now on notes when each numbered job starts; `starts` tells it.
  */
@@ -40,7 +40,7 @@ serve(async (command, numbers): Promise<Lists> => {
           telling ??= setTimeout(tell, TELL_MS);
           return sleepMs === undefined ? undefined : sleep(sleepMs);
         },
-        { queues, tasks, slots, batch },
+        { queues, tasks, slots, batch, hasFeatures: "hasFeatures" in numbers },
       );
       return new Map();
     }

@@ -1,6 +1,7 @@
 import { AGENT, CHAT, ASK, LARGE_VALUES, STREAMS } from "../live/scenarios.ts";
 import { BATCHES } from "../batches/scenario.ts";
 import { EMBEDDED } from "../embedded/scenario.ts";
+import { FEATURES_SCENARIO } from "../features/scenario.ts";
 import { CANCEL_BY_EVENT, ORDERED_KEYS } from "../keys/scenarios.ts";
 import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
@@ -39,6 +40,7 @@ import { WORKFLOW_SHAPES, WORKFLOWS } from "./workflows.ts";
 /** In the order in which they run: default settings first, long ones last. */
 export const SCENARIOS: readonly Scenario[] = [
   DEFAULTS,
+  FEATURES_SCENARIO,
   OPTIONS,
   HOSTED,
   DUTIES_SCENARIO,

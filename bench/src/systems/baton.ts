@@ -1,9 +1,13 @@
 /** Baton as a user runs it: `baton server` in a process of its own, workers and clients over gRPC by its SDK. */
-import { createClient, createWorker, task } from "@baton/sdk";
-import { context, trace, type Context } from "@opentelemetry/api";
+import { randomUUID } from "node:crypto";
 
+import { createClient, createWorker, task, type Task } from "@baton/sdk";
+import { context, trace, type Context } from "@opentelemetry/api";
+import pg from "pg";
+
+import { CONNECTIONS, DATABASE_VARIABLE, inTransaction } from "../features/feature.ts";
 import { startServer } from "./baton-server.ts";
-import type { Client, JobInput, System } from "./system.ts";
+import type { Client, Handler, JobInput, System } from "./system.ts";
 
 export const NOOP = "noop";
 /** Up to here an attempt is worth repeating at once. */
@@ -47,7 +51,7 @@ export const BATON_SYSTEM: System = {
 
   openClient: (address) => Promise.resolve(batonClient(address)),
 
-  async openWorker(address, handler, { queues = 1, tasks = 1, slots, batch }) {
+  async openWorker(address, handler, { queues = 1, tasks = 1, slots, batch, hasFeatures }) {
     const worker = createWorker({
       address,
       tasks: Array.from({ length: tasks }, (_, index) =>
@@ -65,7 +69,7 @@ export const BATON_SYSTEM: System = {
               retry: RETRY_AT_ONCE,
               run: (input, { job }) => handler(input, job.attempt),
             }),
-      ),
+      ).concat(hasFeatures === true ? featureTasks(handler) : []),
       queues: Array.from({ length: queues }, (_, index) => queueName(index, queues)),
       ...(slots === undefined ? TUNED : { slots }),
       // A failure on purpose is no news.
@@ -75,6 +79,16 @@ export const BATON_SYSTEM: System = {
     return { stop: () => worker.drain() };
   },
 };
+
+function featureTasks(handler: Handler): Task<JobInput, void>[] {
+  const key = "${input.key}";
+  const run = (input: JobInput): Promise<void> | undefined => handler(input, 1);
+  return [
+    task<JobInput, void>({ name: "limited", limits: [{ key, count: 5 }], run }),
+    task<JobInput, void>({ name: "ordered", limits: [{ key, ordered: true }], run }),
+    task<JobInput, void>({ name: "subscriber", on: "happened", run }),
+  ];
+}
 
 /** Lanes that `many-lanes` submits to: queues by the lane's number, tasks by what is left. */
 export const LANE_QUEUES = 100;
@@ -96,6 +110,8 @@ function batonClient(address: string): Client {
   const hasOptions = process.env[OPTIONS_VARIABLE] !== undefined;
   if (hasOptions) enterTrace();
   const client = createClient({ address });
+  // It connects at its first use.
+  const pool = new pg.Pool({ connectionString: process.env[DATABASE_VARIABLE], max: CONNECTIONS });
   return {
     submit: async (input) => {
       await (hasOptions
@@ -115,7 +131,14 @@ function batonClient(address: string): Client {
         })),
       );
     },
-    close: () => Promise.resolve(client.close()),
+    features: {
+      "idempotency key": (input) => client.enqueue(NOOP, input, { idempotencyKey: randomUUID() }),
+      transaction: (input) => inTransaction(pool, (tx) => client.enqueue(NOOP, input, { tx })),
+      limit: (input) => client.enqueue("limited", input),
+      ordered: (input) => client.enqueue("ordered", input),
+      event: (input) => client.emit("happened", input),
+    },
+    close: () => pool.end().finally(() => client.close()),
   };
 }
 

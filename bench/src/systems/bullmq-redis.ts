@@ -1,3 +1,5 @@
+import { randomUUID } from "node:crypto";
+
 import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
 
@@ -56,6 +58,9 @@ function bullmqRedis(appendFsync: AppendFsync, durability: string): System {
         },
         submitMany: async (inputs) => {
           await queue.addBulk(inputs.map((data) => ({ name: QUEUE, data })));
+        },
+        features: {
+          "idempotency key": (input) => queue.add(QUEUE, input, { jobId: randomUUID() }),
         },
         close: async () => {
           await queue.close();

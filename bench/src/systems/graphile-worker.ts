@@ -1,6 +1,9 @@
+import { randomUUID } from "node:crypto";
+
 import { Logger, makeWorkerUtils, run, runMigrations } from "graphile-worker";
 import pg from "pg";
 
+import { CONNECTIONS, inTransaction } from "../features/feature.ts";
 import { databaseSite } from "./database-site.ts";
 import type { JobInput, System } from "./system.ts";
 
@@ -45,7 +48,7 @@ export const GRAPHILE_WORKER: System = {
     }),
 
   async openClient(connectionString) {
-    const pool = new pg.Pool({ connectionString, max: 10 });
+    const pool = new pg.Pool({ connectionString, max: CONNECTIONS });
     const tell = (error: Error): void => console.error(`Graphile Worker: ${error.message}`);
     pool.on("error", tell);
     pool.on("connect", (client) => client.on("error", tell));
@@ -56,6 +59,14 @@ export const GRAPHILE_WORKER: System = {
       },
       submitMany: async (inputs) => {
         await utils.addJobs(inputs.map((payload) => ({ identifier: NOOP, payload })));
+      },
+      features: {
+        "idempotency key": (input) => utils.addJob(NOOP, input, { jobKey: randomUUID() }),
+        ordered: (input) => utils.addJob(NOOP, input, { queueName: String(input.key) }),
+        transaction: (input) =>
+          inTransaction(pool, (tx) =>
+            tx.query("select graphile_worker.add_job($1, $2)", [NOOP, input]),
+          ),
       },
       close: async () => {
         await utils.release();

@@ -1,4 +1,5 @@
 /** What every system under measurement can do, Baton and its peers alike. */
+import type { Feature } from "../features/feature.ts";
 
 /** An input. Every system takes a JSON object. */
 export interface JobInput {
@@ -10,6 +11,7 @@ export interface JobInput {
   readonly sleepMs?: number;
   /** Ballast. */
   readonly pad?: string;
+  readonly lines?: readonly object[];
   /** Number of queue and task, for systems that are given many of them. */
   readonly lane?: number;
 }
@@ -25,6 +27,8 @@ export type Handler = (input: JobInput, attempt: number) => Promise<void> | unde
 export interface Client {
   submit(input: JobInput): Promise<void>;
   submitMany(inputs: readonly JobInput[]): Promise<void>;
+  /** A submit for each feature that it offers. */
+  readonly features?: Partial<Record<Feature, (input: JobInput) => Promise<unknown>>>;
   close(): Promise<void>;
 }
 
@@ -71,6 +75,8 @@ export interface WorkerOptions {
   readonly tasks?: number;
   /** Jobs at a time, with no other setting. Only for the systems of the scenario `defaults`. @default tuned for no-op jobs */
   readonly slots?: number | undefined;
+  /** It also runs the tasks of the scenario `features`. */
+  readonly hasFeatures?: boolean;
   /** For the scenario `batches`, where `slots` counts batches. Each does its work once, before the handlers of its jobs. */
   readonly batch?: { readonly size: number; readonly work: () => Promise<void> } | undefined;
 }

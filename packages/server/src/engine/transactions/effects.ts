@@ -48,6 +48,8 @@ export interface Effects {
   readonly isLimitChanged?: boolean | undefined;
   /** A pause began or ended, a key was closed, or jobs became suspects. */
   readonly isHoldChanged?: boolean | undefined;
+  /** Not all of its new jobs go to workers at once. Their admission announces them itself. */
+  readonly hasQueued?: boolean | undefined;
   /** For figures only. */
   readonly arrivals?: readonly Arrival[] | undefined;
   readonly endings?: readonly Ending[] | undefined;
@@ -71,6 +73,7 @@ export function mergeEffects(parts: readonly Effects[]): Effects {
     changedTasks: all.flatMap((part) => part.changedTasks ?? []),
     isLimitChanged: all.some((part) => part.isLimitChanged),
     isHoldChanged: all.some((part) => part.isHoldChanged),
+    hasQueued: all.some((part) => part.hasQueued),
     arrivals: all.flatMap((part) => part.arrivals ?? []),
     endings: all.flatMap((part) => part.endings ?? []),
   };

@@ -198,8 +198,7 @@ export class Checkpoints {
         const write = () => db.transaction((tx) => writeCheckpoints(tx, runs, some));
         const written = await withEndlessRetry(db, write, onError);
         announce(written.effects);
-        const { queuedLaneIds = [], dueInMs } = written.effects;
-        hasQueued ||= queuedLaneIds.length > 0 || dueInMs !== undefined;
+        hasQueued ||= written.effects.hasQueued === true || written.effects.dueInMs !== undefined;
         for (const [checkpoint, fence] of written.found) fences.set(checkpoint, fence);
         return some.filter((checkpoint) => fences.get(checkpoint)?.is_held);
       },

@@ -48,7 +48,10 @@ export class OwnedJobs {
       all.map((job) => ({ job })),
       { source: "owner" },
     );
-    return all.some(isOrdered) ? inheritTurns(tx, all) : NO_EFFECTS;
+    const effects = all.some(isOrdered) ? await inheritTurns(tx, all) : NO_EFFECTS;
+    return all.some((job) => job.workerId === undefined)
+      ? { ...effects, hasQueued: true }
+      : effects;
   };
 
   #placed(job: NumberedJob): PlacedJob {

@@ -1,0 +1,187 @@
+/** Five jobs of one task with two features, and the laws that they must keep. */
+import { once } from "node:events";
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { Fatal, task, type JobInfo, type Task } from "@baton/sdk";
+import { JOB_OPTIONS, type OptionTable } from "@baton/sdk/internal";
+
+import { present } from "../engine/a-job.ts";
+import {
+  accountOf,
+  FEATURES,
+  HOPELESS,
+  SURPLUS,
+  UNLUCKY,
+  type Call,
+  type Feature,
+} from "./features.ts";
+
+export const ITEMS = [0, 1, 2, 3, 4];
+
+export class Trial {
+  readonly name: string;
+  readonly source: string;
+  readonly names: readonly string[];
+  readonly features: readonly Feature[];
+  readonly calls: Call[] = [];
+  /** The jobs in the database, as last read. */
+  jobs: readonly { readonly id: string; readonly n: number; readonly state: string }[] = [];
+  startMs = Date.now();
+  /** Makes dead jobs for a redrive. */
+  isFatal = false;
+
+  constructor(source: string, names: readonly string[]) {
+    this.name = [source, ...names].join("-");
+    this.source = source;
+    this.names = names;
+    this.features = names.map((name) => present(FEATURES[name]));
+  }
+
+  get<Name extends keyof Feature>(name: Name): Feature[Name] {
+    return this.features.map((one) => one[name]).find((value) => value !== undefined);
+  }
+
+  get #isBytes() {
+    return this.names.includes("inputContentType");
+  }
+
+  input(n: number): unknown {
+    const input = { n, account: accountOf(n), padding: this.get("padding") };
+    return this.#isBytes ? Buffer.from(JSON.stringify(input)) : input;
+  }
+
+  /** @param n or a template of it */
+  options(n: number | string): object {
+    const names = [...this.names, ...this.features.flatMap(({ beside }) => beside ?? [])].filter(
+      (name) => name in JOB_OPTIONS,
+    );
+    const options = Object.fromEntries(
+      names.map((name) => [name, FEATURES[name]?.value?.(`${this.name} ${n}`, this.startMs)]),
+    );
+    return this.#isBytes
+      ? { ...options, tags: ["own", `account:${accountOf(Number(n))}`] }
+      : options;
+  }
+
+  /** By docs/job-reference.md#what-does-not-combine. */
+  get mustBeRefused(): boolean {
+    const table: OptionTable = JOB_OPTIONS;
+    const used = Object.keys(this.options(0));
+    const { source } = this;
+    return (
+      used.some((name) => table[name]?.excludes?.some((other) => used.includes(other))) ||
+      ((source === "schedule" || source === "step") &&
+        used.some((name) => !table[name]?.places?.includes(source))) ||
+      (source === "event" && this.#isBytes) ||
+      (this.names.includes("ordered") && used.includes("debounce"))
+    );
+  }
+
+  task(worker: string): Task {
+    const key = this.#isBytes ? "${tags.account}" : "${input.account}";
+    const limits = this.features.flatMap(({ limit }, index) =>
+      limit ? { name: `${this.name}-${index}`, key, ...limit } : [],
+    );
+    const common = { name: this.name, limits, retry: { baseMs: 1 } };
+    const batch = this.get("batch");
+    if (batch === undefined)
+      return task({
+        ...common,
+        run: async (input: unknown, { job, signal }) =>
+          this.#end(present((await this.#begin(worker, [{ input, job, signal }]))[0])),
+      });
+    return task({
+      ...common,
+      batch,
+      run: async (items) => {
+        for (const [index, call] of (await this.#begin(worker, items)).entries()) {
+          const item = present(items[index]);
+          await Promise.try(() => this.#end(call)).then(() => item.succeed(null), item.fail);
+        }
+      },
+    });
+  }
+
+  async #begin(
+    worker: string,
+    items: readonly { input: unknown; job: JobInfo; signal: AbortSignal }[],
+  ) {
+    if (this.isFatal) throw new Fatal("for a redrive");
+    const calls = items.map(({ input, job }) => {
+      const { n } =
+        input instanceof Uint8Array ? JSON.parse(Buffer.from(input).toString()) : Object(input);
+      const rivalCount = this.calls.filter(
+        (one) => one.end === undefined && accountOf(one.n) === accountOf(n),
+      ).length;
+      const call: Call = {
+        n,
+        job,
+        input,
+        worker,
+        atMs: Date.now(),
+        batchSize: items.length,
+        rivalCount,
+      };
+      this.calls.push(call);
+      return call;
+    });
+    const hanging = items[calls.findIndex((call) => this.#troubleOf(call) === "hangs")];
+    await (hanging ? once(hanging.signal, "abort") : nextTurn());
+    if (hanging === undefined) return calls;
+    for (const call of calls) call.end = "aborted";
+    throw new Error("aborted");
+  }
+
+  #end(call: Call): void {
+    call.end = this.#troubleOf(call) ? "thrown" : "paid";
+    if (call.end === "thrown") throw new Error("declined");
+  }
+
+  #troubleOf(call: Call): Feature["trouble"] {
+    if (call.n === HOPELESS && this.get("attempts") !== undefined) return "throws";
+    return call === this.calls.find(({ n }) => n === UNLUCKY) ? this.get("trouble") : undefined;
+  }
+
+  /** The item that a full limit keeps from running. Steps, ticks and redrives wait instead, and an outbox retries a refusal. */
+  get victim(): number | undefined {
+    if (["schedule", "step", "redrive"].includes(this.source)) return undefined;
+    if (this.names.includes("refuse")) return this.source === "outbox" ? undefined : SURPLUS;
+    if (this.names.includes("drop")) return SURPLUS;
+    return this.names.includes("replace") ? UNLUCKY : undefined;
+  }
+
+  /** @param waited the items that have waited for two hours @returns the laws that are broken */
+  judge(waited: readonly number[]): readonly string[] {
+    const attempts = Math.min(
+      ...this.features.map((one) => one.attempts ?? JOB_OPTIONS.maxAttempts.default),
+    );
+    const broken = this.names.filter((name) => FEATURES[name]?.holds?.(this) === false);
+    for (const n of ITEMS) {
+      const ends = this.calls.filter((call) => call.n === n).map(({ end }) => end);
+      const count = (end: Call["end"]) => ends.filter((one) => one === end).length;
+      const jobs = this.jobs.filter((job) => job.n === n);
+      // A redrive lifts both timeouts.
+      const isExpired =
+        this.get("expires") === true &&
+        waited.includes(n) &&
+        (this.source !== "redrive" || n === 4);
+      const isOut = isExpired || n === this.victim;
+      const laws = {
+        "is paid at most once": count("paid") <= 1,
+        "has succeeded if and only if it is paid":
+          jobs.filter(({ state }) => state === "succeeded").length === count("paid"),
+        "is paid unless its attempts are used up":
+          isOut || count("paid") === 1 || ends.length >= attempts,
+        "gets no more attempts than allowed": count("thrown") <= attempts,
+        "does not start after its timeout, or over its limit": !isOut || ends.length === 0,
+      };
+      for (const [law, holds] of Object.entries(laws)) if (!holds) broken.push(`item ${n} ${law}`);
+    }
+    return broken;
+  }
+
+  toString(): string {
+    const calls = this.calls.map(({ n, end }) => `${n} ${end}`).join(", ");
+    return `${this.name} (calls: ${calls}; jobs: ${this.jobs.map(({ n, state }) => `${n} ${state}`).join(", ")})`;
+  }
+}
