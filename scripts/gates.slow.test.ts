@@ -127,7 +127,7 @@ const FORBIDDEN_IMPORTS = [
   ["engine/domain", "../store/lane.ts"],
   ["engine/domain", "node:fs"],
   ["compat/conductor/domain", "../../../api/http/http.ts"],
-  ["engine/store", "../transactions/enqueue.ts"],
+  ["engine/store", "../transactions/turns.ts"],
   ["engine/store", "fastify"],
   ["engine/transactions", "../dispatch/lanes.ts"],
   ["engine/transactions", "../store/jobs/job-finish.ts"],

@@ -9,6 +9,7 @@ export const GATES_SECONDS = 400;
 /** Files that take longer. Each gets a process of its own. An exclusive one counts for all cores. */
 export const SECONDS: Readonly<Record<string, number>> = {
   "test/deploy/image.slow.test.ts": 900,
+  "packages/server/test/combinations/combinations.ci.test.ts": 800,
   "test/torture/kill.ci.test.ts": 600,
   "test/python/pytest.ci.test.ts": 500,
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,

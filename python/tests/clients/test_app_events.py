@@ -21,6 +21,24 @@ class GiftOrder(Order):
     pass
 
 
+def test_a_subscriber_gives_options_to_its_jobs(baton, client):
+    @task(on={"event": "edited", "debounce": {"key": "${payload.id}", "delay": "1h"}})
+    def index(id: int) -> None:
+        pass
+
+    baton.worker([index])
+    events = client.app_events
+    events.subscribe("booked", task=index, unique_key="${payload.id}", run_at="${event.id}")
+    ids = ["2100-01-01T00:00:00Z", "2101-01-01T00:00:00Z"]
+
+    for name in ("edited", "booked"):
+        for id in ids:
+            client.emit(name, {"id": 7}, id=id)
+
+    assert len(listed(baton)) == 2
+    assert [events.get("booked", id).deliveries[0].state for id in ids] == ["delivered", "skipped"]
+
+
 def test_an_event_starts_each_subscriber_once(baton, client):
     @task(on="placed")
     def whole(order: Order) -> str:

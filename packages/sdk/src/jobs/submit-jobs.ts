@@ -10,8 +10,8 @@ import { submitOnce, type Submission } from "./submit-once.ts";
 /** Submits one job whose input is sealed. @see submitOnce */
 export const SUBMIT: GroupedMethod<JobSpec, SubmitResponse> = {
   sizeMin: 2,
-  // A group could overtake an earlier call, whose input would then win the debounce. Refusals would keep declining groups.
-  bytesOf: (job) => (job.debounce || job.onConflict === "reject" ? Infinity : jobBytesMost(job)),
+  // A group could overtake an earlier call, whose input would then win the debounce.
+  bytesOf: (job) => (job.debounce ? Infinity : jobBytesMost(job)),
   keysOf: ({ idempotencyKey, uniqueKey }) => [idempotencyKey, uniqueKey].filter(Boolean),
   alone: submitJob,
   together: submitGroup,

@@ -44,6 +44,32 @@ describe("subscribers", () => {
     );
   });
 
+  it("are not taken for duplicates of each other", async () => {
+    const on = { event: "twins", uniqueKey: "${payload}" };
+    await baton.worker({
+      tasks: ["charge", "mail"].map((name) => task({ name, on, run: () => 1 })),
+    });
+
+    assert.equal((await emit("twins", 1)).errorCode, "unique_conflict");
+  });
+
+  it("replace no later job when an earlier event is retried", async () => {
+    const { appEvents } = baton.client;
+    const on = { event: "pushed", delay: "1h" } as const;
+    const limits = [{ count: 1, whenFull: "replace" }] as const;
+    await baton.worker({
+      tasks: [
+        task({ name: "build", on: { ...on, input: "${payload.commit}" }, limits, run: () => 1 }),
+      ],
+    });
+    await emit("pushed", {}, "old");
+    const { jobId } = await emit("pushed", { commit: 2 });
+    await appEvents.subscribe({ ...on, task: "build" });
+
+    assert.equal((await appEvents.retry("pushed", "old")).quarantinedCount, 0);
+    assert.equal((await baton.client.getJob(present(jobId))).state, "scheduled");
+  });
+
   it("are refused with options that can never work", async () => {
     const bad: [object, RegExp][] = [
       [{ priority: 1_000 }, /priority/],
@@ -110,8 +136,10 @@ describe("subscribers", () => {
         run: ({ cents }: { cents: number }) => booked.push(cents),
       });
       await baton.worker({ tasks: [book] });
-      const deposit = await emit(repair, { account: "A", cents: 500 }, "deposit");
-      const withdrawal = await emit(repair, { account: "A", cents: -200, memo: "" });
+      const [deposit, withdrawal] = await Promise.all([
+        emit(repair, { account: "A", cents: 500 }, "deposit"),
+        emit(repair, { account: "A", cents: -200, memo: "" }),
+      ]);
       assert.equal((await appEvents.retry(repair, "deposit")).quarantinedCount, 1);
       await emit(repair, { account: "B", cents: 1, memo: "" });
       await until(() => booked.includes(1));

@@ -60,7 +60,14 @@ const COLUMNS = {
       {visibleText(event)}
     </Link>
   ),
-  Action: (subscription: AppSubscription) => actionText(subscription),
+  Action: (subscription: AppSubscription) => (
+    <>
+      {actionText(subscription)}
+      {subscription.options instanceof Object && (
+        <div className={table.small}>{code(JSON.stringify(subscription.options))}</div>
+      )}
+    </>
+  ),
   Condition: ({ filter, key, runKey }: AppSubscription) => (
     <>
       {filter !== null && <div>{code(filter)}</div>}

@@ -47,7 +47,7 @@ export async function createStarts(
     await valuesOwn(tx, group);
     const verdictsOf = await parts.placement.admit(
       tx,
-      group.map((job) => entrantOf(job)),
+      group.map((job) => entrantOf(job, tasksOf(job))),
       { source: "event" },
     );
     const verdicts = verdictsOf();
@@ -62,6 +62,11 @@ export async function createStarts(
     });
   }
   return starts.map(({ job, run }) => outcomes.get(job ?? run));
+}
+
+/** Two subscribers may have the same template for `uniqueKey`. The second must be refused, not taken for a duplicate of the first. */
+function tasksOf({ keyed }: CheckedJob): ReadonlySet<string> | undefined {
+  return keyed?.uniqueKey === undefined ? undefined : new Set([keyed.task]);
 }
 
 function keysOfRun({ keys: { idempotency, debounce } }: KeyedRun): readonly string[] {

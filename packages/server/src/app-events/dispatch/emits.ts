@@ -2,12 +2,13 @@
 import { Batcher } from "../../base/batcher.ts";
 import {
   BATCH_BYTES_MAX,
+  DATABASE_WAIT_MS_MAX,
   INTAKE_PENDING_BYTES_MAX,
   INTAKE_PENDING_MAX,
   RUN_BATCH_MAX,
 } from "../../base/limits.ts";
 import { isolateCalls } from "../../db/isolate.ts";
-import { withRetry } from "../../db/retry.ts";
+import { withinMs, withRetry } from "../../db/retry.ts";
 import type { Quotas } from "../../engine/dispatch/submit/quotas.ts";
 import type { CheckedJob } from "../../engine/dispatch/submit/submit-check.ts";
 import { TurnReads } from "../../engine/dispatch/turn-reads.ts";
@@ -60,7 +61,8 @@ export class Emits {
     );
     return withStarts(this.#parts, { event, subscriptions }, (planned) => {
       const starts = planned.filter(({ delivery }) => delivery.state !== "skipped");
-      const write = (): Promise<Emitted> => this.#add({ event, starts, requestId }, hasRules);
+      const write = (): Promise<Emitted> =>
+        withinMs(this.#add({ event, starts, requestId }, hasRules), DATABASE_WAIT_MS_MAX);
       const jobCount = starts.filter(({ delivery }) => delivery.task !== undefined).length;
       return withRequestId(db, { namespaceId, requestId }, () =>
         jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
@@ -81,8 +83,9 @@ export class Emits {
     );
     return new Promise((resolve, reject) => {
       const call = { resolve, reject, ...emit };
-      // These can take seconds, which others would wait for.
-      if (hasRules || bytes > BATCH_BYTES_MAX) void this.#write([call]);
+      // These can take seconds or wait for the locks of runs, and would hold up the others.
+      const isLimited = starts.some(({ run }) => run?.start.limit !== undefined);
+      if (hasRules || isLimited || bytes > BATCH_BYTES_MAX) void this.#write([call]);
       else this.#batcher.add(call, Math.max(1, starts.length), bytes);
     });
   }

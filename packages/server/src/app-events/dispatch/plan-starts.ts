@@ -34,7 +34,7 @@ export interface PlanParts extends SubscribedRunParts {
 interface Plan {
   readonly event: NamedEvent;
   readonly subscriptions: Subscribers["subscriptions"];
-  /** For a retry, which is not debounced: its input would replace that of a later event. */
+  /** For a retry. It is not debounced, and its job waits at a full limit: it would replace the work of a later event. */
   readonly isLate?: boolean;
 }
 
@@ -112,6 +112,7 @@ async function planStarts(
       [{ task, input, traceParent, ...own, ...late }],
       [],
     );
+    if (late && job?.extra?.caps) return { job: { ...job, extra: { ...job.extra, caps: [] } } };
     return { job, orderedKeys: job?.extra?.orderedKeys };
   };
   const starts: Start<CheckedJob>[] = [];

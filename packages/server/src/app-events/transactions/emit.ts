@@ -72,9 +72,11 @@ export async function emitEvents<Job>(
       deliveries.push({ eventNumber, ...(await holdTurn(tx, delivery, start)) });
     }
   }
+  const refused = deliveries.filter(({ state }) => state === "quarantined");
+  if (emits.length > 1 && refused.some(({ jobId }) => jobId !== undefined))
+    throw new Error("a held turn would stand behind the jobs of later events");
   await deliveryInsert(tx.unawaited(), deliveries);
 
-  const refused = deliveries.filter(({ state }) => state === "quarantined");
   const answers = all.map(async ({ event, starts: own, number, uuid, isNew }) => {
     const { subscriberCount, quarantinedCount } =
       isNew && ofRules.length === 0

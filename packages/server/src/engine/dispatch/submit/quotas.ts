@@ -75,8 +75,9 @@ export class Quotas {
     try {
       return await submit();
     } catch (error) {
-      // They are sent again at once, and would never find tokens.
-      if (error instanceof AppError && error.code === "order_required") use.tokens += jobCount;
+      // Relays and groups send them again at once, and would never find tokens.
+      if (error instanceof AppError && ["order_required", "bulk_rejected"].includes(error.code))
+        use.tokens += jobCount;
       throw error;
     } finally {
       use.openCount -= jobCount;
