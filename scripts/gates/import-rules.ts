@@ -181,4 +181,18 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     allowsTypes: true,
     why: "owners must react when their jobs end",
   },
+  {
+    files: ["**"],
+    except: ["engine/dispatch/submit/{place,submit}.ts"],
+    never: ["engine/transactions/admission/admit-jobs.ts"],
+    allowsTypes: true,
+    why: "every source hands its jobs to place.ts",
+  },
+  {
+    files: ["**"],
+    except: ["engine/transactions/turns.ts"],
+    never: ["engine/store/jobs/job-insert.ts"],
+    allowsTypes: true,
+    why: "a job that passes no admission has no keys, limits or order",
+  },
 ];

@@ -132,7 +132,10 @@ const NAMES_SHOWN = 5;
 const NAME_SHOWN_MAX = 34;
 
 /** The audit object of a bulk: `mail`, or `mail, resize (1000 jobs)`. */
-export function namesText(all: readonly (string | undefined)[], items: "jobs" | "runs"): string {
+export function namesText(
+  all: readonly (string | undefined)[],
+  items: "jobs" | "runs" | "events",
+): string {
   const names = [...new Set(all)].filter((name) => name !== undefined);
   if (all.length === 1) return names.join();
   const shown = names.slice(0, NAMES_SHOWN).map((name) => cutText(name, NAME_SHOWN_MAX));

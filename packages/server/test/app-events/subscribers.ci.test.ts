@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { durable, task } from "@baton/sdk";
+import { testFunction } from "@baton/sdk/testing";
 
 import { present } from "../engine/a-job.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -150,6 +151,23 @@ describe("subscribers", () => {
       await baton.client.job(present(withdrawal.jobId)).result();
       assert.deepEqual([deposit.jobId, booked], [undefined, expected]);
     });
+
+  it("read no signal of an earlier key in testFunction either", async () => {
+    const loop = durable({
+      name: "loop",
+      signalOn: { event: "paid", key: "${payload.id}", runKey: "${input.id}", signal: "paid" },
+      run: async ({ id }: { id: number }, ctx): Promise<unknown> =>
+        id === 1
+          ? ctx.continueAsNew(await ctx.waitFor<{ id: number }>("next"))
+          : ctx.waitFor("paid"),
+    });
+    const run = await testFunction(loop, { id: 1 });
+
+    await run.emit("paid", { id: 1 });
+    await run.signal("next", { id: 2 });
+
+    assert.deepEqual([await run.emit("paid", { id: 2 }), run.state], [true, "succeeded"]);
+  });
 
   for (const way of ["debounce", "continueAsNew", "restart"])
     it(`read no signal of the key that they had before a ${way}`, async () => {

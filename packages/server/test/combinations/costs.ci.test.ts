@@ -101,7 +101,7 @@ describe("the cost of", () => {
     });
 
   it("a function is one statement for each step, besides its start and end", () =>
-    assertCost(async () => (await baton.client.runs.start(five)).result(), 14, 7));
+    assertCost(async () => (await baton.client.runs.start(five, null)).result(), 14, 7));
 
   it("a large input includes no pglz", async () => {
     await baton.client.enqueue("plain", "x".repeat(8_192), { queue: "unserved" });

@@ -37,7 +37,7 @@ export class Trial {
     this.features = names.map((name) => present(FEATURES[name]));
   }
 
-  get<Name extends keyof Feature>(name: Name): Feature[Name] {
+  get<Name extends keyof Feature>(name: Name): Feature[Name] | undefined {
     return this.features.map((one) => one[name]).find((value) => value !== undefined);
   }
 

@@ -29,6 +29,8 @@ export class MemoryHistory {
   /** By the arrivals of their messages. Undefined: there will be none. */
   readonly #replies = new Map<number | undefined, (reply: Buffer | undefined) => void>();
   #records: StepRecord[] = [];
+  /** By arrival: whether the run still has the key of an app event. */
+  readonly #keyChecks = new Map<number | undefined, (() => boolean) | undefined>();
   #signals: { name: string; payload: Buffer; arrival?: number | undefined }[] = [];
   #signalCount = 0;
   #permits = new MemoryPermits();
@@ -82,8 +84,9 @@ export class MemoryHistory {
     if (isFinal(record)) this.#permits.release(record.name);
   }
 
-  signal(name: string, payload: Buffer): void {
+  signal(name: string, payload: Buffer, hasKey?: () => boolean): void {
     this.#signals.push({ name, payload, arrival: (this.#signalCount += 1) });
+    this.#keyChecks.set(this.#signalCount, hasKey);
     this.endReadyWaits();
   }
 
@@ -120,6 +123,7 @@ export class MemoryHistory {
       if (this.#permits.allows(name)) this.append({ name, kind, attempts, state: "due" });
     const signals = this.#signals.toSorted((a, b) => (a.arrival ?? 0) - (b.arrival ?? 0));
     this.#signals = signals.filter(({ name, payload: output, arrival }) => {
+      if (this.#keyChecks.get(arrival)?.() === false) return true;
       const wait = this.waits.find(({ kind, target }) => kind === "signal" && target === name);
       if (wait !== undefined) this.append({ ...wait, state: "succeeded", output, arrival });
       return wait === undefined;

@@ -146,14 +146,18 @@ class MemoryRun implements TestRun<never> {
   }
 
   async emit(name: string, given: unknown = null): Promise<boolean> {
-    const payload: unknown = parseTrusted(jsonText("payload", given), "payload");
-    const values = { payload, input: parseTrusted(this.#value, "input") };
+    const bytes = Buffer.from(jsonText("payload", given));
+    const payload: unknown = parseTrusted(bytes, "payload");
+    const hasKey = (rule: Parameters<typeof matchesEvent>[0]): boolean =>
+      matchesEvent(rule, { payload, input: parseTrusted(this.#value, "input") });
     const rules = this.#eventRules.filter(
-      (rule) => this.#isLive && rule.event === name && matchesEvent(rule, values),
+      (rule) => this.#isLive && rule.event === name && hasKey(rule),
     );
-    for (const { signal } of rules) {
+    for (const rule of rules) {
+      const { signal } = rule;
       if (!this.#isLive) break;
-      if (signal !== undefined) await this.send({ name: signal, payload });
+      if (signal !== undefined)
+        await this.#command(() => this.#server.signal(signal, bytes, () => hasKey(rule)));
       else if (!this.#server.history.steps.has(STOP)) await this.cancel();
     }
     return rules.length > 0;

@@ -165,7 +165,9 @@ function orderedKeysOf(
   const input =
     unlessRefused(() => fillInput(template, values, { bytesMax, isForJob: true })) ?? "null";
   const spec = { task, input, ...unlessRefused(() => fillStartOptions({ tags }, options, strict)) };
-  return lanes.limits.of(namespaceId, queue, task).permitsOf(spec, queue).orderedKeys;
+  const { orderedKeys, problem } = lanes.limits.of(namespaceId, queue, task).permitsOf(spec, queue);
+  // The stand-in for a missing key is shared by unrelated jobs.
+  return problem === undefined ? orderedKeys : undefined;
 }
 
 function unlessRefused<Value>(work: () => Value): Value | undefined {

@@ -104,11 +104,11 @@ export function deliveryLockPending(
 export function deliveryLockQuarantinedStarts(
   tx: Db,
   eventNumber: number,
-): Promise<readonly (StoredDelivery & { readonly heldId?: string })[]> {
+): Promise<readonly (StoredDelivery & { readonly heldKeys: readonly string[] })[]> {
   return queryViews(
     tx,
     sql`
-    select ${columns}, job_id as "heldId"
+    select ${columns}, array(select turn.key from baton.job_turn as turn where turn.job_id = app_delivery.job_id) as "heldKeys"
       from baton.app_delivery
      where event_number = ${eventNumber} and state = 'quarantined' and action = 'start'
      order by number

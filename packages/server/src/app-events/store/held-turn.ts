@@ -1,6 +1,7 @@
-/** The turns of quarantined starts. Each is that of a dead job, under an id that only its delivery has. See engine/store/limits/turn.ts. */
+/** The turns of quarantined starts. Each is that of a dead job, under an id that only its delivery has. The trigger `pass_turn` ends it. */
 import { textArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
+import { whenDeadOf } from "../../engine/store/limits/turn.ts";
 
 /** Takes the last turn in those of these keys that a dead job blocks. */
 export async function turnHold(tx: Db, heldId: string, keys: readonly string[]): Promise<void> {
@@ -8,16 +9,8 @@ export async function turnHold(tx: Db, heldId: string, keys: readonly string[]):
     with line as (
       select given.key, (select max(position) from baton.job_turn where job_turn.key = given.key) as last
         from unnest(${textArray(keys)}::text[]) as given(key)
-       where (select coalesce(definition->>'whenDead', 'block') from baton.job_limit where id = split_part(given.key, ':', 1)::integer) = 'block'
+       where ${whenDeadOf(sql`given.key`)} = 'block'
     )
     insert into baton.job_turn (job_id, key, position, is_dead)
     select ${heldId}, key, 1 + greatest((extract(epoch from baton.clock()) * 1000000)::bigint, max(last) over ()), true from line`);
-}
-
-/** Moves a new job to the position of a held turn. */
-export async function turnHandOver(tx: Db, heldId: string, jobId: string): Promise<void> {
-  await tx.query(sql`
-    update baton.job_turn
-       set position = coalesce((select min(position) from baton.job_turn where job_id = ${heldId}), position)
-     where job_id = ${jobId}`);
 }

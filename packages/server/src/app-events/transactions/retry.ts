@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { skipDeadJob } from "../../engine/transactions/turns.ts";
+import { limitKeyLock } from "../../engine/store/limits/permit.ts";
+import { locksOf } from "../../engine/transactions/key-locks.ts";
+import { wakeFirst } from "../../engine/transactions/turns.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
 import { runSubscriptionList } from "../../workflows/store/run-subscription.ts";
 import {
@@ -15,7 +17,6 @@ import {
 } from "../domain/delivery.ts";
 import { eventAddSubscribers, eventListLater, eventRead } from "../store/app-event.ts";
 import * as store from "../store/delivery.ts";
-import { turnHandOver } from "../store/held-turn.ts";
 import { startEach, type Start, type StartParts } from "./deliver-starts.ts";
 import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 
@@ -33,8 +34,7 @@ export async function retryEvent<Job>(
 ): Promise<void> {
   const refused = await store.deliveryLockQuarantinedStarts(tx, event.number);
   await deliverPending(tx, parts, await store.deliveryRequeue(tx, event.number, INLINE_RUNS_MAX));
-  const heldIds: string[] = [];
-  for (const { number, subscriptionId, heldId } of refused) {
+  for (const { number, subscriptionId } of refused) {
     const start = starts.find((one) => one.delivery.subscriptionId === subscriptionId);
     const outcome = start
       ? await startLate(tx, parts, event, start)
@@ -44,18 +44,10 @@ export async function retryEvent<Job>(
             "Its subscription was deleted. Subscribe again, or dismiss it.",
           ),
         );
-    const { state, jobId, runId } = outcome;
-    await store.deliverySettle(
-      tx,
-      number,
-      state === "quarantined" ? { ...outcome, jobId: heldId } : outcome,
-    );
-    if (runId !== undefined) await deliverPending(tx, parts, [runId]);
-    if (heldId === undefined || state === "quarantined") continue;
-    if (state === "delivered" && jobId !== undefined) await turnHandOver(tx, heldId, jobId);
-    heldIds.push(heldId);
+    await store.deliverySettle(tx, number, outcome);
+    if (outcome.runId !== undefined) await deliverPending(tx, parts, [outcome.runId]);
   }
-  await endTurns(tx, parts, event, heldIds);
+  await wakeHeldKeys(tx, parts, refused);
 }
 
 export async function dismissEvent(
@@ -65,25 +57,20 @@ export async function dismissEvent(
 ): Promise<void> {
   const refused = await store.deliveryLockQuarantinedStarts(tx, event.number);
   await store.deliveryDismiss(tx, event.number);
-  await endTurns(
-    tx,
-    parts,
-    event,
-    refused.flatMap(({ heldId }) => heldId ?? []),
-  );
+  await wakeHeldKeys(tx, parts, refused);
 }
 
 /** To be called last, because it locks the keys of limits. */
-async function endTurns(
+async function wakeHeldKeys(
   tx: Transaction,
   { announce }: DeliveryParts,
-  { namespaceId }: StoredEvent,
-  heldIds: readonly string[],
+  settled: readonly { readonly heldKeys: readonly string[] }[],
 ): Promise<void> {
-  for (const id of heldIds) {
-    const effects = await skipDeadJob(tx, namespaceId, id);
-    if (effects !== undefined) tx.onCommit(() => announce(effects));
-  }
+  const keys = settled.flatMap(({ heldKeys }) => heldKeys);
+  if (keys.length === 0) return;
+  await limitKeyLock(tx, locksOf(keys));
+  const effects = await wakeFirst(tx, keys);
+  tx.onCommit(() => announce(effects));
 }
 
 /** Rolls a held start back. */

@@ -21,7 +21,8 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 export interface OwnedJob {
   readonly id: string;
   readonly namespaceId: number;
-  readonly owner: Owner;
+  /** Absent: nothing reacts to its end. */
+  readonly owner: Owner | undefined;
   readonly spec: JobSpec;
   /** See `JobOptions`. */
   readonly effectKey?: string | undefined;

@@ -98,7 +98,7 @@ async function startOf(
     workflow: name,
     workflowVersion: workflow.version,
     input: spec.input,
-    scheduleId: owner.id,
+    scheduleId: owner?.id,
     correlationId: run?.correlationId,
     tags: spec.tags,
     traceParent: spec.traceParent,
