@@ -19,7 +19,7 @@ const METHODS = [
   // For `embed_baton` with a separate server.
   "ServerService.List",
   // For the relay of the outbox.
-  ...["JobService.Recover", "JobService.ReleaseReceipts"],
+  ...["JobService.Recover", "JobService.ReleaseReceipts", "JobService.GetOrderKeys"],
   ...["RunService.StartUnique", "RunService.Signal", "RunService.Send"],
   "AppEventService.Emit",
 ];

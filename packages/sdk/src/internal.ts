@@ -94,7 +94,17 @@ export {
 } from "./values/type-notes.ts";
 export { ClientValues } from "./values/client-values.ts";
 export type { EntryRequest, Route } from "./outbox/delivery.ts";
-export { entryClaim, entryDelete, type ClaimedEntry, type OutboxPool } from "./outbox/store.ts";
+export { PARKED, type OrderKeys } from "./outbox/held-keys.ts";
+export { OUTLINES_MAX, type EntryOutline } from "./outbox/line-store.ts";
+export { Line, type VersionedKeys } from "./outbox/line.ts";
+export {
+  CLAIM_ENTRIES_MAX,
+  OUTLINE_BYTES_MAX,
+  entryClaim,
+  entryDelete,
+  type ClaimedEntry,
+  type OutboxPool,
+} from "./outbox/store.ts";
 
 /** On demand, because it needs generated code. */
 export async function loadOutboxDelivery() {

@@ -7,7 +7,7 @@
  *
  * Before an entry is set aside, `Recover` either finds that an earlier attempt was accepted, or makes the request id void.
  *
- * Only Baton knows which jobs are ordered. It refuses those with `order_required`, and they are sent again behind all earlier jobs.
+ * Entries that cannot affect each other are sent together, and so share commits. For the others, see line.ts.
  */
 import { Semaphore } from "../base/memory/semaphore.ts";
 import { BatonError } from "../base/errors.ts";
@@ -17,15 +17,9 @@ import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import type { ClientValues } from "../values/client-values.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { eventOfEntry, jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
-import {
-  entriesBehind,
-  entryFail,
-  jobsUpTo,
-  type ClaimedEntry,
-  type Failure,
-  type OutboxPool,
-} from "./store.ts";
-import { EVENT_ENTRY } from "./transaction.ts";
+import { HeldKeys, ORDER_REQUIRED, PARKED } from "./held-keys.ts";
+import type { KeyedEntry, Line } from "./line.ts";
+import { entryFail, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
 
 export type EntryRequest = Awaited<
   ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry | typeof eventOfEntry>
@@ -36,6 +30,7 @@ export interface Route<Entry extends ClaimedEntry = ClaimedEntry> {
   readonly pool: OutboxPool;
   readonly logger: WorkerLogger;
   readonly values: ClientValues;
+  readonly line: Line;
   claim(): Promise<readonly Entry[]>;
   send(request: EntryRequest, entry: Entry): Promise<unknown>;
   /** What the entry's request has created. If nothing, it never will. */
@@ -44,7 +39,6 @@ export interface Route<Entry extends ClaimedEntry = ClaimedEntry> {
   finish(ids: readonly string[]): Promise<void>;
 }
 
-const OUT_OF_ORDER = "order_required";
 const RETRY_MS_MAX = 30_000;
 /** About a day of retries. */
 const UNKNOWN_ATTEMPTS_MAX = 2_880;
@@ -78,76 +72,95 @@ const UNKNOWN_CODES: ReadonlySet<string> = new Set([
 export async function deliverDue<Entry extends ClaimedEntry>(
   route: Route<Entry>,
 ): Promise<string[] | undefined> {
+  await route.line.wake();
   // The wall clock, which also counts the time for which the machine is suspended.
   const claimedAtMs = Date.now();
   const entries = await route.claim();
   if (entries.length === 0) return undefined;
-  // An app event takes those behind it along: a claim for each would read the whole backlog each time.
-  const event = entries.find(isEvent);
-  const behind = event === undefined ? [] : await entriesBehind(route.pool, event.id);
-  const outcomes = await Promise.all(entries.map((entry) => deliver(route, entry, claimedAtMs)));
-  const done = await settle(route, entries, outcomes);
-  if (event !== undefined && done.includes(event.requestId))
-    done.push(...(await deliverInOrder(route, behind, claimedAtMs)));
-  const early = entries.flatMap(({ id }, index) =>
-    outcomes[index]?.code === OUT_OF_ORDER ? id : [],
-  );
-  if (early.length > 0)
-    done.push(...(await deliverInOrder(route, await jobsUpTo(route.pool, early), claimedAtMs)));
-  return done;
+  let ordered;
+  try {
+    ordered = await route.line.order(entries);
+  } catch (error) {
+    if (!(error instanceof BatonError)) throw error;
+    return settle(route, new Map(entries.map((entry) => [entry, retryOf(entry, reasonOf(error))])));
+  }
+  return settle(route, await deliverInOrder(route, ordered.entries, ordered.held, claimedAtMs));
 }
 
-/** Stops at the first that is not accepted. Several relays can do this at once: none gets ahead of an entry. */
+/** Undefined: Baton has the entry. */
+type Outcomes = Map<ClaimedEntry, Failure | undefined>;
+
+/** Sends rounds of entries that wait for none. @param held by entries outside of the claim, and then also by those that stay */
 async function deliverInOrder(
   route: Route,
-  line: readonly ClaimedEntry[],
+  entries: readonly KeyedEntry<ClaimedEntry>[],
+  held: HeldKeys,
   claimedAtMs: number,
-): Promise<string[]> {
-  const outcomes: (Failure | undefined)[] = [];
-  for (const entry of line) {
-    const failure = await deliver(route, entry, claimedAtMs);
-    if (failure?.isRequestVoid === false) {
-      // Its own retries record the error.
-      route.logger.warn("outbox entry not accepted; later ones wait", {
-        id: entry.id,
-        name: entry.name,
-        code: failure.code,
-      });
-      break;
+): Promise<Outcomes> {
+  const outcomes: Outcomes = new Map();
+  const note = (entry: KeyedEntry<ClaimedEntry>, failure: Failure | undefined): void => {
+    outcomes.set(entry, failure);
+    const stays = failure?.retryInMs !== undefined;
+    if (stays) held.add(entry, failure.code);
+    if (stays ? isWait(failure) : entry.attempts > 1) route.line.note(stays ? "parked" : "gone");
+  };
+  for (let rest = entries; rest.length > 0; rest = rest.filter((entry) => !outcomes.has(entry))) {
+    const ahead = new HeldKeys();
+    const round = [];
+    for (const entry of rest) {
+      const blocker = held.blockerOf(entry);
+      if (blocker !== undefined) {
+        note(entry, parkingOf(entry, blocker));
+        continue;
+      }
+      if (ahead.blockerOf(entry) === undefined) round.push(entry);
+      ahead.add(entry, null);
     }
-    outcomes.push(failure);
-    if (failure?.retryInMs !== undefined) break;
+    await Promise.all(
+      round.map(async (entry) => note(entry, await deliver(route, entry, claimedAtMs))),
+    );
   }
-  return settle(route, line.slice(0, outcomes.length), outcomes);
+  return outcomes;
+}
+
+function parkingOf({ errorCode }: ClaimedEntry, blockerId: string): Failure {
+  return {
+    code: errorCode === ORDER_REQUIRED ? errorCode : PARKED,
+    message: `It waits for the earlier entry ${blockerId}.`,
+    retryInMs: RETRY_MS_MAX,
+    isRequestVoid: false,
+  };
+}
+
+function isWait({ code }: Pick<Failure, "code">): boolean {
+  return code === PARKED || code === ORDER_REQUIRED;
+}
+
+function retryOf({ attempts }: ClaimedEntry, reason: Pick<Failure, "code" | "message">): Failure {
+  const retryInMs = Math.min(RETRY_MS_MAX, 250 * 2 ** (attempts - 1));
+  return { ...reason, retryInMs, isRequestVoid: false };
 }
 
 /** @returns the request ids of the entries that were deleted */
-async function settle(
-  route: Route,
-  entries: readonly ClaimedEntry[],
-  outcomes: readonly (Failure | undefined)[],
-): Promise<string[]> {
+async function settle(route: Route, outcomes: Outcomes): Promise<string[]> {
   const { pool, logger } = route;
-  const accepted = entries.filter((_, index) => outcomes[index] === undefined);
-  const failures = entries.flatMap(({ id, requestId, name, attempts }, index) => {
-    const failure = outcomes[index];
-    return failure === undefined ? [] : [{ ...failure, id, requestId, name, attempts }];
-  });
+  const accepted = [...outcomes].flatMap(([entry, failure]) =>
+    failure === undefined ? entry : [],
+  );
+  const failures = [...outcomes].flatMap(([{ id, requestId, name, errorCode }, failure]) =>
+    failure === undefined ? [] : [{ ...failure, id, requestId, name, errorCode }],
+  );
   if (accepted.length > 0) {
     await route.finish(accepted.map(({ id }) => id));
   }
   if (failures.length > 0) await entryFail(pool, failures);
   // Without the message, which can quote the input.
-  for (const { id, name, code, retryInMs, attempts } of failures) {
+  for (const { id, name, code, retryInMs, errorCode } of failures) {
     if (retryInMs === undefined) logger.error("outbox entry set aside", { id, name, code });
-    else if (attempts === 1 && code !== OUT_OF_ORDER)
+    else if (errorCode === null && !isWait({ code }))
       logger.warn("outbox entry not accepted; retrying", { id, name, code });
   }
   return accepted.map(({ requestId }) => requestId);
-}
-
-function isEvent({ kind, name }: ClaimedEntry): boolean {
-  return kind === "run" && name === EVENT_ENTRY;
 }
 
 /** @returns undefined when Baton has the entry, from this attempt or an earlier one */
@@ -157,7 +170,6 @@ async function deliver(
   claimedAtMs: number,
 ): Promise<Failure | undefined> {
   const { attempts } = entry;
-  const backoffMs = Math.min(RETRY_MS_MAX, 250 * 2 ** (attempts - 1));
   let refusal: Pick<Failure, "code" | "message">;
   try {
     await PARSED_OPTIONS.during(parsedBytesOf(entry.options), () =>
@@ -170,18 +182,16 @@ async function deliver(
   const isPermanent =
     (PERMANENT_CODES.has(refusal.code) && !mayPrecedeStart(entry, refusal.code)) ||
     (UNKNOWN_CODES.has(refusal.code) && attempts >= UNKNOWN_ATTEMPTS_MAX);
-  if (!isPermanent && refusal.code !== "request_id_used") {
-    return { ...refusal, retryInMs: backoffMs, isRequestVoid: false };
-  }
+  if (!isPermanent && refusal.code !== "request_id_used") return retryOf(entry, refusal);
   try {
     if ((await route.recover(entry)).length > 0) return undefined;
     return { ...refusal, retryInMs: isPermanent ? undefined : 0, isRequestVoid: true };
   } catch (error) {
-    return { ...reasonOf(error), retryInMs: backoffMs, isRequestVoid: false };
+    return retryOf(entry, reasonOf(error));
   }
 }
 
-/** A message to a key can overtake the entry that starts its run. The name of its entry is workflow and key. */
+/** A message to a key can be written before the entry that starts its run. The name of its entry is workflow and key. */
 function mayPrecedeStart({ kind, name, attempts }: ClaimedEntry, code: string): boolean {
   const isToKey = kind === "signal" && name.includes(" ");
   return (
@@ -192,8 +202,8 @@ function mayPrecedeStart({ kind, name, attempts }: ClaimedEntry, code: string): 
 }
 
 async function send(route: Route, entry: ClaimedEntry, claimedAtMs: number): Promise<void> {
-  const readers = { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry };
-  const given = await (isEvent(entry) ? eventOfEntry : readers[entry.kind])(entry);
+  const readers = { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry, event: eventOfEntry };
+  const given = await readers[entry.kind](entry);
   await route.values.sendOne(given, async (request) => {
     // Another relay may have finished the entry meanwhile, and a released receipt expires.
     if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX) {

@@ -69,8 +69,7 @@ export function entryOfMessage(
 }
 
 /**
- * An app event is a run of a name that no workflow can have, so the table needs no change. Relays of earlier releases get
- * `workflow_not_found` for it, and retry it. The debounce key keeps the events of a namespace in order.
+ * The row that `baton_outbox.emit` writes, which older outboxes lack. The reason for its form is there.
  */
 export function entryOfEvent(
   { event, id, payload, traceParent }: EmitRequest,

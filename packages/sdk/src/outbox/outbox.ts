@@ -17,7 +17,7 @@ import {
   entryDiscard,
   entryList,
   entryRetry,
-  isInstalled,
+  installedState,
   type OutboxEntry,
   type OutboxPool,
 } from "./store.ts";
@@ -85,12 +85,30 @@ const RELAY_OPTION_NAMES = optionNames<RelayOptions>({
 /** Keeps processes that start together from creating the same objects at once, which fails. */
 const INSTALL_LOCK = "select pg_advisory_xact_lock(hashtext('baton_outbox'));";
 
+/** The SQLSTATEs of a missing privilege and of a lock timeout. */
+const POSTPONING_CODES: readonly unknown[] = ["42501", "55P03"];
+
+/** Applications install at each start. An upgrade that they can do without must neither fail that, nor stall their producers for long. */
+async function install(pool: OutboxPool): Promise<void> {
+  const state = await installedState(pool, OUTBOX_SQL);
+  if (state === "current") return;
+  const patience = state === "usable" ? "set local lock_timeout = '1s';" : "";
+  try {
+    await pool.query(INSTALL_LOCK + patience + OUTBOX_SQL);
+  } catch (error) {
+    if (state !== "usable" || !POSTPONING_CODES.includes(Reflect.get(Object(error), "code")))
+      throw error;
+    stderrLogger.warn(
+      "the outbox works, but was not upgraded; run baton outbox install as its owner",
+      { error: messageOf(error) },
+    );
+  }
+}
+
 /** @param pool stays the caller's to close. Give it a `query_timeout`: the relay waits for every statement */
 export function createOutbox(pool: OutboxPool): Outbox {
   return {
-    install: async () => {
-      if (!(await isInstalled(pool, OUTBOX_SQL))) await pool.query(INSTALL_LOCK + OUTBOX_SQL);
-    },
+    install: () => install(pool),
     relay: async (given = {}) => {
       const options = readOptions(given, RELAY_OPTION_NAMES);
       const { signal, logger = stderrLogger, pollIntervalMs = 100 } = options;

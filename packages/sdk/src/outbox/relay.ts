@@ -1,10 +1,16 @@
 /** A relay: polls an outbox, and delivers its entries over gRPC. */
+import { BatonError } from "../base/errors.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import { pause } from "../base/timeout.ts";
+import { JobSpec } from "../gen/baton/v1/job.ts";
+import { StartRunRequest } from "../gen/baton/v1/workflow.ts";
 import type { Services } from "../transport/services.ts";
 import { callUnary, type UnaryOptions } from "../transport/unary.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { deliverDue, type Route } from "./delivery.ts";
+import { NO_KEYS } from "./held-keys.ts";
+import type { EntryOutline } from "./line-store.ts";
+import { Line, type VersionedKeys } from "./line.ts";
 import { entryClaim, entryDelete, type OutboxPool } from "./store.ts";
 
 export interface Relay {
@@ -31,12 +37,13 @@ export async function runRelay(relay: Relay): Promise<void> {
     await callUnary(services, services.jobs.releaseReceipts, { requestIds: unreleased }, CALL);
     unreleased = undefined;
   };
+  const route = routeOf(relay);
   let outage: string | undefined;
   const isStopped = (): boolean => signal?.aborted === true;
   while (!isStopped()) {
     try {
       await release();
-      unreleased = await deliverDue(routeOf(relay));
+      unreleased = await deliverDue(route);
       if (outage !== undefined) logger.info("outbox relay resumed");
       outage = undefined;
       if (unreleased === undefined) await pause(relay.pollIntervalMs, signal);
@@ -51,14 +58,40 @@ export async function runRelay(relay: Relay): Promise<void> {
   if (unreleased?.length) await release().catch(() => undefined);
 }
 
+async function keysOf(services: Services, given: readonly EntryOutline[]): Promise<VersionedKeys> {
+  // The server must not see what this relay is going to encrypt.
+  const isHidden = services.connection.codec?.keyId !== undefined;
+  const entries = given.map((entry) => (isHidden ? { ...entry, content: "" } : entry));
+  try {
+    return await callUnary(services, services.jobs.getOrderKeys, { entries }, CALL);
+  } catch (error) {
+    if (!(error instanceof BatonError && error.code === "route_not_found")) throw error;
+    // An older server tells of ordered jobs by refusing them, and relies on events coming in order.
+    const ofEvents = { ...NO_KEYS, holds: ["events"], awaits: ["events"] };
+    return {
+      entries: given.map(({ kind }) => (kind === "event" ? ofEvents : NO_KEYS)),
+      version: "",
+    };
+  }
+}
+
 function routeOf({ pool, services, logger }: Relay): Route {
   return {
     pool,
     logger,
     values: services.values,
+    line: new Line({
+      pool,
+      namespace: services.connection.namespace,
+      keysOf: (entries) => keysOf(services, entries),
+    }),
     claim: () => entryClaim(pool, services.connection.namespace, LEASE_MS),
     send: async (request, entry) => {
       const options = { ...CALL, requestId: entry.requestId };
+      // What cannot be encoded would look like a broken connection, and be retried for ever.
+      if ("task" in request) JobSpec.encode(request);
+      const start = "to" in request ? request.to?.start : request;
+      if (start !== undefined && "workflow" in start) StartRunRequest.encode(start);
       if ("task" in request) await callUnary(services, services.jobs.submit, request, options);
       else if ("event" in request)
         await callUnary(services, services.appEvents.emit, request, options);

@@ -66,6 +66,16 @@ begin
       perform pg_notify('baton', '{"server": 0, "outbox": []}');
     end if;
   end if;
+  if to_regclass('baton_outbox.entry_line') is null then
+    -- The default, pglz, takes longer than all the rest of a large entry. The stronger lock comes first, or it could deadlock.
+    begin
+      execute 'alter table baton_outbox.entry alter input set compression lz4, alter options set compression lz4';
+    exception when feature_not_supported or syntax_error then
+      alter table baton_outbox.entry alter input set storage external, alter options set storage external;
+    end;
+    -- With "due_at is not null", claims could take this index for entry_due, and sort the whole backlog.
+    create index entry_line on baton_outbox.entry (namespace, position) where isfinite(due_at);
+  end if;
 end $$;
 
 -- The results of ctx.transaction, by the idempotency keys of their steps.
@@ -92,5 +102,15 @@ begin
   insert into baton_outbox.entry (id, namespace, kind, name, input, options)
   values (entry_id, namespace, kind, name, coalesce(input::text, 'null')::json::text, jsonb_strip_nulls(coalesce(options, '{}')));
   return entry_id;
+end $$;
+
+-- Older relays would quarantine a row of an unknown kind, or start a workflow of the event's name. This row they deliver in order, or
+-- retry. Newer ones read it as the kind "event".
+create or replace function baton_outbox.emit(
+  name text, payload anycompatible default null::text, id text default null, namespace text default 'default'
+) returns uuid language plpgsql as $$
+begin
+  return baton_outbox.enqueue('run', '*app event', payload,
+    jsonb_build_object('correlationId', name, 'idempotencyKey', id, 'debounce', '{"key": "order", "delayMs": 1}'::jsonb), namespace);
 end $$;
 `;

@@ -1,5 +1,7 @@
 /** The statements of the relay and of the outbox's administration. Each commits by itself, and is safe to repeat. */
-import { ENTRY_BYTES_MAX, type StoredEntry } from "./stored-entry.ts";
+import { HEAP_BYTES } from "../base/memory/heap.ts";
+import { ORDER_REQUIRED, PARKED } from "./held-keys.ts";
+import { EVENT_ENTRY } from "./transaction.ts";
 
 /** A `pg` pool on the application's database, or anything with the same `query`. */
 export interface OutboxPool {
@@ -21,8 +23,26 @@ export interface OutboxEntry {
   readonly error: { readonly code: string; readonly message: string } | undefined;
 }
 
+/** What a relay reads of an entry. Its options are unchecked: the SQL function takes any. */
+export interface StoredEntry {
+  readonly id: string;
+  readonly name: string;
+  readonly input: string;
+  /** JSON text. Empty: the entry is too large to be read. */
+  readonly options: string;
+  readonly waitedMs: number;
+  /** Whether it has waited for its turn as an ordered job. */
+  readonly isOrdered?: boolean;
+}
+
 export interface ClaimedEntry extends StoredEntry {
-  readonly kind: OutboxEntry["kind"];
+  readonly kind: OutboxEntry["kind"] | "event";
+  readonly position: number;
+  /** Of the last attempt. */
+  readonly errorCode: string | null;
+  /** If the options have `startInput`: that, and the rest. Each is empty if it is too large for an outline. */
+  readonly startInput: string | null;
+  readonly otherOptions: string | null;
   readonly requestId: string;
   /** This one included. */
   readonly attempts: number;
@@ -38,21 +58,30 @@ export interface Failure {
   readonly isRequestVoid: boolean;
 }
 
+/** Of an entry's input and options as text, and of its options when parsed. Delivering it takes several copies. */
+export const ENTRY_BYTES_MAX: number = Math.max(64 * 1024 * 1024, Math.floor(HEAP_BYTES / 16));
+/** Of an input, or of options, from which the server reads order keys. */
+export const OUTLINE_BYTES_MAX: number = 1024 * 1024;
 /** Of new entries, and as many of those that were tried before: neither kind starves the other. */
-const CLAIM_ENTRIES_MAX = 100;
+export const CLAIM_ENTRIES_MAX = 100;
 /** A claim ends with the entry that exceeds this. */
 const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
 /** The table bounds only `input`, and the options of a message have the input of the run that it starts. */
 const BYTES = "(octet_length(input) + octet_length(options::text))";
 /** No valid name is that long. */
 const NAME = "left(name, 2000) as name";
-const CONTENT = `id::text, kind, ${NAME}, input, request_id::text as "requestId",
+const IS_EVENT = `(kind = 'run' and name = '${EVENT_ENTRY}')`;
+export const HEAD: string = `id::text, case when ${IS_EVENT} then 'event' else kind end as kind, ${NAME},
+  position::float8, error_code as "errorCode"`;
+export const KEYED_START: string = `${ifSmall("options ->> 'startInput'")} as "startInput",
+  case when options -> 'startInput' is not null then ${ifSmall("(options - 'startInput')::text")} end as "otherOptions"`;
+const CONTENT = `${HEAD}, ${KEYED_START}, input, request_id::text as "requestId",
   case when ${BYTES} <= ${ENTRY_BYTES_MAX} then options::text else '' end as options`;
 /**
  * The ids of the first entries of the sorted query `line` that a claim takes. Measuring options reads them whole. PostgreSQL evaluates
  * `sized` only as far as it is read, whereas a filter would measure the whole backlog for each claim.
  */
-const TAKEN = `array(
+export const TAKEN: string = `array(
   with sized as materialized (
     select id, count(*) over so_far as place, sum(${BYTES}) over so_far as bytes
       from line
@@ -85,68 +114,25 @@ export async function entryClaim<Entry extends ClaimedEntry>(
                select id, due_at, input, options
                  from baton_outbox.entry
                 where namespace = $1 and (attempts > 0) = kinds.is_retry and due_at <= now()
-                  and (debounce_id is null or id = (${SAME_DEBOUNCE} order by other.position limit 1))
+                  and (debounce_id is null or ${IS_EVENT} or id = (${SAME_DEBOUNCE} order by other.position limit 1))
                 order by due_at
                 limit ${CLAIM_ENTRIES_MAX}
                   for update skip locked) as entry
         order by due_at, id
      )
      update baton_outbox.entry
-        set attempts = attempts + 1, due_at = now() + $2::integer * interval '1 ms'
+        set attempts = attempts + 1, due_at = now() + $2::integer * interval '1 ms', error_code = nullif(error_code, '${PARKED}')
       where id = any(${TAKEN})
      returning ${CONTENT}, attempts,
-               case when id <> (${SAME_DEBOUNCE} order by other.position desc limit 1) then 0
+               case when debounce_id is not null and id <> (${SAME_DEBOUNCE} order by other.position desc limit 1) then 0
                     else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
                end::float8 as "waitedMs" ${moreColumns}`,
     [namespace, leaseMs],
   );
 }
 
-/**
- * The first pending jobs up to the last of these entries, in order, including claimed ones. Jobs of other tasks are left out if
- * their refusal shows that they have no order to keep.
- */
-export function jobsUpTo(
-  pool: OutboxPool,
-  ids: readonly string[],
-): Promise<readonly ClaimedEntry[]> {
-  return inOrder(
-    pool,
-    `with given as materialized (
-       select min(namespace) as namespace, max(position) as last, array_agg(distinct name) as names
-         from baton_outbox.entry where id = any($1::uuid[])
-     )
-     select id, position, input, options
-       from given join baton_outbox.entry using (namespace)
-      where kind = 'job' and due_at is not null and debounce_id is null and position <= last
-        and (name = any(names) or coalesce(error_code, '') not in ('task_not_found', 'permission_denied', 'job_limit_reached'))`,
-    ids,
-  );
-}
-
-/** The first other pending entries with the debounce key of this one, in their order. */
-export function entriesBehind(pool: OutboxPool, id: string): Promise<readonly ClaimedEntry[]> {
-  return inOrder(
-    pool,
-    `select id, position, input, options
-       from baton_outbox.entry
-      where debounce_id = (select debounce_id from baton_outbox.entry where id = $1::uuid) and id <> $1::uuid and isfinite(due_at) is not null`,
-    id,
-  );
-}
-
-/** As many as a claim takes. @param line selects `id`, `position`, `input` and `options` */
-function inOrder(pool: OutboxPool, line: string, value: unknown): Promise<readonly ClaimedEntry[]> {
-  return rowsOf<ClaimedEntry>(
-    pool,
-    `with line as materialized (${line} order by position limit ${CLAIM_ENTRIES_MAX})
-     select ${CONTENT}, greatest(attempts, 1) as attempts, true as "isInOrder",
-            greatest(0, floor(extract(epoch from now() - created_at) * 1000))::float8 as "waitedMs"
-       from baton_outbox.entry
-      where id = any(${TAKEN})
-      order by position`,
-    [value],
-  );
+export function ifSmall(text: string): string {
+  return `case when octet_length(${text}) > ${OUTLINE_BYTES_MAX} then '' else ${text} end`;
 }
 
 /** The commit is durable whatever the session's setting: an entry must not come back after its receipt was released. */
@@ -167,6 +153,8 @@ export async function entryFail(
     `with failed as (
        update baton_outbox.entry
           set due_at = now() + failure."retryInMs" * interval '1 ms', error_code = failure.code, error = failure.message,
+              -- Waiting for a turn must not use up the attempts before a quarantine.
+              attempts = case when failure.code in ('${PARKED}', '${ORDER_REQUIRED}') then greatest(1, attempts - 1) else attempts end,
               request_id = case when failure."isRequestVoid"
                                 then overlay(gen_random_uuid()::text placing 'ffffffff' from 1)::uuid else request_id end
          from json_to_recordset($1::text::json)
@@ -261,20 +249,25 @@ export async function stepResultDelete(pool: OutboxPool, keys: readonly string[]
   await pool.query("delete from baton_outbox.step_result where key = any($1::text[])", [keys]);
 }
 
-/** Whether the outbox has all objects of a script. Needs no privilege, and locks nothing. */
-export async function isInstalled(pool: OutboxPool, script: string): Promise<boolean> {
-  const { rows } = await pool.query(
-    `select 1 from pg_namespace as own
-      where nspname = 'baton_outbox'
-        and (select count(*) from pg_proc where pronamespace = own.oid and strpos($1, prosrc) > 0) = 2
-        and (select count(*) from pg_class where relnamespace = own.oid and relname in ('entry_request', 'step_result', 'watch')) = 3
+/** Compares the outbox with a script. A `usable` one lacks only what the SDKs do without. Needs no privilege, and locks nothing. */
+export async function installedState(
+  pool: OutboxPool,
+  script: string,
+): Promise<"current" | "usable" | "outdated"> {
+  const [row] = await rowsOf<{ readonly state: "current" | "usable" }>(
+    pool,
+    `select case when 'emit' = any(functions) and 'entry_line' = any(relations) then 'current' else 'usable' end as state
+       from pg_namespace as own,
+            lateral (select array(select proname from pg_proc where pronamespace = own.oid and strpos($1, prosrc) > 0) as functions,
+                            array(select relname from pg_class where relnamespace = own.oid) as relations) as installed
+      where nspname = 'baton_outbox' and functions @> '{enqueue,wake}' and relations @> '{entry_request,step_result,watch}'
         and exists (select from pg_constraint where connamespace = own.oid and conname = 'kind_is_known')`,
     [script],
   );
-  return rows.length > 0;
+  return row?.state ?? "outdated";
 }
 
-async function rowsOf<Row>(
+export async function rowsOf<Row>(
   pool: OutboxPool,
   text: string,
   values: unknown[],

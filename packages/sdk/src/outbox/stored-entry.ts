@@ -1,14 +1,13 @@
 /** From outbox entries to requests. */
 import { BatonError } from "../base/errors.ts";
-import { HEAP_BYTES } from "../base/memory/heap.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import type { EmitRequest } from "../gen/baton/v1/app_event.ts";
-import { JobSpec } from "../gen/baton/v1/job.ts";
-import {
+import type { JobSpec } from "../gen/baton/v1/job.ts";
+import type {
   StartRunRequest,
-  type SendMessageRequest,
-  type SignalRunRequest,
+  SendMessageRequest,
+  SignalRunRequest,
 } from "../gen/baton/v1/workflow.ts";
 import { readEnqueueOptions, type EnqueueOptions } from "../jobs/enqueue-options.ts";
 import { isJson } from "../jobs/from-wire.ts";
@@ -18,20 +17,7 @@ import type { StartRunOptions } from "../workflows/runs.ts";
 import { startRequest } from "../workflows/workflows.ts";
 import type { RunAddress } from "../workflows/run-address.ts";
 import { addressOf } from "../workflows/run-messages.ts";
-
-/** Of an entry's input and options as text, and of its options when parsed. Delivering it takes several copies. */
-export const ENTRY_BYTES_MAX: number = Math.max(64 * 1024 * 1024, Math.floor(HEAP_BYTES / 16));
-
-/** What a relay reads of an entry. Its options are unchecked: the SQL function takes any. */
-export interface StoredEntry {
-  readonly id: string;
-  readonly name: string;
-  readonly input: string;
-  /** JSON text. Empty: the entry is too large to be read. */
-  readonly options: string;
-  readonly waitedMs: number;
-  readonly isInOrder?: boolean;
-}
+import { ENTRY_BYTES_MAX, type StoredEntry } from "./store.ts";
 
 /** @throws BatonError invalid_argument or whatever a value of the wrong type causes */
 export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
@@ -41,10 +27,12 @@ export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
   const spec = await toJobSpec({ task: entry.name, input, options });
   // Not parsed, so that numbers keep all digits.
   if (isText) spec.input = Buffer.from(entry.input);
-  const job = { ...spec, traceParent, waitedMs: entry.waitedMs, isInOrder: entry.isInOrder };
-  // What cannot be encoded would look like a broken connection, and be retried for ever.
-  JobSpec.encode(job);
-  return job;
+  return {
+    ...spec,
+    traceParent: traceOf(traceParent),
+    waitedMs: entry.waitedMs,
+    isInOrder: entry.isOrdered || undefined,
+  };
 }
 
 /** @throws as {@link jobOfEntry} */
@@ -52,6 +40,7 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
   const { traceParent = "", ...options }: StartRunOptions & Traced = optionsOf(entry);
   readEnqueueOptions({ tags: options.tags });
   checkText("correlationId", options.correlationId ?? "");
+  checkText("whenFull", options.whenFull ?? "");
   checkInt32("version", options.version ?? 1);
   if (options.limit !== undefined) {
     checkText("limit.key", options.limit.key);
@@ -59,9 +48,12 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
   }
   const request = await startRequest(entry.name, null, options);
   checkMessage(request);
-  const run = { ...request, input: entry.input, traceParent, waitedMs: entry.waitedMs };
-  StartRunRequest.encode(run);
-  return run;
+  return {
+    ...request,
+    input: entry.input,
+    traceParent: traceOf(traceParent),
+    waitedMs: entry.waitedMs,
+  };
 }
 
 /** Without an id of its own it has the entry's, for servers that keep no receipts of signals. @throws as {@link jobOfEntry} */
@@ -112,6 +104,11 @@ function optionsOf(entry: StoredEntry): object {
 
 interface Traced {
   readonly traceParent?: string;
+}
+
+/** The server ignores what is no trace. */
+function traceOf(traceParent: unknown): string {
+  return typeof traceParent === "string" ? traceParent : "";
 }
 
 function bytesOf(json: string): Buffer {

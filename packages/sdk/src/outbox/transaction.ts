@@ -70,22 +70,47 @@ export async function writeEntries(
   entries: readonly NewEntry[],
 ): Promise<readonly OutboxHandle[]> {
   if (entries.length === 0) return [];
-  // Two statements have the same id only inside one transaction. This finds pools, clients without BEGIN, and a transaction that
-  // ends between the two, after which the insert would commit by itself.
-  const transactionId = await firstId(tx, "select pg_current_xact_id()::text as id", []);
-  const ids = await firstId(
-    tx,
-    `select string_agg(baton_outbox.enqueue(kind, name, input, options, namespace)::text, ',') as id
-       from json_to_recordset($1::text::json) as entry(kind text, name text, input text, options jsonb, namespace text)
-      where pg_current_xact_id()::text = $2::text`,
-    [JSON.stringify(entries), transactionId ?? ""],
-  ).catch((error: unknown) => {
+  const ids = await insert(tx, entries).catch((error: unknown) => {
     const reasons = [error, Reflect.get(Object(error), "cause")].map(String);
     if (!reasons.some((reason) => reason.includes("kind_is_job_or_run"))) throw error;
     throw invalid("needs a newer outbox for signals; run baton outbox install again");
   });
   if (ids !== undefined) return ids.split(",").map((outboxId) => ({ outboxId }));
   throw invalid("must be an open transaction, got a pool or a connection outside a transaction");
+}
+
+/** @returns their ids, with commas; undefined outside a transaction */
+async function insert(tx: unknown, entries: readonly NewEntry[]): Promise<string | undefined> {
+  const [first] = entries;
+  // As a parameter of its own, a lone surrogate would silently become another character.
+  if (entries.length === 1 && first?.name.isWellFormed() && isIdleInTransaction(tx)) {
+    const { kind, name, input, options, namespace } = first;
+    const text = "select baton_outbox.enqueue($1, $2, $3::text, $4, $5)::text as id";
+    return firstId(tx, text, [kind, name, input, JSON.stringify(options), namespace]);
+  }
+  // Two statements have the same id only inside one transaction. This finds pools, clients without BEGIN, and a transaction that
+  // ends between the two, after which the insert would commit by itself.
+  const transactionId = await firstId(tx, "select pg_current_xact_id()::text as id", []);
+  return firstId(
+    tx,
+    `select string_agg(baton_outbox.enqueue(kind, name, input, options, namespace)::text, ',') as id
+       from json_to_recordset($1::text::json) as entry(kind text, name text, input text, options jsonb, namespace text)
+      where pg_current_xact_id()::text = $2::text`,
+    [JSON.stringify(entries), transactionId ?? ""],
+  );
+}
+
+/** Whether it is a `pg` client whose next statement is certain to run in a transaction: one is open, and no COMMIT can be under way. */
+function isIdleInTransaction(tx: unknown): boolean {
+  const member = (name: string): unknown => Reflect.get(Object(tx), name);
+  const status = member("getTransactionStatus");
+  if (
+    typeof status !== "function" ||
+    member("readyForQuery") !== true ||
+    member("pipeline") === true
+  )
+    return false;
+  return Reflect.apply(status, tx, []) === "T";
 }
 
 /** The column `id` of a statement's first row. Each parameter must appear once, and in order. */

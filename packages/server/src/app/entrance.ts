@@ -72,11 +72,12 @@ export function createEntrance({ db, provided, identify, audit, around }: Entran
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);
     });
     const current = (): Scope => places[0]?.context ?? scope;
-    return operationsOf(
-      new Map(pipelines),
-      scope.caller.name,
-      (call) => around?.(current, call) ?? call,
-    );
+    return operationsOf(new Map(pipelines), scope.caller.name, (name, pipeline) => {
+      const call: Call = (given) => pipeline.call(given);
+      const isPermitted = (): boolean =>
+        current().namespaceId !== NO_NAMESPACE_ID && pipeline.refusal === undefined;
+      return around?.({ name, scope: current, isPermitted }, call) ?? call;
+    });
   };
   const open = (caller: Caller, namespace: string, namespaceId: number): Operations => {
     const own = entered.get(caller) ?? new Map<string, Operations>();
@@ -113,10 +114,10 @@ export function createEntrance({ db, provided, identify, audit, around }: Entran
 function operationsOf(
   pipelines: ReadonlyMap<string, Pipeline>,
   callerName: string,
-  wrap: (call: Call) => Call,
+  callOf: (name: string, pipeline: Pipeline) => Call,
 ): Operations {
   const calls = [...pipelines].map(([name, pipeline]) => {
-    const call = wrap((given) => pipeline.call(given));
+    const call = callOf(name, pipeline);
     return [name, (...given: unknown[]) => call(given)];
   });
   const refusalOf: Operations["refusalOf"] = (names, object) => {

@@ -7,6 +7,7 @@ import { INDEX_INTERVAL_MS, SearchIndexer } from "./dispatch/search-indexer.ts";
 import { EXPLANATIONS } from "./operations/explanations.ts";
 import { HOLDS } from "./operations/holds.ts";
 import { KEY_ROTATION } from "./operations/key-rotation.ts";
+import { OUTBOX_ORDER } from "./operations/outbox-order.ts";
 import { PULL_QUEUE_OPERATIONS, returnPulledOnce } from "./operations/pull-queue.ts";
 import { RECORDS } from "./operations/records.ts";
 import { SEARCH } from "./operations/search.ts";
@@ -18,6 +19,7 @@ export const APP_OPERATIONS = {
   ...SEARCH,
   ...KEY_ROTATION,
   ...RECORDS,
+  ...OUTBOX_ORDER,
   ...PULL_QUEUE_OPERATIONS,
 };
 
@@ -31,6 +33,7 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
       ...engine.parts,
       ...workflows.parts,
       ...schedules.parts,
+      payloadBytesMax: engine.core.payloadBytesMax,
     }),
     loops: {
       return_pulled_jobs: every(RETURN_PULLED_MS, () =>

@@ -17,13 +17,21 @@ export interface Module {
   /** Deletes the module's history when its retention is over. */
   readonly prune?: Prune;
   /** Wraps each operation of a caller, outside its pipeline. One module at most has it. */
-  readonly around?: (scope: () => Scope, call: Call) => Call;
+  readonly around?: (wrapped: Wrapped, call: Call) => Call;
   /** Called when the clock of a test database has jumped, and when an idle server finds work. */
   readonly wake?: () => void;
   /** Finishes what was accepted. Modules stop in reverse order, while passes of loops may still run. */
   readonly stop?: () => Promise<void>;
   /** Called in reverse order, after all loops have ended. */
   readonly close?: () => Promise<void>;
+}
+
+/** One operation of one caller. */
+export interface Wrapped {
+  readonly name: string;
+  readonly scope: () => Scope;
+  /** Whether the namespace exists for the caller, who may call the operation with some arguments. */
+  readonly isPermitted: () => boolean;
 }
 
 /** @returns a promise or a stream */

@@ -1,5 +1,6 @@
 /** Takes the entries of an outbox in the server's own database (ADR 23). */
 import type { Access, AccessOptions } from "../access/module.ts";
+import { readOrder } from "../app/dispatch/read-order.ts";
 import type { Entrance } from "../app/entrance.ts";
 import type { Caller, Permission } from "../base/scope.ts";
 import { withRetry } from "../db/retry.ts";
@@ -7,11 +8,15 @@ import { atStart } from "../engine/core.ts";
 import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
+import { Barrier } from "./dispatch/barrier.ts";
+import { behindEntries } from "./dispatch/direct-calls.ts";
 import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
+import { linesOf } from "./dispatch/lines.ts";
 import { routeOf } from "./dispatch/route.ts";
 import { POLL_MS_MAX, Taker } from "./dispatch/taker.ts";
 import {
   aliasPrune,
+  outboxLast,
   outboxLocate,
   outboxLook,
   outboxSettingsPut,
@@ -30,7 +35,7 @@ interface OutboxOptions extends AccessOptions {
 }
 
 export async function outboxModule(
-  { core }: Engine,
+  { core, dispatch: { lanes } }: Engine,
   access: Access,
   { outbox = {}, access: control, enterAs }: OutboxOptions,
 ): Promise<Module> {
@@ -40,10 +45,22 @@ export async function outboxModule(
   } = core;
   await atStart(core, () => outboxSettingsPut(db, outbox));
   const callerOf = callersOf(access);
+  const taking = { isOn: outbox.isOn, isOnByDefault: control === undefined };
+  const parts = { ...core, lanes };
+  const lineOf = linesOf(parts);
   const taker = new Taker({
-    look: () => outboxLook(db, outbox.isOn, control === undefined),
-    routeOf: (namespace, role) =>
-      routeOf(core, namespace, () => enterAs(callerOf(role), namespace)),
+    look: (load) => outboxLook(db, taking, load),
+    lineOf,
+    routeOf: (namespace, role, line) =>
+      routeOf(core, namespace, line, () => enterAs(callerOf(role), namespace)),
+    signal,
+  });
+  const barrier = new Barrier({
+    db,
+    taker,
+    lastOf: (namespace) => outboxLast(db, taking, namespace),
+    keysOf: (namespaceId, intents) => readOrder(parts, { namespaceId, intents }),
+    lineOf,
     signal,
   });
   core.outbox.wake = taker.wake;
@@ -55,7 +72,8 @@ export async function outboxModule(
   let pass = Promise.resolve();
   return {
     operations: provide({}, {}),
-    around: (scope, call) => followEntries(entries, scope, call),
+    around: (wrapped, call) =>
+      behindEntries({ barrier, lanes }, wrapped, followEntries(entries, wrapped.scope, call)),
     loops: {
       take_outbox: {
         ...every(POLL_MS_MAX, () => (pass = taker.passOnce())),

@@ -31,7 +31,7 @@ it("relays ordered jobs in their order, across tasks, relays and a crashed relay
     for (const number of numbers)
       await client.enqueue(number % 3 === 0 ? "debit" : "credit", number, { tx });
     await tx.query(
-      "update baton_outbox.entry set attempts = 1, due_at = now() + interval '1 hour' where input in ('0', '70')",
+      "update baton_outbox.entry set attempts = 1, due_at = clock_timestamp() + interval '2 s' where input in ('0', '70')",
     );
   }, "commit");
 

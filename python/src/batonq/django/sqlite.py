@@ -7,9 +7,11 @@ from collections.abc import Sequence
 from ..outbox.store import (
     CLAIM_BYTES_MAX,
     CLAIM_ENTRIES_MAX,
+    CLAIMED,
     CONTENT,
+    IS_EVENT,
     LEASE_SECONDS,
-    LINE,
+    Dialect,
     Entry,
     Refusal,
     Store,
@@ -45,25 +47,14 @@ _DUE = f"""
     select id, {_SIZE}, exists ({_SAME_DEBOUNCE} and other.position > entry.position)
       from baton_outbox_entry as entry
      where namespace = %s and due_at <= %s and (attempts > 0) = %s
-       and not exists ({_SAME_DEBOUNCE} and other.position < entry.position)
+       and ({IS_EVENT} or not exists ({_SAME_DEBOUNCE} and other.position < entry.position))
      order by due_at
      limit {CLAIM_ENTRIES_MAX}"""
 _CLAIM = f"""
-    update baton_outbox_entry set attempts = attempts + 1, due_at = %s
+    update baton_outbox_entry set {CLAIMED}, due_at = %s
      where id in (select value from json_each(%s)) and due_at <= %s
     returning {CONTENT.format(size=_SIZE)},
-              max(0, cast((%s - created_at) * 1000 as integer))"""
-_LINE = LINE.format(
-    which="{}",
-    table="baton_outbox_entry",
-    among="in (select value from json_each(%s))",
-    size=_SIZE,
-    measured=f"{_SIZE} as size",
-    taken=f"""in (
-        select id from (select id, sum(size) over (order by position) - size as earlier from line)
-         where earlier < {CLAIM_BYTES_MAX})""",
-    waited="max(0, %s - created_at)",
-)
+              max(0, cast((%s - created_at) * 1000 as integer)), position, error_code"""
 _DELETE = "delete from baton_outbox_entry where id in (select value from json_each(%s))"
 _FAIL = """
     update baton_outbox_entry set error_code = %s, error = %s, due_at = %s + %s, request_id = %s
@@ -71,6 +62,22 @@ _FAIL = """
 
 
 class SqliteStore(Store):
+    _sql = Dialect(
+        table="baton_outbox_entry",
+        among="in (select value from json_each(%s))",
+        now="((julianday('now') - julianday('1970-01-01')) * 86400)",
+        second="1",
+        is_pending="(due_at is not null)",
+        bytes_of="length(cast({} as blob))",
+        start_input="cast(json_extract(options, '$.startInput') as text)",
+        other_options="json_remove(options, '$.startInput')",
+        taken=f"""in (
+            select id
+              from (select id, sum({_SIZE}) over (order by id) - {_SIZE} as earlier from line)
+             where earlier < {CLAIM_BYTES_MAX})""",
+        skip_locked="",
+    )
+
     def claim(self, namespace: str) -> list[Entry]:
         # It reads first, so that an idle relay never takes the lock that all writers share.
         now, claimed_bytes, is_followed = time.time(), 0, {}
@@ -85,10 +92,6 @@ class SqliteStore(Store):
         rows = self._run(_CLAIM, now + LEASE_SECONDS, json.dumps(list(is_followed)), now, now)
         entries = (Entry(*row) for row in rows)
         return [one._replace(waited_ms=0) if is_followed[one.id] else one for one in entries]
-
-    def line(self, namespace: str, which: str, ids: Sequence[str]) -> list[Entry]:
-        rows = self._run(_LINE.format(which), json.dumps(ids), namespace, time.time())
-        return [Entry(*row) for row in rows]
 
     def delete(self, ids: Sequence[str]) -> None:
         self._run(_DELETE, json.dumps(ids))

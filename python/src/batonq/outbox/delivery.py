@@ -23,8 +23,9 @@ from ..memory import memory_bytes, parsed_bytes_of
 from ..rpc import error_of_rpc, open_channel
 from ..values import Codec, Sealer, ValueLimits
 from ..values.opaque import as_opaque
+from .line import Keys
 from .requests import rpc_of
-from .store import LEASE_SECONDS, Entry, Refusal, new_request_id
+from .store import LEASE_SECONDS, Entry, Outline, Refusal, new_request_id
 
 _CALL_SECONDS = 10
 _RETRY_SECONDS_MAX = 30
@@ -38,7 +39,7 @@ _PERMANENT = {
 # A typing mistake, or a worker that is not deployed yet. These are retried for about a day.
 _UNCERTAIN = {"task_not_found", "workflow_not_found", "input_check_timed_out"}
 _UNCERTAIN_ATTEMPTS_MAX = 2_880
-# A message to a key can overtake the entry that starts its run. About a minute outlasts a claim.
+# A message to a key can be written before the entry that starts its run. It waits about a minute.
 _EARLY_ATTEMPTS_MAX = 9
 
 
@@ -58,6 +59,24 @@ class Sender:
         request = wire.ReleaseReceiptsRequest(request_ids=request_ids)
         self._call("JobService/ReleaseReceipts", request)
 
+    def keys_of(self, outlines: Sequence[Outline]) -> tuple[list[Keys], str]:
+        """With their version."""
+        if self._codec is not None and self._codec.key_id is not None:
+            # The server must not see what this relay is going to encrypt.
+            outlines = [one._replace(content="") for one in outlines]
+        entries = [wire.EntryOutline(**one._asdict()) for one in outlines]
+        try:
+            data = self._call("JobService/GetOrderKeys", wire.GetOrderKeysRequest(entries=entries))
+        except BatonError as error:
+            if error.code != "route_not_found":
+                raise
+            # An older server tells of ordered jobs by refusing them, and needs events in order.
+            of_events = Keys(("events",), ("events",))
+            return [of_events if one.kind == "event" else Keys() for one in outlines], ""
+        answer = wire.GetOrderKeysResponse.FromString(data)
+        keys = [Keys(tuple(one.holds), tuple(one.awaits), one.is_ordered) for one in answer.entries]
+        return keys, answer.version
+
     def deliver(self, entry: Entry, claimed_at: float) -> Refusal | None:
         """Returns None when Baton has the entry, from this attempt or an earlier one."""
         try:
@@ -69,7 +88,7 @@ class Sender:
             self._limits = None  # They may have changed.
             return self._settle(entry, error)
         except Exception as error:  # Of a codec or a token. It must not hold up the other entries.
-            return _retry(entry, BatonError("internal", repr(error)))
+            return retry_of(entry, BatonError("internal", repr(error)))
         return None
 
     def put_part(self, value_id: str, index: int, data: bytes) -> None:
@@ -86,19 +105,19 @@ class Sender:
     def _settle(self, entry: Entry, error: BatonError) -> Refusal | None:
         is_permanent = _is_permanent(entry, error.code)
         if not is_permanent and error.code != "request_id_used":
-            return _retry(entry, error)
+            return retry_of(entry, error)
         service = "JobService" if entry.kind == "job" else "RunService"
         try:
             answer = self._call(
                 f"{service}/Recover", wire.RecoverRequest(request_id=entry.request_id)
             )
         except BatonError as unknown:
-            return _retry(entry, unknown)
+            return retry_of(entry, unknown)
         if entry.kind == "job" and wire.SubmitManyResponse.FromString(answer).jobs:
             return None
         if entry.kind != "job" and wire.StartRunsResponse.FromString(answer).runs:
             return None
-        return _retry(entry, error)._replace(
+        return retry_of(entry, error)._replace(
             retry_seconds=None if is_permanent else 0, next_request_id=new_request_id()
         )
 
@@ -124,6 +143,8 @@ class Sender:
         try:
             return call(request.SerializeToString(), timeout=_CALL_SECONDS, metadata=metadata)
         except grpc.RpcError as error:
+            if error.code() == grpc.StatusCode.UNIMPLEMENTED:
+                raise BatonError("route_not_found", f"the server lacks {method}") from None
             raise error_of_rpc(error) from None
 
 
@@ -142,7 +163,7 @@ def _is_permanent(entry: Entry, code: str) -> bool:
     return code in _PERMANENT
 
 
-def _retry(entry: Entry, error: BatonError) -> Refusal:
+def retry_of(entry: Entry, error: BatonError) -> Refusal:
     seconds = min(_RETRY_SECONDS_MAX, 0.25 * 2 ** min(entry.attempts - 1, 10))
     message = shortened(error.message, 2_000).replace("\0", "")
     return Refusal(error.code, message, seconds, entry.request_id)

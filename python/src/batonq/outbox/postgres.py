@@ -1,6 +1,6 @@
 """The relay's statements on PostgreSQL."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -8,9 +8,11 @@ from ..errors import BatonError
 from .store import (
     CLAIM_BYTES_MAX,
     CLAIM_ENTRIES_MAX,
+    CLAIMED,
     CONTENT,
+    IS_EVENT,
     LEASE_SECONDS,
-    LINE,
+    Dialect,
     Entry,
     Refusal,
     Store,
@@ -43,28 +45,19 @@ _CLAIM = f"""
               select id, due_at, input, options
                 from baton_outbox.entry
                where namespace = %s and (attempts > 0) = kinds.is_retry and due_at <= now()
-                 and (debounce_id is null or id = ({_SAME_DEBOUNCE} limit 1))
+                 and (debounce_id is null or {IS_EVENT} or id = ({_SAME_DEBOUNCE} limit 1))
                order by due_at
                limit {CLAIM_ENTRIES_MAX}
                  for update skip locked) as entry
        order by due_at, id
     )
     update baton_outbox.entry
-       set attempts = attempts + 1, due_at = now() + interval '{LEASE_SECONDS} s'
+       set {CLAIMED}, due_at = now() + interval '{LEASE_SECONDS} s'
      where id {_TAKEN}
     returning {CONTENT.format(size=_SIZE)},
               case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
-              end::bigint as waited_ms"""
-_LINE = LINE.format(
-    which="{}",
-    table="baton_outbox.entry",
-    among="= any(%s::uuid[])",
-    size=_SIZE,
-    measured="input, options",
-    taken=_TAKEN,
-    waited="greatest(0, extract(epoch from now() - created_at))",
-)
+              end::bigint as waited_ms, position, error_code"""
 _DURABLY = """
     with changed as ({})
     select set_config('synchronous_commit',
@@ -85,21 +78,27 @@ _TIMEOUTS = {
 
 
 class PostgresStore(Store):
-    def claim(self, namespace: str) -> list[Entry]:
-        return _entries(self._run(_CLAIM, namespace))
+    _sql = Dialect(
+        table="baton_outbox.entry",
+        among="= any(array(select json_array_elements_text(%s::text::json)::uuid))",
+        now="now()",
+        second="interval '1 s'",
+        is_pending="isfinite(due_at)",
+        bytes_of="octet_length({})",
+        start_input="options ->> 'startInput'",
+        other_options="(options - 'startInput')::text",
+        taken=_TAKEN,
+        skip_locked="for update skip locked",
+    )
 
-    def line(self, namespace: str, which: str, ids: Sequence[str]) -> list[Entry]:
-        return _entries(self._run(_LINE.format(which), list(ids), namespace))
+    def claim(self, namespace: str) -> list[Entry]:
+        return [Entry(*row) for row in self._run(_CLAIM, namespace)]
 
     def delete(self, ids: Sequence[str]) -> None:
         self._run(_DELETE, list(ids))
 
     def fail(self, entry: Entry, refusal: Refusal) -> None:
         self._run(_FAIL, *refusal, entry.id, entry.request_id)
-
-
-def _entries(rows: Sequence[Any]) -> list[Entry]:
-    return [Entry(**row) if isinstance(row, Mapping) else Entry(*row) for row in rows]
 
 
 def connector_of(url: str) -> Callable[[], Any]:

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 from typing_extensions import Self, Unpack
 
-from ..client.submissions import ENTRY_NAME
 from ..endpoint import EndpointOptions, read_endpoint
-from ..errors import refuse
+from ..errors import BatonError, refuse
 from ..values import Codec, read_codec
+from .line import HeldKeys, Keys, Line
 from .postgres import PostgresStore, connector_of
-from .store import BEHIND, JOBS_UP_TO, Entry, Refusal, Store
+from .store import ORDER_REQUIRED, PARKED, WAITS, Entry, Refusal, Store
 
 if TYPE_CHECKING:
     from .delivery import Sender
@@ -25,8 +25,6 @@ if TYPE_CHECKING:
 _POLL_SECONDS = 0.1
 _OUTAGE_PAUSE_SECONDS = 1
 _CONCURRENT_CALLS_MAX = 32
-# Only Baton knows which jobs are ordered. It refuses them until they follow all earlier ones.
-_EARLY = "order_required"
 
 _log = logging.getLogger("batonq.outbox")
 
@@ -98,9 +96,10 @@ class Relay:
         # Even an empty release shows that Baton is there: until then, no claim delays an entry.
         sender.release(self._unreleased)
         self._routes.keep(self._routes.current)
+        line = Line(self._store, self._endpoint.namespace, sender.keys_of)
         while not self._stopping.is_set():
             self._unreleased = []
-            if self._relay_once(sender, threads):
+            if self._relay_once(sender, line, threads):
                 sender.release(self._unreleased)
             else:
                 self._stopping.wait(_POLL_SECONDS)
@@ -108,47 +107,71 @@ class Relay:
                 _log.info("outbox relay resumed")
             self._outage = None
 
-    def _relay_once(self, sender: Sender, threads: Executor) -> bool:
+    def _relay_once(self, sender: Sender, line: Line, threads: Executor) -> bool:
         """Returns whether any entry was due."""
-        claimed_at = time.time()
-        entries = self._store.claim(self._endpoint.namespace)
-        # An app event takes those behind it along: each claim would read the whole backlog.
-        event = next((one for one in entries if one.name == ENTRY_NAME), None)
-        behind = self._store.line(self._endpoint.namespace, BEHIND, [event.id]) if event else []
-        refusals = threads.map(lambda entry: sender.deliver(entry, claimed_at), entries)
-        outcomes = list(zip(entries, refusals, strict=True))
-        self._settle(outcomes)
-        if event and event.request_id in self._unreleased:
-            self._relay_in_order(sender, behind, claimed_at)
-        if early := [one.id for one, refusal in outcomes if refusal and refusal.code == _EARLY]:
-            line = self._store.line(self._endpoint.namespace, JOBS_UP_TO, early)
-            self._relay_in_order(sender, line, claimed_at)
-        return bool(entries)
+        from .delivery import retry_of
 
-    def _relay_in_order(self, sender: Sender, line: list[Entry], claimed_at: float) -> None:
-        """Stops at the first that is not accepted. Its own retries record the error."""
-        outcomes = []
-        for entry in line:
-            refusal = sender.deliver(entry, claimed_at)
-            if refusal and refusal.next_request_id == entry.request_id:
-                facts = entry.id, entry.name, refusal.code
-                _log.warning("outbox entry %s (%s) not accepted; later ones wait: %s", *facts)
-                break
-            outcomes.append((entry, refusal))
-            if refusal and refusal.retry_seconds is not None:
-                break
+        line.wake()
+        claimed_at = time.time()
+        if not (claimed := self._store.claim(self._endpoint.namespace)):
+            return False
+        try:
+            entries, held = line.order(claimed)
+        except BatonError as error:
+            self._settle([(one, retry_of(one, error)) for one in claimed])
+            return True
+        outcomes = _in_order(entries, held, threads, lambda one: sender.deliver(one, claimed_at))
+        for entry, refusal in outcomes:
+            stays = refusal is not None and refusal.retry_seconds is not None
+            if (refusal and refusal.code in WAITS) or (not stays and entry.attempts > 1):
+                line.note("parked" if stays else "gone")
         self._settle(outcomes)
+        return True
 
     def _settle(self, outcomes: list[tuple[Entry, Refusal | None]]) -> None:
+        parked: dict[tuple[str, str], list[str]] = {}
         if accepted := [entry for entry, refusal in outcomes if refusal is None]:
             self._store.delete([entry.id for entry in accepted])
             self._unreleased += [entry.request_id for entry in accepted]
         for entry, refusal in outcomes:
             if refusal is None:
                 continue
+            if refusal.code in WAITS:
+                parked.setdefault((refusal.code, refusal.message), []).append(entry.id)
+                continue
             self._store.fail(entry, refusal)
             facts = entry.id, entry.name, refusal.code  # The message can quote the input.
             if refusal.retry_seconds is None:
                 _log.error("outbox entry %s (%s) quarantined: %s", *facts)
-            elif entry.attempts == 1 and refusal.code != _EARLY:
+            elif entry.error_code is None:
                 _log.warning("outbox entry %s (%s) not accepted; retrying: %s", *facts)
+        for reason, ids in parked.items():
+            self._store.park(ids, *reason)
+
+
+def _in_order(
+    entries: list[tuple[Entry, Keys]],
+    held: HeldKeys,
+    threads: Executor,
+    deliver: Callable[[Entry], Refusal | None],
+) -> list[tuple[Entry, Refusal | None]]:
+    """Sends rounds of entries that wait for none. Those that stay are added to `held`."""
+    outcomes: list[tuple[Entry, Refusal | None]] = []
+    while entries:
+        ahead, now, later = HeldKeys(), list[tuple[Entry, Keys]](), list[tuple[Entry, Keys]]()
+        for entry, keys in entries:
+            if blocker := held.blocker_of(entry, keys):
+                code = ORDER_REQUIRED if entry.error_code == ORDER_REQUIRED else PARKED
+                message = f"It waits for the earlier entry {blocker}."
+                outcomes.append((entry, Refusal(code, message, 0, entry.request_id)))
+                held.add(entry, keys, code)
+            else:
+                (later if ahead.blocker_of(entry, keys) else now).append((entry, keys))
+                ahead.add(entry, keys, None)
+        sent = [entry._replace(is_in_order=keys.is_ordered) for entry, keys in now]
+        for (entry, keys), refusal in zip(now, threads.map(deliver, sent), strict=True):
+            outcomes.append((entry, refusal))
+            if refusal and refusal.retry_seconds is not None:
+                held.add(entry, keys, refusal.code)
+        entries = later
+    return outcomes

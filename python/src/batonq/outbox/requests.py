@@ -13,7 +13,6 @@ from google.protobuf.json_format import ParseDict, ParseError
 from google.protobuf.message import Message
 
 from ..client.api import Payload
-from ..client.submissions import ENTRY_NAME
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..gen import wire
 from ..memory import parsed_bytes_of
@@ -46,7 +45,7 @@ def rpc_of(entry: Entry, seal: Seal) -> Rpc:
             return Rpc("JobService/Submit", _job(entry, options, seal))
         if entry.kind == "signal":
             return _signal(entry, options, seal)
-        if entry.name == ENTRY_NAME:
+        if entry.kind == "event":
             return Rpc("AppEventService/Emit", _event(entry, options, seal))
         run = _run(entry, options, seal)
     except (

@@ -1,11 +1,13 @@
 """What a relay needs of the table."""
 
+import json
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, Literal, NamedTuple
 from uuid import uuid4
 
+from ..client.submissions import ENTRY_NAME
 from ..memory import memory_bytes
 
 LEASE_SECONDS = 30
@@ -15,32 +17,75 @@ CLAIM_ENTRIES_MAX = 100
 CLAIM_BYTES_MAX = 8 * 1024 * 1024
 # Of an entry's input and options as text. Delivering it takes several copies.
 ENTRY_BYTES_MAX = memory_bytes() // 8
-# The options of a message have the input of the run that it starts. No valid name is cut.
-CONTENT = f"""
-    cast(id as text), kind, substr(name, 1, 2000) as name,
+HEADS_MAX = 1_000
+# Of an input, or of options, from which the server reads order keys.
+_OUTLINE_BYTES_MAX = 1024 * 1024
+
+# The error code of a parked entry: one that waits for an earlier entry.
+PARKED = "waiting"
+# Parks a job that is ordered although its keys do not say so.
+ORDER_REQUIRED = "order_required"
+WAITS = (PARKED, ORDER_REQUIRED)
+# These say nothing against the entry itself, so later ones must not use them to get ahead.
+NO_REFUSALS = (
+    *(*WAITS, "request_id_used", "outcome_unknown"),
+    *("unavailable", "deadline_exceeded", "connection_failed"),
+)
+
+IS_EVENT = f"(kind = 'run' and name = '{ENTRY_NAME}')"
+# No valid name is cut.
+_NAMES = f"""cast(id as text), case when {IS_EVENT} then 'event' else kind end as kind,
+    substr(name, 1, 2000) as name"""
+# The options of a message have the input of the run that it starts.
+CONTENT = f"""{_NAMES},
     case when {{size}} <= {ENTRY_BYTES_MAX} then input else '' end as input,
     case when {{size}} <= {ENTRY_BYTES_MAX} then cast(options as text) else '' end as options,
     cast(request_id as text), attempts"""
+CLAIMED = f"attempts = attempts + 1, error_code = nullif(error_code, '{PARKED}')"
 
-# Jobs of other tasks are left out if their refusal shows that they have no order to keep.
-JOBS_UP_TO = """
-    kind = 'job' and debounce_id is null and position <= (select max(position) from given)
-    and (name in (select name from given) or coalesce(error_code, '')
-         not in ('task_not_found', 'permission_denied', 'job_limit_reached'))"""
-BEHIND = "debounce_id = (select debounce_id from given) and position > (select position from given)"
-LINE = f"""
-    with given as (select name, position, debounce_id from {{table}} where id {{among}}),
-    line as (
-      select id, position, {{measured}}
-        from {{table}}
-       where namespace = %s and due_at is not null and {{which}}
-       order by position
-       limit {CLAIM_ENTRIES_MAX}
-    )
-    select {CONTENT}, cast({{waited}} * 1000 as bigint) as waited_ms, true as is_in_order
-      from {{table}}
-     where id {{taken}}
-     order by position"""
+Jobs = Literal["all", "unrefused", "none"]
+_JOBS: dict[Jobs, str] = {
+    "all": "true",
+    "unrefused": f"error_code is null or error_code in {NO_REFUSALS}",
+    "none": "false",
+}
+
+
+class Dialect(NamedTuple):
+    """The SQL in which databases differ."""
+
+    table: str
+    among: str
+    """Follows `id`. Its parameter is a JSON list."""
+    now: str
+    second: str
+    is_pending: str
+    bytes_of: str
+    start_input: str
+    other_options: str
+    """As text, without `startInput`."""
+    taken: str
+    """Follows `id`, and selects from `line` as many bytes as a claim."""
+    skip_locked: str
+
+
+class Head(NamedTuple):
+    id: str
+    kind: str
+    name: str
+    position: int
+    error_code: str | None
+    is_parked: bool | None
+
+
+class Outline(NamedTuple):
+    """See the message `EntryOutline`."""
+
+    id: str
+    kind: str
+    name: str
+    content: str
+    options: str
 
 
 class Entry(NamedTuple):
@@ -57,6 +102,8 @@ class Entry(NamedTuple):
     request_id: str
     attempts: int
     waited_ms: int
+    position: int = 0
+    error_code: str | None = None
     is_in_order: bool = False
 
 
@@ -76,6 +123,8 @@ class Store(ABC):
     `connect` returns a DB-API connection that only this store uses.
     """
 
+    _sql: ClassVar[Dialect]
+
     def __init__(self, connect: Callable[[], Any]) -> None:
         self._connect = connect
         self._connection: Any = None
@@ -88,9 +137,75 @@ class Store(ABC):
         the last get their full delay, so that a backlog still becomes one job.
         """
 
-    def line(self, namespace: str, which: str, ids: Sequence[str]) -> list[Entry]:
-        """The first pending `JOBS_UP_TO` these entries, or those `BEHIND` one, even if claimed."""
-        return []
+    def heads(
+        self, namespace: str, between: tuple[int, int], except_ids: Sequence[str], jobs: Jobs
+    ) -> list[Head]:
+        """The first pending entries between two positions, claimed or not."""
+        sql = self._sql
+        text = f"""
+            select {_NAMES}, position, error_code, {self._is_parked} as is_parked
+              from {sql.table}
+             where namespace = %s and {sql.is_pending} and position > %s and position < %s
+               and (kind <> 'job' or {_JOBS[jobs]}) and not (id {sql.among})
+             order by position
+             limit {HEADS_MAX}"""
+        return [Head(*row) for row in self._run(text, namespace, *between, json.dumps(except_ids))]
+
+    def outlines(self, ids: Sequence[str], *, is_claim: bool) -> list[Outline]:
+        """Of those that still exist: all of a claim, or as many as a claim would take."""
+        sql = self._sql
+        start = f"coalesce({sql.start_input}, 'null')"
+        start, input, options = (
+            f"case when {sql.bytes_of.format(one)} > {_OUTLINE_BYTES_MAX} then '' else {one} end"
+            for one in (start, "input", sql.other_options)
+        )
+        text = f"""
+            with line as (
+              select id, input, options from {sql.table}
+               where id {sql.among} order by id limit {2 * CLAIM_ENTRIES_MAX}
+            )
+            select {_NAMES}, case when kind = 'signal' then {start} else {input} end as content,
+                   {options} as options
+              from {sql.table}
+             where id {"in (select id from line)" if is_claim else sql.taken}"""
+        return [Outline(*row) for row in self._run(text, json.dumps(ids))]
+
+    def last_parked(self, namespace: str) -> int | None:
+        """Its position."""
+        text = f"""select max(position) from {self._sql.table}
+                    where namespace = %s and (attempts > 0) = true and {self._is_parked}"""
+        last: int | None = self._run(text, namespace)[0][0]
+        return last
+
+    def park(self, ids: Sequence[str], code: str, message: str) -> None:
+        """Waiting for a turn must not use up the attempts before a quarantine."""
+        sql = self._sql
+        text = f"""
+            update {sql.table}
+               set error_code = %s, error = %s, due_at = {sql.now} + {LEASE_SECONDS} * {sql.second},
+                   attempts = case when attempts > 1 then attempts - 1 else 1 end
+             where id {sql.among} and {sql.is_pending} is true
+            returning 1"""
+        self._run(text, code, message, json.dumps(ids))
+
+    def wake(self, ids: Sequence[str]) -> None:
+        """Makes parked entries due in their order: a claim that ends early must have the first."""
+        sql = self._sql
+        text = f"""
+            with own as materialized (
+              select id, position from {sql.table}
+               where id {sql.among} and {self._is_parked} is true {sql.skip_locked}
+            )
+            update {sql.table} as entry
+               set due_at = {sql.now} - 0.001 * {sql.second}
+                            * (select count(*) from own where own.position >= entry.position)
+             where id in (select id from own)
+            returning 1"""
+        self._run(text, json.dumps(ids))
+
+    @property
+    def _is_parked(self) -> str:
+        return f"(error_code in {WAITS} and due_at > {self._sql.now})"
 
     @abstractmethod
     def delete(self, ids: Sequence[str]) -> None:
@@ -114,7 +229,7 @@ class Store(ABC):
             cursor.execute(sql, values)
             rows = list(cursor.fetchall())
         self._connection.commit()
-        return rows
+        return [tuple(row.values()) if isinstance(row, Mapping) else row for row in rows]
 
 
 def new_request_id() -> str:

@@ -163,7 +163,7 @@ const ONLY_GRPC: Exceptions = {
     "stepRecordList",
   ],
   "calls that the SDK sends together": ["submitGroup", "runStartGroup", "appEventEmitGroup"],
-  "the relay of the outbox": ["receiptRelease"],
+  "the relay of the outbox": ["receiptRelease", "orderKeysGet"],
   "the health service; HTTP has /ready": ["isReady"],
 };
 

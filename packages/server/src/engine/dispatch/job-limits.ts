@@ -174,6 +174,10 @@ export class JobLimits {
     return this.#limits.has(namespaceId);
   }
 
+  all(namespaceId: number): readonly StoredLimit[] {
+    return this.#limits.get(namespaceId) ?? [];
+  }
+
   /** Whether any is of a concurrency limit. A rate or a quota keeps no handlers apart. */
   areCounted(namespaceId: number, permits: Permits = {}): boolean {
     const ids = Object.keys(permits).map(limitIdOf);

@@ -192,6 +192,11 @@ export class Lanes {
     return this.#namespaces.get(namespaceId)?.tasks.get(name);
   }
 
+  /** Those that this server knows. */
+  tasks(namespaceId: number): readonly TaskDefinition[] {
+    return [...(this.#namespaces.get(namespaceId)?.tasks.values() ?? [])];
+  }
+
   /**
    * Reads the definitions of those tasks that are not known here; {@link task} gives them.
    *

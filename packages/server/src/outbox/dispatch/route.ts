@@ -1,11 +1,12 @@
 /** What a relay does over gRPC, as calls of operations. */
-import { JobSpec, SendMessageRequest, StartRunRequest } from "@baton/sdk/contract";
 import {
   BatonError,
+  CLAIM_ENTRIES_MAX,
   ClientValues,
   entryDelete,
   payloadFields,
   type EntryRequest,
+  type Line,
   type Route,
 } from "@baton/sdk/internal";
 
@@ -26,13 +27,16 @@ const CLAIM_MS = 3_000;
 
 export interface OwnRoute extends Route<TakenEntry> {
   /** Whether its claim may have left due entries. A needless one would compete with the start of the handler. */
-  mayHaveMore(): boolean;
+  mayHaveMore(isPolled: boolean): boolean;
+  /** Of the entries that it has claimed for the first time. */
+  newCount(): number;
 }
 
 /** For one claim. */
 export function routeOf(
   { db, logger, onError, payloadBytesMax }: Core,
   namespace: string,
+  line: Line,
   enter: () => Operations | Promise<Operations>,
 ): OwnRoute {
   let entered: ReturnType<typeof enter> | undefined;
@@ -67,10 +71,13 @@ export function routeOf(
   return {
     pool,
     values,
+    line,
     logger: sdkLogger(logger),
     claim: async () => (claimed = await outboxClaim(db, namespace, CLAIM_MS)),
-    mayHaveMore: () =>
-      claimed.length > 1 || claimed.some(({ options }) => options.includes('"debounce"')),
+    newCount: () => claimed.filter(({ attempts }) => attempts === 1).length,
+    mayHaveMore: (isPolled) =>
+      claimed.length >= (isPolled ? CLAIM_ENTRIES_MAX : 2) ||
+      claimed.some(({ kind, options }) => kind !== "event" && options.includes('"debounce"')),
     send: (request, entry) =>
       PROCESS_BUDGET.inTurn("outbox", bytesOf(request), () =>
         call((operations) => send(operations, request, entry, payloadBytesMax)),
@@ -102,24 +109,12 @@ function send(
   bytesMax: number,
 ): Promise<unknown> {
   if ("task" in request) {
-    const spec = jobSpecFromMessage(asReceived(JobSpec, request), bytesMax);
+    const spec = jobSpecFromMessage(request, bytesMax);
     return operations.submit([spec], [], requestId, jobId ?? undefined);
   }
   if ("event" in request) return operations.appEventEmit(eventOf(request, bytesMax), requestId);
   if ("runId" in request)
     return operations.runSignal(request.runId, signalOf(request, bytesMax), requestId);
-  if ("payload" in request)
-    return operations.messageSend(
-      messageOf(asReceived(SendMessageRequest, request), bytesMax),
-      requestId,
-    );
-  return operations.runStart(runRequest(asReceived(StartRunRequest, request), bytesMax), requestId);
-}
-
-/** The SQL function takes options of any type. Operations rely on those that the wire gives. */
-function asReceived<Message>(
-  codec: { encode(message: Message): { finish(): Uint8Array }; decode(bytes: Uint8Array): Message },
-  message: Message,
-): Message {
-  return codec.decode(codec.encode(message).finish());
+  if ("payload" in request) return operations.messageSend(messageOf(request, bytesMax), requestId);
+  return operations.runStart(runRequest(request, bytesMax), requestId);
 }

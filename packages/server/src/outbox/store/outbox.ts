@@ -1,7 +1,7 @@
-/** Statements about an outbox in this database. Their functions are in the migration `shared-outbox`. */
+/** Statements about an outbox in this database. Their functions are in the migrations `shared-outbox` and `outbox-order`. */
 import assert from "node:assert/strict";
 
-import { entryClaim, type ClaimedEntry, type OutboxPool } from "@baton/sdk/internal";
+import { entryClaim, PARKED, type ClaimedEntry, type OutboxPool } from "@baton/sdk/internal";
 
 import { jobIdBefore } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
@@ -24,22 +24,51 @@ export interface Look {
   readonly role: string | null;
   /** Whether producers have been sending wake-ups. */
   readonly is_notified: boolean;
+  /** Whether a server has told them to send none for a moment. */
+  readonly is_muted: boolean;
   /** Those with due entries. */
   readonly namespaces: readonly string[];
   readonly due_in_ms: number | null;
 }
 
-/** Also asks producers for wake-ups. @returns undefined if this server takes no entries */
+/** What a server has taken since its last look. */
+export interface Load {
+  readonly hasEntries: boolean;
+  readonly isBusy: boolean;
+}
+
+/** Whether this server takes entries: its own setting, and what applies if none is stored either. */
+export interface Taking {
+  readonly isOn: boolean | undefined;
+  readonly isOnByDefault: boolean;
+}
+
+/** Also tells producers whether to send wake-ups. @returns undefined if this server takes no entries */
 export async function outboxLook(
   db: Db,
-  isOn: boolean | undefined,
-  isOnByDefault: boolean,
+  { isOn, isOnByDefault }: Taking,
+  { hasEntries, isBusy }: Load,
 ): Promise<Look | undefined> {
   const [look] = await db.query<Look>(
-    sql`select role, is_notified, namespaces, due_in_ms from baton.outbox_look(${isOn ?? null}, ${isOnByDefault})`,
+    sql`
+    select role, is_notified, is_muted, namespaces, due_in_ms
+      from baton.outbox_look(${isOn ?? null}, ${isOnByDefault}, ${hasEntries}, ${isBusy})`,
     "outbox_look",
   );
   return look;
+}
+
+/** The position of the last pending entry, if this server takes entries. */
+export async function outboxLast(
+  db: Db,
+  { isOn, isOnByDefault }: Taking,
+  namespace: string,
+): Promise<number | undefined> {
+  const [row] = await db.query<{ last: number | null }>(
+    sql`select baton.outbox_last(${isOn ?? null}, ${isOnByDefault}, ${namespace})::float8 as last`,
+    "outbox_last",
+  );
+  return row?.last ?? undefined;
 }
 
 /** For the SDK's statements. */
@@ -57,13 +86,20 @@ export interface TakenEntry extends ClaimedEntry {
   readonly jobId?: string | null;
 }
 
+/** `baton.outbox_id_if_free` within the claim, which then opens the tables once and not for each entry. */
+const IS_ID_FREE = `baton.outbox_id_time(id) between now() - interval '23 hours' and now() + interval '1 minute'
+  and not exists (select from baton.job where id = entry.id offset 0)
+  and not exists (select from baton.run where id = entry.id offset 0)
+  and not exists (select from baton.job_finished where id = entry.id and finished_at >= now() - interval '24 hours' offset 0)
+  and not exists (select from baton.run_finished where id = entry.id and finished_at >= now() - interval '24 hours' offset 0)`;
+
 /** Does not wait for the disk: a claim only saves work. */
 export function outboxClaim(
   db: Db,
   namespace: string,
   leaseMs: number,
 ): Promise<readonly TakenEntry[]> {
-  const more = `, case when kind = 'job' then baton.outbox_id_if_free(id) end as "jobId", set_config('synchronous_commit', 'off', true)`;
+  const more = `, case when kind = 'job' and ${IS_ID_FREE} then id end as "jobId", set_config('synchronous_commit', 'off', true)`;
   return entryClaim(poolOf(db, "outbox_claim"), namespace, leaseMs, more);
 }
 
@@ -82,7 +118,8 @@ export async function outboxLocate(
 ): Promise<Location> {
   const [location] = await db.query<Location>(
     sql`
-    select state, detail, abs(extract(epoch from now() - baton.outbox_id_time(${id})))::float8 * 1000 as age_ms
+    select state, nullif(detail, ${PARKED}) as detail,
+           abs(extract(epoch from now() - baton.outbox_id_time(${id})))::float8 * 1000 as age_ms
       from baton.outbox_locate(${id}, ${namespaceId}, ${caller.tasks ? [...caller.tasks] : null})`,
     "outbox_locate",
   );

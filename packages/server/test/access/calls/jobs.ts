@@ -143,6 +143,13 @@ export const JOB_CASES = {
   receiptRelease: {
     same: [rpc(JobServiceService.releaseReceipts, () => ({ requestIds: [UNKNOWN_REQUEST_ID] }))],
   },
+  orderKeysGet: {
+    same: [
+      rpc(JobServiceService.getOrderKeys, () => ({
+        entries: [{ kind: "job", name: JOB.task, options: "{}" }],
+      })),
+    ],
+  },
   jobGet: {
     shows: [
       rest("GET /api/v1/jobs/{id}", { param: deadId }),

@@ -93,7 +93,7 @@ export interface JobSpec {
   debounce:
     | Debounce
     | undefined;
-  /** With waited_ms: the outbox has no earlier job left. Without it, the job of an ordered limit gets order_required. */
+  /** With waited_ms: the outbox has no earlier job of its order left. Without it, the job of an ordered limit gets order_required. */
   isInOrder?:
     | boolean
     | undefined;
@@ -186,6 +186,47 @@ export interface ReleaseReceiptsRequest {
 }
 
 export interface ReleaseReceiptsResponse {
+}
+
+export interface GetOrderKeysRequest {
+  /** At most 200. */
+  entries: EntryOutline[];
+}
+
+/** What the order of an outbox entry depends on. */
+export interface EntryOutline {
+  id?:
+    | string
+    | undefined;
+  /** "job", "run", "signal" or "event". */
+  kind?: string | undefined;
+  name?:
+    | string
+    | undefined;
+  /** The input as JSON text, of a signal its startInput. Empty if it is above 1 MiB, or if the server must not read it. */
+  content?:
+    | string
+    | undefined;
+  /** JSON text, without startInput. Empty if it is above 1 MiB. */
+  options?: string | undefined;
+}
+
+export interface GetOrderKeysResponse {
+  /** In the order of the request. */
+  entries: OrderKeys[];
+  /** Changes with the limits and subscriptions. Only keys of one version can be compared. */
+  version: string;
+}
+
+/**
+ * An entry waits for each earlier one that holds a key which it awaits. A key that starts with "~" is not held by an entry that
+ * was refused, or that waits for a refused one.
+ */
+export interface OrderKeys {
+  holds: string[];
+  awaits: string[];
+  /** The value for JobSpec.is_in_order. */
+  isOrdered: boolean;
 }
 
 /** What the error bulk_rejected says, whole. */
@@ -1732,6 +1773,310 @@ export const ReleaseReceiptsResponse: MessageFns<ReleaseReceiptsResponse> = {
   },
   fromPartial<I extends Exact<DeepPartial<ReleaseReceiptsResponse>, I>>(_: I): ReleaseReceiptsResponse {
     const message = createBaseReleaseReceiptsResponse();
+    return message;
+  },
+};
+
+function createBaseGetOrderKeysRequest(): GetOrderKeysRequest {
+  return { entries: [] };
+}
+
+export const GetOrderKeysRequest: MessageFns<GetOrderKeysRequest> = {
+  encode(message: GetOrderKeysRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.entries ?? []) {
+      EntryOutline.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetOrderKeysRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetOrderKeysRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.entries.push(EntryOutline.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetOrderKeysRequest>, I>>(base?: I): GetOrderKeysRequest {
+    return GetOrderKeysRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetOrderKeysRequest>, I>>(object: I): GetOrderKeysRequest {
+    const message = createBaseGetOrderKeysRequest();
+    message.entries = object.entries?.map((e) => EntryOutline.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseEntryOutline(): EntryOutline {
+  return { id: undefined, kind: undefined, name: undefined, content: undefined, options: undefined };
+}
+
+export const EntryOutline: MessageFns<EntryOutline> = {
+  encode(message: EntryOutline, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.kind !== undefined) {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message.name !== undefined) {
+      writer.uint32(26).string(message.name);
+    }
+    if (message.content !== undefined) {
+      writer.uint32(34).string(message.content);
+    }
+    if (message.options !== undefined) {
+      writer.uint32(42).string(message.options);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EntryOutline {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEntryOutline();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.content = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.options = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EntryOutline>, I>>(base?: I): EntryOutline {
+    return EntryOutline.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EntryOutline>, I>>(object: I): EntryOutline {
+    const message = createBaseEntryOutline();
+    message.id = object.id ?? undefined;
+    message.kind = object.kind ?? undefined;
+    message.name = object.name ?? undefined;
+    message.content = object.content ?? undefined;
+    message.options = object.options ?? undefined;
+    return message;
+  },
+};
+
+function createBaseGetOrderKeysResponse(): GetOrderKeysResponse {
+  return { entries: [], version: "" };
+}
+
+export const GetOrderKeysResponse: MessageFns<GetOrderKeysResponse> = {
+  encode(message: GetOrderKeysResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.entries ?? []) {
+      OrderKeys.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetOrderKeysResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetOrderKeysResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.entries.push(OrderKeys.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetOrderKeysResponse>, I>>(base?: I): GetOrderKeysResponse {
+    return GetOrderKeysResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetOrderKeysResponse>, I>>(object: I): GetOrderKeysResponse {
+    const message = createBaseGetOrderKeysResponse();
+    message.entries = object.entries?.map((e) => OrderKeys.fromPartial(e)) || [];
+    message.version = object.version ?? "";
+    return message;
+  },
+};
+
+function createBaseOrderKeys(): OrderKeys {
+  return { holds: [], awaits: [], isOrdered: false };
+}
+
+export const OrderKeys: MessageFns<OrderKeys> = {
+  encode(message: OrderKeys, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.holds ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.awaits ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.isOrdered !== false) {
+      writer.uint32(24).bool(message.isOrdered);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OrderKeys {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOrderKeys();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.holds.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.awaits.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isOrdered = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<OrderKeys>, I>>(base?: I): OrderKeys {
+    return OrderKeys.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<OrderKeys>, I>>(object: I): OrderKeys {
+    const message = createBaseOrderKeys();
+    message.holds = object.holds?.map((e) => e) || [];
+    message.awaits = object.awaits?.map((e) => e) || [];
+    message.isOrdered = object.isOrdered ?? false;
     return message;
   },
 };
@@ -5157,6 +5502,15 @@ export const JobServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+    getOrderKeys: {
+      name: "GetOrderKeys",
+      requestType: GetOrderKeysRequest as typeof GetOrderKeysRequest,
+      requestStream: false,
+      responseType: GetOrderKeysResponse as typeof GetOrderKeysResponse,
+      responseStream: false,
+      options: {},
+    },
     /** One job with its attempts. */
     get: {
       name: "Get",
@@ -5329,6 +5683,17 @@ export const JobServiceService = {
       Buffer.from(ReleaseReceiptsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReleaseReceiptsResponse => ReleaseReceiptsResponse.decode(value),
   },
+  /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+  getOrderKeys: {
+    path: "/baton.v1.JobService/GetOrderKeys" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetOrderKeysRequest): Buffer => Buffer.from(GetOrderKeysRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetOrderKeysRequest => GetOrderKeysRequest.decode(value),
+    responseSerialize: (value: GetOrderKeysResponse): Buffer =>
+      Buffer.from(GetOrderKeysResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetOrderKeysResponse => GetOrderKeysResponse.decode(value),
+  },
   /** One job with its attempts. */
   get: {
     path: "/baton.v1.JobService/Get" as const,
@@ -5453,6 +5818,8 @@ export interface JobServiceServer extends UntypedServiceImplementation {
    * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
    */
   releaseReceipts: handleUnaryCall<ReleaseReceiptsRequest, ReleaseReceiptsResponse>;
+  /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+  getOrderKeys: handleUnaryCall<GetOrderKeysRequest, GetOrderKeysResponse>;
   /** One job with its attempts. */
   get: handleUnaryCall<GetJobRequest, Job>;
   /** Jobs, newest first, without input, result and attempts unless asked for. */
@@ -5586,6 +5953,22 @@ export interface JobServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReleaseReceiptsResponse) => void,
+  ): ClientUnaryCall;
+  /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+  getOrderKeys(
+    request: GetOrderKeysRequest,
+    callback: (error: ServiceError | null, response: GetOrderKeysResponse) => void,
+  ): ClientUnaryCall;
+  getOrderKeys(
+    request: GetOrderKeysRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetOrderKeysResponse) => void,
+  ): ClientUnaryCall;
+  getOrderKeys(
+    request: GetOrderKeysRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetOrderKeysResponse) => void,
   ): ClientUnaryCall;
   /** One job with its attempts. */
   get(request: GetJobRequest, callback: (error: ServiceError | null, response: Job) => void): ClientUnaryCall;

@@ -75,6 +75,16 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
         jobs: await operations.submitRecover(requestId),
       }),
       releaseReceipts: ({ requestIds }, operations) => operations.receiptRelease(requestIds),
+      getOrderKeys: ({ entries }, operations) =>
+        operations.orderKeysGet(
+          entries.map(({ id = "", kind = "", name = "", content = "", options = "" }) => ({
+            id,
+            kind,
+            name,
+            content,
+            options,
+          })),
+        ),
       get: async ({ jobId }, operations) =>
         jobMessage(
           ...(await Promise.all([operations.jobGet(jobId), operations.attemptList(jobId)])),

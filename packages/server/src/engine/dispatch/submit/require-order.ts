@@ -1,4 +1,4 @@
-/** Relays send entries concurrently, and do not know limits. So an ordered job is refused until its relay says that no earlier one is left. */
+/** Older relays and streams send jobs concurrently, without knowing their order. So an ordered job is refused until its sender says that no earlier one is left. */
 import { AppError } from "../../../base/errors.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
 import { isOrdered } from "../../transactions/turns.ts";

@@ -1,0 +1,225 @@
+/**
+ * The pending entries of one namespace, in the order in which they were written.
+ *
+ * An entry is sent only when no earlier one that it could affect is left in the table. That needs no lock between relays: whoever sees
+ * an entry also sees those of its transaction, and those committed before it. An entry that has to wait is parked, so that claims
+ * pass over it, and the relay that parked it makes it due again. If that relay dies, the parking ends by itself.
+ */
+import { HEAP_BYTES } from "../base/memory/heap.ts";
+import {
+  HeldKeys,
+  NO_KEYS,
+  ORDER_REQUIRED,
+  type Holder,
+  type OrderKeys,
+  type Waiter,
+} from "./held-keys.ts";
+import {
+  headList,
+  HEADS_MAX,
+  outlineList,
+  outlineOf,
+  parkedLast,
+  parkedWake,
+  type EntryOutline,
+  type Head,
+  type HeadFilter,
+} from "./line-store.ts";
+import { CLAIM_ENTRIES_MAX, type ClaimedEntry, type OutboxPool } from "./store.ts";
+
+/** See the message `GetOrderKeysResponse`. */
+export interface VersionedKeys {
+  readonly entries: readonly OrderKeys[];
+  readonly version: string;
+}
+
+export interface LineOptions {
+  readonly pool: OutboxPool;
+  readonly namespace: string;
+  readonly keysOf: (entries: readonly EntryOutline[]) => Promise<VersionedKeys>;
+  /** Whether it is known to await nothing. A claim of only such entries needs no keys. */
+  readonly isIndependent?: (entry: EntryOutline) => boolean;
+}
+
+export type KeyedEntry<Entry> = Entry & Holder;
+
+/** Between two looks for parked entries whose turn has come through another relay. */
+const WAKE_MS = { min: 10, max: 1_000 };
+/** Looks at a long line take at most a fifth of the time. */
+const REST_TIMES = 4;
+const CACHE_BYTES_MAX = HEAP_BYTES / 16;
+const CACHED_ENTRY_BYTES = 200;
+/** A job with such a refusal has not got as far as its order. */
+const UNORDERED_CODES = ["task_not_found", "permission_denied", "job_limit_reached"];
+
+/** Keys as JSON, by version and entry, for all lines of the process. Without it, each claim would read the inputs of all that wait. */
+const cache = { texts: new Map<string, string>(), bytes: 0 };
+
+export class Line {
+  readonly #options: LineOptions;
+  #wakeAtMs = Infinity;
+  #restUntilMs = 0;
+  #wakeMs = WAKE_MS.min;
+
+  constructor(options: LineOptions) {
+    this.#options = options;
+  }
+
+  /** When {@link wake} has something to do, by `performance.now()`. */
+  get wakeAtMs(): number {
+    return this.#wakeAtMs;
+  }
+
+  /** Says that an entry was parked, or that one is gone which others may wait for. */
+  note(change: "parked" | "gone"): void {
+    this.#wakeAtMs = Math.min(this.#wakeAtMs, change === "gone" ? 0 : this.#restUntilMs);
+    this.#wakeMs = WAKE_MS.min;
+  }
+
+  /** @returns the entries in their order, and what the others before them hold */
+  async order<Entry extends ClaimedEntry>(
+    claimed: readonly Entry[],
+  ): Promise<{ readonly entries: readonly KeyedEntry<Entry>[]; readonly held: HeldKeys }> {
+    const outlines = claimed.map(outlineOf);
+    const { keysOf, isIndependent } = this.#options;
+    const isPlain =
+      isIndependent &&
+      claimed.every(({ errorCode }) => errorCode !== ORDER_REQUIRED) &&
+      outlines.every(isIndependent);
+    const { entries: keys, version } = isPlain
+      ? { entries: outlines.map(() => NO_KEYS), version: "" }
+      : await keysOf(outlines);
+    const entries = claimed
+      .flatMap((entry, index) => (keys[index] ? keyed(entry, keys[index]) : []))
+      .sort((one, other) => one.position - other.position);
+    const ids = claimed.map(({ id }) => id);
+    return { entries, held: await this.heldBefore(entries, version, ids) };
+  }
+
+  /** What earlier entries hold, as far as it matters to these. Sends no statement if they await nothing. */
+  async heldBefore(
+    all: readonly Waiter[],
+    version: string,
+    exceptIds: readonly string[] = [],
+  ): Promise<HeldKeys> {
+    const waiters = all.filter(({ awaits }) => awaits.length > 0);
+    if (waiters.length === 0) return new HeldKeys();
+    const before = waiters.reduce((last, { position }) => Math.max(last, position), 0);
+    const read = async (jobs: HeadFilter["jobs"]) => {
+      const held = new HeldKeys();
+      let hasParked = false;
+      for await (const entry of this.#walk({ before, exceptIds, jobs }, version, held)) {
+        held.add(entry, entry.errorCode);
+        hasParked ||= entry.isParked;
+      }
+      return { held, hasParked };
+    };
+    // A backlog of jobs must not slow down what cannot wait for them.
+    const isAwaited = (prefix: string): boolean =>
+      waiters.some(({ awaits }) => awaits.some((key) => key.startsWith(prefix)));
+    if (isAwaited("j")) return (await read("all")).held;
+    const { held, hasParked } = await read(isAwaited("~j") ? "unrefused" : "none");
+    // A parked entry holds less if it waits for a refused job.
+    const isInDoubt = hasParked && waiters.some((one) => held.blockerOf(one) !== undefined);
+    return isInDoubt ? (await read("all")).held : held;
+  }
+
+  /** Makes a claim's worth of parked entries due that wait for no others than each other. */
+  async wake(): Promise<void> {
+    const { pool, namespace, keysOf } = this.#options;
+    const startMs = performance.now();
+    if (startMs < this.#wakeAtMs) return;
+    // If this fails, the claims go on meanwhile.
+    this.#wakeAtMs = startMs + WAKE_MS.max;
+    const last = await parkedLast(pool, namespace);
+    if (last === undefined) {
+      this.#wakeAtMs = Infinity;
+      return;
+    }
+    const { version } = await keysOf([]);
+    const held = new HeldKeys();
+    const ids: string[] = [];
+    const filter = { before: last + 1, exceptIds: [], jobs: "all" } as const;
+    for await (const entry of this.#walk(filter, version, held)) {
+      if (!entry.isParked || held.blockerOf(entry) !== undefined) held.add(entry, entry.errorCode);
+      else if (ids.push(entry.id) === CLAIM_ENTRIES_MAX) break;
+    }
+    if (ids.length > 0) await parkedWake(pool, ids);
+    const nowMs = performance.now();
+    this.#restUntilMs = nowMs + REST_TIMES * (nowMs - startMs);
+    this.#wakeAtMs = Math.max(nowMs + this.#wakeMs, this.#restUntilMs);
+    this.#wakeMs = ids.length > 0 ? WAKE_MS.min : Math.min(WAKE_MS.max, 2 * this.#wakeMs);
+  }
+
+  /** Ends when `held` is closed, and closes it when the version changes. */
+  async *#walk(
+    filter: HeadFilter,
+    version: string,
+    held: HeldKeys,
+  ): AsyncGenerator<KeyedEntry<Head>> {
+    const { pool, namespace } = this.#options;
+    for (let after = 0; ;) {
+      const heads = await headList(pool, namespace, after, filter);
+      const keys = await this.#keysOf(heads, version);
+      for (const head of heads) {
+        if (keys === undefined) held.close(head);
+        if (held.isClosed) return;
+        const own = keys?.get(head.id);
+        if (own !== undefined) yield keyed(head, own);
+        after = head.position;
+      }
+      if (heads.length < HEADS_MAX) return;
+    }
+  }
+
+  /** Without the entries that are gone by now. @returns undefined if the version has changed */
+  async #keysOf(
+    heads: readonly Head[],
+    version: string,
+  ): Promise<ReadonlyMap<string, OrderKeys> | undefined> {
+    const { pool, keysOf } = this.#options;
+    const keys = new Map<string, OrderKeys>();
+    for (const { id } of heads) {
+      const text = cache.texts.get(version + id);
+      if (text !== undefined) keys.set(id, JSON.parse(text));
+    }
+    for (;;) {
+      const missing = heads.flatMap(({ id }) => (keys.has(id) ? [] : id));
+      const outlines = missing.length === 0 ? [] : await outlineList(pool, missing);
+      if (outlines.length === 0) return keys;
+      const answer = await keysOf(outlines);
+      for (const [index, { id }] of outlines.entries()) {
+        const own = answer.entries[index];
+        if (own === undefined || answer.version !== version) return undefined;
+        keys.set(id, own);
+        remember(version + id, JSON.stringify(own));
+      }
+    }
+  }
+}
+
+function remember(name: string, text: string): void {
+  cache.bytes += CACHED_ENTRY_BYTES + text.length;
+  if (cache.bytes > CACHE_BYTES_MAX) {
+    cache.texts.clear();
+    cache.bytes = 0;
+  }
+  cache.texts.set(name, text);
+}
+
+/** A plugin can move a job into an order, and an older server gives no keys. Such a job follows all earlier jobs that may be ordered. */
+function keyed<Entry extends Omit<Head, "isParked">>(
+  entry: Entry,
+  keys: OrderKeys,
+): KeyedEntry<Entry> {
+  const { kind, name, errorCode } = entry;
+  if (kind !== "job") return { ...entry, ...keys };
+  const own = UNORDERED_CODES.includes(errorCode ?? "") ? [`j ${name}`] : [`j ${name}`, "j"];
+  const isUnforeseen = errorCode === ORDER_REQUIRED && !keys.isOrdered;
+  return {
+    ...entry,
+    holds: [...keys.holds, ...own],
+    awaits: isUnforeseen ? [...keys.awaits, ...own] : keys.awaits,
+    isOrdered: keys.isOrdered || isUnforeseen,
+  };
+}

@@ -1,0 +1,249 @@
+/**
+ * Which entries of an outbox, and which calls behind them, can affect each other. All relays, the servers' own intake and direct calls
+ * get their order from here.
+ *
+ * An entry waits for each earlier one that holds a key which it awaits. A strict key stands for one thing that both change, such as an
+ * ordered key or a run. A loose key, with `~`, is given up by an entry that is refused: it is for entries that only may meet, and for
+ * orders that are not worth a standstill. Keys that jobs can hold begin with `j`, so that others need not read a backlog of jobs.
+ */
+import { hash } from "node:crypto";
+
+import { START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
+
+import type { SubscriptionSpec } from "../../app-events/domain/app-event.ts";
+import { fillStartOptions } from "../../app-events/domain/start-options.ts";
+import { STRICT, type ExpressionContext } from "../../base/expression/evaluate-expression.ts";
+import { fillInput, fillKey, passesFilter } from "../../base/expression/trigger.ts";
+import { readJson } from "../../base/json/exact-json.ts";
+import type { PermitsOfJob } from "../../engine/domain/job-limit.ts";
+import { runKeyOf } from "../../workflows/domain/messages/event-rules.ts";
+import type { EventRule } from "../../workflows/domain/program.ts";
+import { attempt, debounceIdOf, type Intent, type IntentOf } from "./order-intent.ts";
+
+export interface OrderRule {
+  readonly workflow: string;
+  readonly definition: EventRule;
+}
+
+/** An unfinished run, with all that it can be reached by. */
+export interface ReachedRun {
+  readonly id: string;
+  readonly workflow: string;
+  readonly uniqueKey: string | null;
+  readonly keys: readonly (readonly [runKey: string, value: string])[];
+}
+
+export interface OrderFacts {
+  /** @returns undefined if the job is ordered by an input that is unknown */
+  readonly permitsOf: (job: IntentOf<"job">) => Partial<PermitsOfJob> | undefined;
+  readonly runOf: (message: IntentOf<"message">) => ReachedRun | undefined;
+  readonly subscriptions: readonly SubscriptionSpec[];
+  readonly rules: readonly OrderRule[];
+  /** Whether a plugin can change the keys of jobs. */
+  readonly hasMiddleware: boolean;
+  readonly payloadBytesMax: number;
+}
+
+/** A way to name runs or jobs, and a name. Without one, it can be any. */
+type Address = readonly [scope: string, value: string | undefined];
+
+/** Of one entry. Lists as keys of many subscribers could make tens of thousands. */
+const EXACT_KEYS_MAX = 500;
+const WHOLE_PAYLOAD = '"${payload}"';
+
+export function orderKeysOf(intent: Intent, facts: OrderFacts): OrderKeys {
+  const keys = new Keys();
+  // Claims keep this order. The key tells that the entries behind a refused one are stuck too.
+  if (intent.debounceId !== undefined) keys.takeTurns(intent.debounceId);
+  switch (intent.kind) {
+    case "job":
+      addJob(keys, intent, facts);
+      break;
+    case "run":
+      addStart(keys, intent, facts);
+      break;
+    case "message":
+      addMessage(keys, intent, facts);
+      break;
+    case "event":
+      addEvent(keys, intent, facts);
+      break;
+    case "jobs":
+    case "runs":
+      // Loose, because a cancel is how one makes room for entries that are refused.
+      keys.awaits.add(`~${intent.kind} ${intent.name ?? ""}`);
+      break;
+    case "invalid":
+      break;
+  }
+  const { holds, awaits, isOrdered } = keys;
+  return { holds: [...holds].map(opaque), awaits: [...awaits].map(opaque), isOrdered };
+}
+
+function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
+  keys.holds.add("~jobs ").add(`~jobs ${job.task}`);
+  if (job.idempotencyKey) keys.takeTurns(`~job idempotent ${job.idempotencyKey}`);
+  if (job.uniqueKey) keys.takeTurns(`~job unique ${job.uniqueKey}`);
+  const permits = facts.permitsOf(job);
+  for (const { key, whenFull } of permits?.caps ?? [])
+    if (picksByArrival(whenFull)) keys.takeTurns(`~job limit ${key}`);
+  for (const key of permits === undefined ? [undefined] : (permits.orderedKeys ?? [])) {
+    keys.at(["order", key], ["job"], ["job"]);
+    keys.isOrdered = true;
+    if (facts.hasMiddleware) keys.takeTurns("~job ordered");
+  }
+}
+
+function addStart(keys: Keys, run: IntentOf<"run">, { rules }: OrderFacts): void {
+  const { workflow, input, entryId, uniqueKey, idempotencyKey, limit } = run;
+  keys.holds.add("~runs ").add(`~runs ${workflow}`);
+  if (entryId !== undefined) keys.at(["id", entryId], ["start"], []);
+  if (idempotencyKey) keys.takeTurns(`~run idempotent ${idempotencyKey}`);
+  if (limit && picksByArrival(run.whenFull)) keys.takeTurns(`~run limit ${limit.key}`);
+  if (uniqueKey) {
+    // A message that has found no run waits for this start.
+    keys.at(keyAddress(workflow, uniqueKey), ["start"], ["start", "~message"]);
+    // An event can end the run that has the key.
+    keys.awaits.add(`~events ${workflow}`);
+  }
+  const own = rules.filter((rule) => rule.workflow === workflow);
+  const values = own.length > 0 && input !== undefined ? attempt(() => readJson(input)) : null;
+  for (const { definition } of own) {
+    const key = input === undefined ? undefined : attempt(() => runKeyOf(definition, values));
+    // It also waits, because an event must not reach a later run.
+    if (key !== undefined || input === undefined)
+      keys.at(ruleAddress(workflow, definition.runKey, key), ["start"], ["event"]);
+  }
+}
+
+/** Also a signal, or a cancel. */
+function addMessage(keys: Keys, message: IntentOf<"message">, facts: OrderFacts): void {
+  const { to, start } = message;
+  const run = facts.runOf(message);
+  const given: Address = typeof to === "string" ? ["id", to] : keyAddress(to.workflow, to.key);
+  for (const address of [given, ...(run === undefined ? [] : addressesOf(run))])
+    keys.at(address, ["message", "~message"], ["start", "event", "message"]);
+  // The other addresses of a run that is still to start are unknown.
+  if (typeof to !== "string") {
+    keys.holds.add("~by key").add(`~by key ${to.workflow}`);
+    keys.awaits.add("~by id").add(`~events ${to.workflow}`);
+  } else if (run === undefined) {
+    keys.holds.add("~by id");
+    keys.awaits.add("~by key").add("~events");
+  }
+  if (start !== undefined) addStart(keys, start, facts);
+}
+
+/** A filter or key that fails quarantines its delivery, which then reaches no run. */
+function addEvent(keys: Keys, event: IntentOf<"event">, facts: OrderFacts): void {
+  const { name, id, payload, entryId } = event;
+  const rules = facts.rules.filter(({ definition }) => definition.event === name);
+  const values =
+    payload === undefined
+      ? undefined
+      : attempt(() => ({
+          payload: readJson(payload),
+          event: { name, id },
+          [STRICT]: true as const,
+        }));
+  // Undefined: it fails. A start that is quarantined for that keeps its turn.
+  const passes = (filter: string | undefined): boolean | undefined =>
+    values === undefined || attempt(() => passesFilter(filter, values));
+  if (entryId !== undefined) keys.takeTurns(`~emit ${name} ${id}`);
+
+  for (const { workflow, definition } of rules.filter((rule) => passes(rule.definition.filter))) {
+    const key = values && attempt(() => fillKey("key", definition.key, values));
+    if (values !== undefined && key === undefined) continue;
+    keys.at(
+      ruleAddress(workflow, definition.runKey, key),
+      ["event"],
+      ["start", "event", "message"],
+    );
+    keys.holds.add("~events").add(`~events ${workflow}`);
+    keys.awaits.add("~by id").add(`~by key ${workflow}`);
+    // Events that find runs by different fields can find the same one.
+    for (const other of facts.rules)
+      if (other.workflow === workflow && other.definition.runKey !== definition.runKey)
+        keys.at(ruleAddress(workflow, other.definition.runKey, undefined), [], ["event"]);
+  }
+
+  for (const subscription of facts.subscriptions) {
+    const { task, workflow, filter } = subscription;
+    if (subscription.event !== name || passes(filter) === false) continue;
+    // A subscriber's jobs are created in the order of their events.
+    if (entryId !== undefined) keys.takeTurns(`~subscriber ${task} ${workflow}`);
+    addSubscriber(keys, subscription, { payload, values }, facts);
+  }
+}
+
+function addSubscriber(
+  keys: Keys,
+  { task, workflow = "", input: template = WHOLE_PAYLOAD, options }: SubscriptionSpec,
+  {
+    payload,
+    values,
+  }: { readonly payload: string | undefined; readonly values: ExpressionContext | undefined },
+  facts: OrderFacts,
+): void {
+  const bounds = { bytesMax: facts.payloadBytesMax, isForJob: task !== undefined };
+  const input =
+    template === WHOLE_PAYLOAD
+      ? payload
+      : values && attempt(() => fillInput(template, values, bounds));
+  if (task === undefined) {
+    const own = attempt(() => fillStartOptions(START_OPTIONS.workflow, options, values ?? {}));
+    if (own?.debounce) keys.takeTurns(debounceIdOf("run", workflow, own.debounce.key));
+    return addStart(keys, { ...own, kind: "run", workflow, input }, facts);
+  }
+  const own = attempt(() => fillStartOptions(START_OPTIONS.task, options, values ?? {}));
+  if (own?.debounce) keys.takeTurns(debounceIdOf("job", task, own.debounce.key));
+  // It is no template, so it is known without the payload.
+  const { queue } = fillStartOptions({ queue: START_OPTIONS.task.queue }, options, {});
+  addJob(keys, { ...own, kind: "job", task, queue, input }, facts);
+}
+
+function picksByArrival(whenFull: string | undefined): boolean {
+  return whenFull === "drop" || whenFull === "replace";
+}
+
+function addressesOf({ id, workflow, uniqueKey, keys }: ReachedRun): readonly Address[] {
+  return [
+    ["id", id],
+    ...(uniqueKey === null ? [] : [keyAddress(workflow, uniqueKey)]),
+    ...keys.map(([runKey, value]) => ruleAddress(workflow, runKey, value)),
+  ];
+}
+
+function keyAddress(workflow: string, key: string): Address {
+  return [`key ${workflow}`, key];
+}
+
+function ruleAddress(workflow: string, runKey: string, value: string | undefined): Address {
+  return [`rule ${workflow} ${runKey}`, value];
+}
+
+/** Short, and without the values of inputs. A collision only makes an entry wait. */
+function opaque(key: string): string {
+  return key.slice(0, 2) + hash("sha256", key, "base64url").slice(0, 10);
+}
+
+class Keys {
+  readonly holds = new Set<string>();
+  readonly awaits = new Set<string>();
+  isOrdered = false;
+
+  takeTurns(key: string): void {
+    this.holds.add(key);
+    this.awaits.add(key);
+  }
+
+  /** The entry has the roles `own` at an address, and follows the entries with the roles `earlier` there. */
+  at([scope, given]: Address, own: readonly string[], earlier: readonly string[]): void {
+    const value = this.holds.size < EXACT_KEYS_MAX ? given : undefined;
+    const held = value === undefined ? ["unknown", "any"] : [`=${value}`, "any"];
+    const awaited = value === undefined ? ["any"] : [`=${value}`, "unknown"];
+    for (const role of own) for (const name of held) this.holds.add(`${role} ${scope} ${name}`);
+    for (const role of earlier)
+      for (const name of awaited) this.awaits.add(`${role} ${scope} ${name}`);
+  }
+}

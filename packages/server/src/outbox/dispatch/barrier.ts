@@ -1,0 +1,113 @@
+/**
+ * Holds a call back until the earlier entries that it could affect are taken.
+ *
+ * A statement that begins after a call has arrived sees all that its caller has committed. The calls of a namespace share that statement,
+ * and it is the only one while the outbox is empty. It does not see open transactions, so a call from inside one never waits for it.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import type { Line, VersionedKeys } from "@baton/sdk/internal";
+
+import type { Intent } from "../../app/domain/order-intent.ts";
+import type { Scope } from "../../base/scope.ts";
+import type { Database } from "../../db/db.ts";
+import { withRetry } from "../../db/retry.ts";
+import { Hint } from "../../engine/dispatch/hint-listeners.ts";
+import type { Taker } from "./taker.ts";
+
+const POLL_MS = { min: 2, max: 200 };
+
+interface BarrierOptions {
+  readonly db: Database;
+  readonly taker: Pick<Taker, "mayBeTaking" | "wake">;
+  /** The position of the last pending entry, if this server takes entries. */
+  readonly lastOf: (namespace: string) => Promise<number | undefined>;
+  readonly keysOf: (namespaceId: number, intents: readonly Intent[]) => Promise<VersionedKeys>;
+  readonly lineOf: (namespace: string) => Line;
+  readonly signal: AbortSignal;
+}
+
+interface HeldCall extends PromiseWithResolvers<string | undefined> {
+  readonly intents: readonly Intent[];
+  readonly untilMs: number;
+  /** Its place in the line. It stays, or a steady stream of entries would starve the call. */
+  position?: number;
+}
+
+interface Arrivals {
+  readonly calls: HeldCall[];
+  readonly hint: Hint;
+}
+
+export class Barrier {
+  readonly #options: BarrierOptions;
+  readonly #arrivals = new Map<number, Arrivals>();
+
+  constructor(options: BarrierOptions) {
+    this.#options = options;
+  }
+
+  get isNeeded(): boolean {
+    return this.#options.taker.mayBeTaking;
+  }
+
+  /** @returns the id of an entry that is still in the way after `waitMs` @throws AppError unavailable */
+  pass(scope: Scope, intents: readonly Intent[], waitMs: number): Promise<string | undefined> {
+    const untilMs = performance.now() + waitMs;
+    const call = { ...Promise.withResolvers<string | undefined>(), intents, untilMs };
+    const arrivals = this.#arrivals.get(scope.namespaceId);
+    if (arrivals === undefined) void this.#serve(scope, { calls: [call], hint: new Hint() });
+    arrivals?.calls.push(call);
+    arrivals?.hint.wake();
+    return call.promise;
+  }
+
+  /** Settles every call, and never throws. */
+  async #serve(scope: Scope, arrivals: Arrivals): Promise<void> {
+    const { db, taker, signal } = this.#options;
+    this.#arrivals.set(scope.namespaceId, arrivals);
+    // The calls of one network read share the first statement too.
+    await nextTurn();
+    let held: HeldCall[] = [];
+    let pollMs = POLL_MS.min;
+    while (held.length + arrivals.calls.length > 0) {
+      pollMs = arrivals.calls.length > 0 ? POLL_MS.min : Math.min(POLL_MS.max, 2 * pollMs);
+      const calls = [...held, ...arrivals.calls.splice(0)];
+      held = [];
+      try {
+        const blockers = await withRetry(db, () => this.#blockersOf(scope, calls));
+        for (const [index, call] of calls.entries()) {
+          const isOver = signal.aborted || performance.now() >= call.untilMs;
+          if (blockers[index] === undefined || isOver) call.resolve(blockers[index]);
+          else held.push(call);
+        }
+      } catch (error) {
+        for (const call of calls) call.reject(error);
+      }
+      if (held.length === 0) continue;
+      taker.wake([scope.namespace]);
+      await arrivals.hint.wait(pollMs, signal);
+    }
+    this.#arrivals.delete(scope.namespaceId);
+  }
+
+  async #blockersOf(
+    { namespace, namespaceId }: Scope,
+    calls: readonly HeldCall[],
+  ): Promise<readonly (string | undefined)[]> {
+    const { lastOf, keysOf, lineOf } = this.#options;
+    const last = await lastOf(namespace);
+    if (last === undefined) return [];
+    const { entries, version } = await keysOf(
+      namespaceId,
+      calls.flatMap(({ intents }) => intents),
+    );
+    let count = 0;
+    const waiters = calls.map((call) => ({
+      position: (call.position ??= last + 1),
+      awaits: entries.slice(count, (count += call.intents.length)).flatMap(({ awaits }) => awaits),
+    }));
+    const held = await lineOf(namespace).heldBefore(waiters, version);
+    return waiters.map((waiter) => held.blockerOf(waiter));
+  }
+}

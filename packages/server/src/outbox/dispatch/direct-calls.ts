@@ -1,0 +1,93 @@
+/** The calls that must not overtake the entries which were committed before them. */
+import { mayBeOrdered } from "../../app/dispatch/read-order.ts";
+import { messageTo, type Intent } from "../../app/domain/order-intent.ts";
+import type { OperationName, Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
+import type { RequestId } from "../../base/job-id.ts";
+import type { Scope } from "../../base/scope.ts";
+import type { Lanes } from "../../engine/dispatch/lanes.ts";
+import type { JobSpec } from "../../engine/domain/job-spec.ts";
+import type { Call, Wrapped } from "../../engine/server-module.ts";
+import { isHeld } from "../../engine/store/jobs/receipt.ts";
+import type { Barrier } from "./barrier.ts";
+
+/** Below the time limits of the SDKs' calls, and above the claim of a server that has died. */
+const WAIT_MS = 5_000;
+
+interface Place {
+  readonly lanes: Lanes;
+  readonly scope: Scope;
+}
+
+type Reader<Given extends readonly unknown[]> = (given: Given, place: Place) => readonly Intent[];
+type First<Name extends OperationName> = Parameters<Operations[Name]>[0];
+
+const INTENTS: { readonly [Name in OperationName]?: Reader<Parameters<Operations[Name]>> } = {
+  submit: ([specs, , requestId], place) => (isRelayed(requestId) ? [] : orderedJobs(specs, place)),
+  submitGroup: ([specs], place) => orderedJobs(specs, place),
+  cancelMany: ([{ task }], { scope }) =>
+    [...(scope.caller.tasks ?? [task])]
+      .filter((name) => name === (task ?? name))
+      .map((name) => ({ kind: "jobs", name })),
+  appEventEmit: ([event, requestId]) => (isRelayed(requestId) ? [] : [eventOf(event)]),
+  appEventEmitGroup: ([events]) => events.map(eventOf),
+  runSignal: ([runId, , requestId]) => (isRelayed(requestId) ? [] : [messageTo(runId)]),
+  messageSend: ([message, requestId]) => (isRelayed(requestId) ? [] : [messageOf(message)]),
+  messageAsk: ([message]) => [messageOf(message)],
+  // A forced cancel is the way out when an entry for the run is refused again and again.
+  runCancel: ([runId, , isForced]) => (isForced === true ? [] : [messageTo(runId)]),
+  runChangeMany: ([{ kind, filter }]) =>
+    kind === "cancel" ? [{ kind: "runs", name: filter.workflow }] : [],
+};
+
+/** @returns `call` itself for other operations */
+export function behindEntries(
+  { barrier, lanes }: { readonly barrier: Barrier; readonly lanes: Lanes },
+  { name, scope: scopeOf, isPermitted }: Wrapped,
+  call: Call,
+): Call {
+  const read: Reader<readonly unknown[]> | undefined = Reflect.get(INTENTS, name);
+  if (read === undefined) return call;
+  // A group declines, and its calls come again one by one. Otherwise one blocked key would delay the others.
+  const isGroup = name.endsWith("Group");
+  return (given) => {
+    if (!barrier.isNeeded) return call(given);
+    const scope = scopeOf();
+    const intents = read(given, { lanes, scope });
+    // A caller that is going to be refused must learn nothing about entries.
+    if (intents.length === 0 || !isPermitted()) return call(given);
+    return barrier.pass(scope, intents, isGroup ? 0 : WAIT_MS).then((entryId) => {
+      if (entryId === undefined) return call(given);
+      if (isGroup) return [];
+      throw new AppError(
+        "order_required",
+        `The call would overtake outbox entry ${entryId}, which was committed before it, so it has had no effect. Try again, or see \`baton outbox list\`.`,
+        { entryId, isOrdered: true },
+      );
+    });
+  };
+}
+
+/** An entry would wait for itself. */
+function isRelayed(requestId: RequestId | undefined): boolean {
+  return typeof requestId === "string" && isHeld(requestId);
+}
+
+function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readonly Intent[] {
+  const { namespaceId, caller } = scope;
+  // A batch that its stream sends ahead is refused if it has ordered jobs, and comes again.
+  if (!lanes.limits.has(namespaceId) || specs[0]?.isInOrder === false) return [];
+  return specs
+    .filter(
+      (spec) => caller.tasks?.has(spec.task) !== false && mayBeOrdered(lanes, namespaceId, spec),
+    )
+    .map((spec) => ({ ...spec, kind: "job" }));
+}
+
+function eventOf({ name, id = "", payload }: First<"appEventEmit">): Intent {
+  return { kind: "event", name, id, payload };
+}
+
+function messageOf({ to }: First<"messageSend">): Intent {
+  return messageTo(to, typeof to === "string" ? undefined : to.start?.input);
+}
