@@ -66,6 +66,22 @@ describe("a server that takes entries", () => {
     );
   });
 
+  it("keeps a message until a later entry or call has started its run", async () => {
+    const { runs } = site.client;
+    const toKey = (key: string) => ({ workflow: "waits", key });
+    const started = await site.inTransaction(async (tx) => {
+      for (const key of ["entry", "call"]) await runs.send(toKey(key), { name: "go" }, { tx });
+      return runs.start("waits", null, { tx, uniqueKey: "entry" });
+    });
+
+    const { runId } = await runs.send(
+      { ...toKey("call"), start: { input: null } },
+      { name: "other" },
+    );
+
+    for (const id of [started.id, runId]) assert.equal((await runs.wait(id)).state, "succeeded");
+  });
+
   it("lets a call pass the entries of its caller's open transaction", async () => {
     await site.inTransaction(async (tx) => {
       await site.client.enqueue(book, "open", { tx });

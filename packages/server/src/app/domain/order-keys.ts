@@ -121,8 +121,10 @@ function addMessage(keys: Keys, message: IntentOf<"message">, facts: OrderFacts)
   const { to, start } = message;
   const run = facts.runOf(message);
   const given: Address = typeof to === "string" ? ["id", to] : keyAddress(to.workflow, to.key);
+  // A message that has found no run would be quarantined while the one that starts the run waits for it.
+  const messages = start !== undefined && run === undefined ? "~message" : "message";
   for (const address of [given, ...(run === undefined ? [] : addressesOf(run))])
-    keys.at(address, ["message", "~message"], ["start", "event", "message"]);
+    keys.at(address, ["message", "~message"], ["start", "event", messages]);
   // The other addresses of a run that is still to start are unknown.
   if (typeof to !== "string") {
     keys.holds.add("~by key").add(`~by key ${to.workflow}`);
