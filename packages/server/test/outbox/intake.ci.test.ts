@@ -66,6 +66,40 @@ describe("a server that takes entries", () => {
     );
   });
 
+  const aCustomersRun = async (customer: string) => {
+    const cancelOn = [{ event: "left", key: "${payload}", runKey: "${input}" }];
+    const steps = { a: { wait: { signal: "go" } } };
+    await site.client.workflows.put({ name: "serves", cancelOn, steps });
+    return site.client.runs.start("serves", customer);
+  };
+
+  it("signals a run while the start of another with its key for events is refused", async () => {
+    const { runs } = site.client;
+    const { id } = await aCustomersRun("ann");
+    await site.inTransaction(async (tx) => {
+      await runs.start("serves", "ann", { tx });
+      await tx.query(REFUSE);
+    });
+
+    await runs.signal(id, { name: "go" });
+
+    assert.equal((await runs.wait(id)).state, "succeeded");
+  });
+
+  it("cancels a run whose signal and event are refused", async () => {
+    const { runs } = site.client;
+    const { id } = await aCustomersRun("bob");
+    await site.inTransaction(async (tx) => {
+      await runs.signal(id, { name: "go" }, { tx });
+      await site.client.emit("left", "bob", { tx });
+      await tx.query(REFUSE);
+    });
+
+    await runs.cancel(id);
+
+    assert.equal((await runs.wait(id)).state, "cancelled");
+  });
+
   it("keeps a message until a later entry or call has started its run", async () => {
     const { runs } = site.client;
     const toKey = (key: string) => ({ workflow: "waits", key });

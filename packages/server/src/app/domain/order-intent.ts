@@ -45,6 +45,7 @@ export type Intent = { readonly entryId?: string; readonly debounceId?: string |
       /** An id is in lower case. */
       readonly to: string | { readonly workflow: string; readonly key: string };
       readonly start?: Start | undefined;
+      readonly isCancel?: boolean;
     }
   | {
       readonly kind: "event";

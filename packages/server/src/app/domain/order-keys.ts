@@ -97,12 +97,12 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
 function addStart(keys: Keys, run: IntentOf<"run">, { rules }: OrderFacts): void {
   const { workflow, input, entryId, uniqueKey, idempotencyKey, limit } = run;
   keys.holds.add("~runs ").add(`~runs ${workflow}`);
-  if (entryId !== undefined) keys.at(["id", entryId], ["start"], []);
+  if (entryId !== undefined) keys.at(["id", entryId], ["start", "~start"], []);
   if (idempotencyKey) keys.takeTurns(`~run idempotent ${idempotencyKey}`);
   if (limit && picksByArrival(run.whenFull)) keys.takeTurns(`~run limit ${limit.key}`);
   if (uniqueKey) {
     // A message that has found no run waits for this start.
-    keys.at(keyAddress(workflow, uniqueKey), ["start"], ["start", "~message"]);
+    keys.at(keyAddress(workflow, uniqueKey), ["start", "~start"], ["start", "~message"]);
     // An event can end the run that has the key.
     keys.awaits.add(`~events ${workflow}`);
   }
@@ -118,13 +118,19 @@ function addStart(keys: Keys, run: IntentOf<"run">, { rules }: OrderFacts): void
 
 /** Also a signal, or a cancel. */
 function addMessage(keys: Keys, message: IntentOf<"message">, facts: OrderFacts): void {
-  const { to, start } = message;
+  const { to, start, isCancel = false } = message;
   const run = facts.runOf(message);
   const given: Address = typeof to === "string" ? ["id", to] : keyAddress(to.workflow, to.key);
   // A message that has found no run would be quarantined while the one that starts the run waits for it.
-  const messages = start !== undefined && run === undefined ? "~message" : "message";
+  const messages = isCancel || (start !== undefined && run === undefined) ? "~message" : "message";
+  // A cancel is how one makes room for entries that are refused.
+  const [starts, events] = isCancel ? ["~start", "~event"] : ["start", "event"];
   for (const address of [given, ...(run === undefined ? [] : addressesOf(run))])
-    keys.at(address, ["message", "~message"], ["start", "event", messages]);
+    keys.at(address, ["message", "~message"], [starts, messages]);
+  // Starts and messages with the same value are for other runs, and a limit may refuse such a start until this run has ended.
+  if (run !== undefined)
+    for (const [runKey, value] of run.keys)
+      keys.at(ruleAddress(run.workflow, runKey, value), ["message"], [events]);
   // The other addresses of a run that is still to start are unknown.
   if (typeof to !== "string") {
     keys.holds.add("~by key").add(`~by key ${to.workflow}`);
@@ -158,7 +164,7 @@ function addEvent(keys: Keys, event: IntentOf<"event">, facts: OrderFacts): void
     if (values !== undefined && key === undefined) continue;
     keys.at(
       ruleAddress(workflow, definition.runKey, key),
-      ["event"],
+      ["event", "~event"],
       ["start", "event", "message"],
     );
     keys.holds.add("~events").add(`~events ${workflow}`);
@@ -208,12 +214,8 @@ function picksByArrival(whenFull: string | undefined): boolean {
   return whenFull === "drop" || whenFull === "replace";
 }
 
-function addressesOf({ id, workflow, uniqueKey, keys }: ReachedRun): readonly Address[] {
-  return [
-    ["id", id],
-    ...(uniqueKey === null ? [] : [keyAddress(workflow, uniqueKey)]),
-    ...keys.map(([runKey, value]) => ruleAddress(workflow, runKey, value)),
-  ];
+function addressesOf({ id, workflow, uniqueKey }: ReachedRun): readonly Address[] {
+  return [["id", id], ...(uniqueKey === null ? [] : [keyAddress(workflow, uniqueKey)])];
 }
 
 function keyAddress(workflow: string, key: string): Address {

@@ -34,8 +34,9 @@ const INTENTS: { readonly [Name in OperationName]?: Reader<Parameters<Operations
   runSignal: ([runId, , requestId]) => (isRelayed(requestId) ? [] : [messageTo(runId)]),
   messageSend: ([message, requestId]) => (isRelayed(requestId) ? [] : [messageOf(message)]),
   messageAsk: ([message]) => [messageOf(message)],
-  // A forced cancel is the way out when an entry for the run is refused again and again.
-  runCancel: ([runId, , isForced]) => (isForced === true ? [] : [messageTo(runId)]),
+  // A forced cancel is the way out when entries are not being taken.
+  runCancel: ([runId, , isForced]) =>
+    isForced === true ? [] : [{ ...messageTo(runId), isCancel: true }],
   runChangeMany: ([{ kind, filter }]) =>
     kind === "cancel" ? [{ kind: "runs", name: filter.workflow }] : [],
 };
