@@ -94,7 +94,7 @@ export {
 } from "./values/type-notes.ts";
 export { ClientValues } from "./values/client-values.ts";
 export type { EntryRequest, Route } from "./outbox/delivery.ts";
-export { PARKED, type OrderKeys } from "./outbox/held-keys.ts";
+export { ACROSS_TASKS, PARKED, type OrderKeys, type Stuck } from "./outbox/held-keys.ts";
 export { OUTLINES_MAX, type EntryOutline } from "./outbox/line-store.ts";
 export { Line, type VersionedKeys } from "./outbox/line.ts";
 export {

@@ -17,9 +17,9 @@ import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import type { ClientValues } from "../values/client-values.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { eventOfEntry, jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
-import { HeldKeys, ORDER_REQUIRED, PARKED } from "./held-keys.ts";
+import { HeldKeys, ORDER_REQUIRED, PARKED, REFUSALS } from "./held-keys.ts";
 import type { KeyedEntry, Line } from "./line.ts";
-import { entryFail, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
+import { entryFail, isGivenUp, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
 
 export type EntryRequest = Awaited<
   ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry | typeof eventOfEntry>
@@ -82,7 +82,10 @@ export async function deliverDue<Entry extends ClaimedEntry>(
     ordered = await route.line.order(entries);
   } catch (error) {
     if (!(error instanceof BatonError)) throw error;
-    return settle(route, new Map(entries.map((entry) => [entry, retryOf(entry, reasonOf(error))])));
+    // Baton has not seen the entries, so it has refused none.
+    const { code, message } = reasonOf(error);
+    const reason = { code: REFUSALS.includes(code) ? "unavailable" : code, message };
+    return settle(route, new Map(entries.map((entry) => [entry, retryOf(entry, reason)])));
   }
   return settle(route, await deliverInOrder(route, ordered.entries, ordered.held, claimedAtMs));
 }
@@ -109,7 +112,7 @@ async function deliverInOrder(
     const round = [];
     for (const entry of rest) {
       const blocker = held.blockerOf(entry);
-      if (blocker !== undefined) {
+      if (blocker !== undefined && !isGivenUp(entry)) {
         note(entry, parkingOf(entry, blocker));
         continue;
       }
@@ -169,7 +172,9 @@ async function deliver(
   entry: ClaimedEntry,
   claimedAtMs: number,
 ): Promise<Failure | undefined> {
-  const { attempts } = entry;
+  const { attempts, errorCode } = entry;
+  if (isGivenUp(entry))
+    return fence(route, entry, { code: errorCode ?? PARKED, message: "It was given up." }, true);
   let refusal: Pick<Failure, "code" | "message">;
   try {
     await PARSED_OPTIONS.during(parsedBytesOf(entry.options), () =>
@@ -183,6 +188,16 @@ async function deliver(
     (PERMANENT_CODES.has(refusal.code) && !mayPrecedeStart(entry, refusal.code)) ||
     (UNKNOWN_CODES.has(refusal.code) && attempts >= UNKNOWN_ATTEMPTS_MAX);
   if (!isPermanent && refusal.code !== "request_id_used") return retryOf(entry, refusal);
+  return fence(route, entry, refusal, isPermanent);
+}
+
+/** Makes the request id void. @returns undefined when an earlier attempt was accepted */
+async function fence(
+  route: Route,
+  entry: ClaimedEntry,
+  refusal: Pick<Failure, "code" | "message">,
+  isPermanent: boolean,
+): Promise<Failure | undefined> {
   try {
     if ((await route.recover(entry)).length > 0) return undefined;
     return { ...refusal, retryInMs: isPermanent ? undefined : 0, isRequestVoid: true };
@@ -216,10 +231,18 @@ async function send(route: Route, entry: ClaimedEntry, claimedAtMs: number): Pro
   });
 }
 
+/** Only the code is stored, and a rate limit or a busy server must not look like a full quota, queue or mailbox. */
+function codeOf({ code, details }: BatonError): string {
+  const { quota } = details;
+  const isRate = typeof quota === "string" && quota.endsWith("per second");
+  const isFull = !isRate && ["quota", "queue", "runId"].some((name) => name in details);
+  return code === "resource_exhausted" && !isFull ? "unavailable" : code;
+}
+
 /** Calls throw only BatonError: anything else comes from reading the entry. The message is fit for a text column. */
 function reasonOf(error: unknown): Pick<Failure, "code" | "message"> {
   return {
-    code: error instanceof BatonError ? error.code : "invalid_argument",
+    code: error instanceof BatonError ? codeOf(error) : "invalid_argument",
     message: messageOf(error).slice(0, ERROR_CHARACTERS_MAX).toWellFormed().replaceAll("\0", ""),
   };
 }

@@ -15,17 +15,30 @@ export interface Waiter extends Pick<OrderKeys, "awaits"> {
 
 export interface Holder extends Waiter, OrderKeys {
   readonly id: string;
+  readonly kind: string;
+  readonly name: string;
+}
+
+/** An entry that was refused, or waits for one that was. */
+export interface Stuck extends First {
+  readonly refused: { readonly id: string; readonly code: string };
 }
 
 /** The error code of a parked entry: one that waits for an earlier entry. */
 export const PARKED = "waiting";
 /** Parks a job that is ordered although its keys do not say so. */
 export const ORDER_REQUIRED = "order_required";
-/** These say nothing against the entry itself, so later ones must not use them to get ahead. */
-export const NO_REFUSALS: readonly string[] = [
-  ...[PARKED, ORDER_REQUIRED, "request_id_used", "outcome_unknown"],
-  ...["unavailable", "deadline_exceeded", "connection_failed"],
+/** A job with such a refusal has no place in an order that it would share with other tasks. */
+const TASK_REFUSALS: readonly string[] = ["task_not_found", "permission_denied"];
+/** Of entries that are retried. Other errors say nothing against the entry itself, so later ones must not use them to get ahead. */
+export const REFUSALS: readonly string[] = [
+  ...TASK_REFUSALS,
+  ...["job_limit_reached", "run_limit_reached", "resource_exhausted", "input_check_timed_out"],
+  ...["workflow_not_found", "run_not_found", "run_finished"],
+  ...["secret_not_found", "secret_key_missing", "value_not_found"],
 ];
+/** Begins the keys of orders across tasks. */
+export const ACROSS_TASKS = "j*";
 
 /** About 30 MiB. */
 const KEYS_MAX = 250_000;
@@ -35,8 +48,9 @@ type First = Pick<Holder, "id" | "position">;
 /** The keys of entries that are still pending. */
 export class HeldKeys {
   readonly #first = new Map<string, First>();
-  /** The first position among entries that were refused, or wait for such an entry. */
-  readonly #stuck = new Map<string, number>();
+  /** The first of each key. */
+  readonly #stuck = new Map<string, Stuck>();
+  readonly #refusedTasks = new Set<string>();
   #unknownFrom: First | undefined;
 
   /** Whether all further entries have to wait. */
@@ -49,16 +63,30 @@ export class HeldKeys {
     if (position < (this.#unknownFrom?.position ?? Infinity)) this.#unknownFrom = { id, position };
   }
 
-  add({ id, position, holds, awaits }: Holder, errorCode: string | null): void {
+  add(entry: Holder, errorCode: string | null): void {
+    const { id, kind, name, position, holds } = entry;
     const first = { id, position };
     if (this.#first.size >= KEYS_MAX) return this.close(first);
-    const isStuckBefore = (key: string): boolean => (this.#stuck.get(key) ?? Infinity) < position;
-    const isStuck = !NO_REFUSALS.includes(errorCode ?? PARKED) || awaits.some(isStuckBefore);
+    const code = errorCode ?? PARKED;
+    const refused = REFUSALS.includes(code) ? { id, code } : this.stuckBefore(entry)?.refused;
+    if (kind === "job" && TASK_REFUSALS.includes(code)) this.#refusedTasks.add(name);
+    // Also the jobs that are parked behind the refused one, and so never get its error.
+    const isApart = kind === "job" && this.#refusedTasks.has(name);
     for (const key of holds) {
-      if (isStuck && key.startsWith("~")) continue;
-      if (isStuck && !isStuckBefore(key)) this.#stuck.set(key, position);
+      if (refused && (key.startsWith("~") || (isApart && key.startsWith(ACROSS_TASKS)))) continue;
+      if (refused && position < (this.#stuck.get(key)?.position ?? Infinity))
+        this.#stuck.set(key, { ...first, refused });
       if (position < (this.#first.get(key)?.position ?? Infinity)) this.#first.set(key, first);
     }
+  }
+
+  /** Among the earlier entries that it has to wait for. */
+  stuckBefore({ position, awaits }: Waiter): Stuck | undefined {
+    for (const key of awaits) {
+      const stuck = this.#stuck.get(key);
+      if (stuck !== undefined && stuck.position < position) return stuck;
+    }
+    return undefined;
   }
 
   /** @returns the id of an earlier entry that it has to wait for */

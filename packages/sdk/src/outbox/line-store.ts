@@ -1,5 +1,5 @@
 /** The statements that keep entries in order. They need nothing that the outboxes of releases lack. */
-import { NO_REFUSALS, ORDER_REQUIRED, PARKED } from "./held-keys.ts";
+import { ORDER_REQUIRED, PARKED, REFUSALS } from "./held-keys.ts";
 import {
   CLAIM_ENTRIES_MAX,
   HEAD,
@@ -41,7 +41,7 @@ export const OUTLINES_MAX: number = 2 * CLAIM_ENTRIES_MAX;
 const IS_PARKED = `(error_code in ('${PARKED}', '${ORDER_REQUIRED}') and due_at > now())`;
 const JOBS: Readonly<Record<HeadFilter["jobs"], string>> = {
   all: "true",
-  unrefused: `error_code is null or error_code in ('${NO_REFUSALS.join("', '")}')`,
+  unrefused: `error_code is null or error_code not in ('${REFUSALS.join("', '")}')`,
   none: "false",
 };
 

@@ -7,6 +7,7 @@
  */
 import { HEAP_BYTES } from "../base/memory/heap.ts";
 import {
+  ACROSS_TASKS,
   HeldKeys,
   NO_KEYS,
   ORDER_REQUIRED,
@@ -49,8 +50,6 @@ const WAKE_MS = { min: 10, max: 1_000 };
 const REST_TIMES = 4;
 const CACHE_BYTES_MAX = HEAP_BYTES / 16;
 const CACHED_ENTRY_BYTES = 200;
-/** A job with such a refusal has not got as far as its order. */
-const UNORDERED_CODES = ["task_not_found", "permission_denied", "job_limit_reached"];
 
 /** Keys as JSON, by version and entry, for all lines of the process. Without it, each claim would read the inputs of all that wait. */
 const cache = { texts: new Map<string, string>(), bytes: 0 };
@@ -92,6 +91,8 @@ export class Line {
     const entries = claimed
       .flatMap((entry, index) => (keys[index] ? keyed(entry, keys[index]) : []))
       .sort((one, other) => one.position - other.position);
+    // Their keys depend on which runs exist. With outdated ones, `wake` would leave an entry parked, or wake it again and again.
+    for (const { id, kind } of claimed) if (kind !== "job") cache.texts.delete(version + id);
     const ids = claimed.map(({ id }) => id);
     return { entries, held: await this.heldBefore(entries, version, ids) };
   }
@@ -214,7 +215,8 @@ function keyed<Entry extends Omit<Head, "isParked">>(
 ): KeyedEntry<Entry> {
   const { kind, name, errorCode } = entry;
   if (kind !== "job") return { ...entry, ...keys };
-  const own = UNORDERED_CODES.includes(errorCode ?? "") ? [`j ${name}`] : [`j ${name}`, "j"];
+  // A job that its limit refuses has not got as far as its order.
+  const own = errorCode === "job_limit_reached" ? [`j ${name}`] : [`j ${name}`, ACROSS_TASKS];
   const isUnforeseen = errorCode === ORDER_REQUIRED && !keys.isOrdered;
   return {
     ...entry,

@@ -5,6 +5,7 @@ import { BatonError } from "../base/errors.ts";
 import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
 import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
+import { pause } from "../base/timeout.ts";
 import type { Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { resolveConnection, type ConnectionOptions } from "../transport/connection.ts";
@@ -15,6 +16,7 @@ import { runRelay } from "./relay.ts";
 import { OUTBOX_SQL } from "./schema.ts";
 import {
   entryDiscard,
+  entryGiveUp,
   entryList,
   entryRetry,
   installedState,
@@ -54,7 +56,12 @@ export interface Outbox {
   }): Promise<readonly OutboxEntry[]>;
   /** Makes entries that were set aside pending again. @returns how many */
   retry(ids: readonly string[] | "all"): Promise<number>;
-  /** Deletes entries that were set aside. @returns how many */
+  /**
+   * Deletes entries that were set aside. By id, it also gives up pending ones whose last attempt has failed, and waits up to 15 seconds
+   * for a server or relay to set them aside.
+   *
+   * @returns how many were deleted. None of them was delivered
+   */
   discard(ids: readonly string[] | "all"): Promise<number>;
   /**
    * Deletes the old results of `ctx.transaction` whose runs Baton no longer has.
@@ -105,6 +112,22 @@ async function install(pool: OutboxPool): Promise<void> {
   }
 }
 
+/** Outlasts two looks of an idle server. */
+const DISCARD_MS = { wait: 15_000, poll: 250 };
+
+/** An attempt may be under way, or have lost its answer. Only who delivers an entry can rule that out, so a pending one is never deleted. */
+async function discard(pool: OutboxPool, ids: readonly string[]): Promise<number> {
+  const untilMs = performance.now() + DISCARD_MS.wait;
+  let count = 0;
+  for (;;) {
+    // Each time, because an attempt that was under way postpones the entry.
+    const hasPending = await entryGiveUp(pool, ids);
+    count += await entryDiscard(pool, ids);
+    if (!hasPending || performance.now() >= untilMs) return count;
+    await pause(DISCARD_MS.poll, undefined);
+  }
+}
+
 /** @param pool stays the caller's to close. Give it a `query_timeout`: the relay waits for every statement */
 export function createOutbox(pool: OutboxPool): Outbox {
   return {
@@ -134,7 +157,7 @@ export function createOutbox(pool: OutboxPool): Outbox {
       return entryList(pool, options.state, options.limit ?? 100);
     },
     retry: async (ids) => entryRetry(pool, ids === "all" ? null : [...ids]),
-    discard: async (ids) => entryDiscard(pool, ids === "all" ? null : [...ids]),
+    discard: async (ids) => (ids === "all" ? entryDiscard(pool, null) : discard(pool, [...ids])),
     prune: async (given = {}) => {
       const { olderThanMs = 30 * 86_400_000, ...options } = readOptions(given, PRUNE_OPTION_NAMES);
       if (olderThanMs >= 0) return pruneStepResults(pool, options, olderThanMs);

@@ -11,7 +11,7 @@ import { deliverDue, type Route } from "./delivery.ts";
 import { NO_KEYS } from "./held-keys.ts";
 import type { EntryOutline } from "./line-store.ts";
 import { Line, type VersionedKeys } from "./line.ts";
-import { entryClaim, entryDelete, type OutboxPool } from "./store.ts";
+import { entryClaim, entryDelete, isGivenUp, type OutboxPool } from "./store.ts";
 
 export interface Relay {
   readonly pool: OutboxPool;
@@ -103,8 +103,9 @@ function routeOf({ pool, services, logger }: Relay): Route {
         await callUnary(services, services.runs.startUnique, { runs: [request] }, options);
       else await callUnary(services, services.runs.start, request, options);
     },
-    recover: async ({ kind, requestId }) =>
-      kind === "job"
+    // Both calls read the same receipts. An entry may be given up because this relay has no permission for runs.
+    recover: async ({ kind, requestId, attempts }) =>
+      kind === "job" || isGivenUp({ attempts })
         ? (await callUnary(services, services.jobs.recover, { requestId }, CALL)).jobs
         : (await callUnary(services, services.runs.recover, { requestId }, CALL)).runs,
     finish: (ids) => entryDelete(pool, ids),

@@ -64,6 +64,8 @@ export const ENTRY_BYTES_MAX: number = Math.max(64 * 1024 * 1024, Math.floor(HEA
 export const OUTLINE_BYTES_MAX: number = 1024 * 1024;
 /** Of new entries, and as many of those that were tried before: neither kind starves the other. */
 export const CLAIM_ENTRIES_MAX = 100;
+/** Added to the attempts of an entry that is to be set aside. It needs no column, and older relays leave it in place. */
+const GIVEN_UP = 1_000_000_000;
 /** A claim ends with the entry that exceeds this. */
 const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
 /** The table bounds only `input`, and the options of a message have the input of the run that it starts. */
@@ -179,7 +181,7 @@ export async function entryList(
 ): Promise<readonly OutboxEntry[]> {
   const rows = await rowsOf<ListedRow>(
     pool,
-    `select id::text, namespace, kind, ${NAME}, state, attempts, error_code, error,
+    `select id::text, namespace, kind, ${NAME}, state, attempts % ${GIVEN_UP} as attempts, error_code, error,
             (extract(epoch from created_at) * 1000)::float8 as created_at_ms
        from baton_outbox.entry
       cross join lateral (select case when due_at is null then 'set_aside' else 'pending' end as state) as derived
@@ -193,6 +195,23 @@ export async function entryList(
     createdAt: new Date(createdAtMs),
     error: code === null ? undefined : { code, message },
   }));
+}
+
+export function isGivenUp({ attempts }: Pick<ClaimedEntry, "attempts">): boolean {
+  return attempts >= GIVEN_UP;
+}
+
+/** Asks relays to set aside those of these entries whose last attempt has failed. @returns whether any is still pending */
+export async function entryGiveUp(pool: OutboxPool, ids: readonly string[]): Promise<boolean> {
+  const { rows } = await pool.query(
+    `update baton_outbox.entry
+        set attempts = attempts % ${GIVEN_UP} + ${GIVEN_UP}, due_at = least(due_at, now())
+      where id = any($1::uuid[]) and due_at is not null
+        and (attempts >= ${GIVEN_UP} or (attempts > 0 and error_code not in ('${PARKED}', '${ORDER_REQUIRED}')))
+     returning id`,
+    [ids],
+  );
+  return rows.length > 0;
 }
 
 const SET_ASIDE = "due_at is null and ($1::uuid[] is null or id = any($1::uuid[]))";

@@ -1,11 +1,18 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { createWorker, task } from "@baton/sdk";
+import { BatonError, createOutbox, createWorker, task } from "@baton/sdk";
+import { ClientValues, entryClaim, entryDelete, Line, loadOutboxDelivery } from "@baton/sdk/internal";
+import type pg from "pg";
 
+import type { Barrier } from "../../src/outbox/dispatch/barrier.ts";
+import { holdCall } from "../../src/outbox/dispatch/hold-call.ts";
+import { aPool } from "../a-pool.ts";
+import { anEmptyDatabaseConnection } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aSharedOutbox } from "./a-shared-outbox.ts";
+import { logger } from "./an-outbox.ts";
 
 describe("a server that takes entries", () => {
   const cleanup = suiteCleanup();
@@ -27,20 +34,115 @@ describe("a server that takes entries", () => {
     where created_at >= now()`;
   const isSo = async (query: string) => (await site.pool.query(query)).rowCount === 1;
 
-  it("refuses a call behind a refused entry of its key, and takes the calls beside it", async () => {
+  it("refuses a call behind a refused entry until that is discarded, and no call beside it", async () => {
+    const slow = await site.inTransaction(async (tx) => {
+      const written = await site.client.enqueue(book, "slow", { tx });
+      await tx.query(REFUSE.replace("resource_exhausted", "internal"));
+      return written;
+    });
+    const patient = site.client.enqueue(book, "slow");
     const { outboxId: entryId } = await site.inTransaction(async (tx) => {
       const written = await site.client.emit("booked", "held", { tx });
       await tx.query(REFUSE);
       return written;
     });
 
-    const early = { code: "order_required", message: new RegExp(entryId) };
+    const early = { code: "order_required", message: new RegExp(`outbox discard ${entryId}`) };
     await Promise.all([
       ...["a", "b", "c"].map((account) => site.client.enqueue(book, account)),
       assert.rejects(site.client.enqueue(book, "held"), early),
       ...["a", "b", "c"].map((account) => site.client.emit("booked", account)),
       assert.rejects(site.client.emit("booked", "held"), early),
     ]);
+
+    assert.equal(await site.outbox.discard([entryId, slow.id]), 2);
+    assert.equal(await (await patient).result(), "slow");
+    assert.equal(await (await site.client.enqueue(book, "held")).result(), "held");
+    await assert.rejects(site.client.getJob(slow.id), { code: "job_not_found" });
+  });
+
+  it("does not count a delivered entry as discarded", async () => {
+    const job = await site.inTransaction(async (tx) => {
+      const written = await site.client.enqueue(book, "lost answer", { tx });
+      await tx.query("create table sent as select * from baton_outbox.entry where created_at >= now()");
+      return written;
+    });
+    await job.result();
+    const columns = "id, namespace, kind, name, input, options, request_id";
+    await site.pool.query(`insert into baton_outbox.entry (${columns}) select ${columns} from sent; ${REFUSE}`);
+
+    assert.equal(await site.outbox.discard([job.id]), 0);
+    assert.equal(await isSo("select from baton_outbox.entry join sent using (id)"), false);
+  });
+
+  it("lets other tasks of an ordered queue pass the jobs of an unknown task", async () => {
+    await site.client.limits.set({ name: "line", queue: "line", ordered: true });
+    await site.pool.query(`select baton_outbox.enqueue('job', name, '"x"'::json, '{"queue": "line"}')
+      from unnest('{ecoh,ecoh,echo}'::text[]) as name`);
+
+    await site.client.enqueue("echo", "y", { queue: "line" });
+
+    const codes = async () => (await site.outbox.list()).map(({ error }) => error?.code).join();
+    await until(async () => (await codes()) === "task_not_found,waiting");
+  });
+
+  it("answers a signal to a refused start with outbox_pending", async () => {
+    const { runs } = site.client;
+    const { id } = await site.inTransaction((tx) => runs.start("undeployed", null, { tx }));
+
+    await assert.rejects(runs.signal(id, { name: "go" }), { code: "outbox_pending" });
+  });
+
+  it("holds only so many calls, and fewer large ones", async () => {
+    const scope = { namespace: "default", namespaceId: 1, caller: { name: "a", permissions: new Set<never>() } };
+    const countHeld = async (payload: string) => {
+      const taken = Promise.withResolvers<undefined>();
+      const calls = [];
+      const line = { isFull: false };
+      const pass: Barrier["pass"] = (_scope, _intents, waitsFor) => {
+        line.isFull = !waitsFor({ id: "e" });
+        return line.isFull ? Promise.resolve({ id: "e" }) : taken.promise;
+      };
+      while (!line.isFull && calls.length < 100_000) calls.push(holdCall({ pass }, scope, [], [{ payload }]));
+      taken.resolve(undefined);
+      await assert.rejects(Promise.all(calls), { code: "unavailable" });
+      await Promise.allSettled(calls);
+      return calls.length;
+    };
+
+    assert.ok(10 * (await countHeld("x".repeat(1_000_000))) < (await countHeld("")));
+  });
+
+  it("gives up a loose key only after a real refusal", async () => {
+    const pool = aPool(cleanup, await anEmptyDatabaseConnection(cleanup));
+    await createOutbox(pool).install();
+    const deliverDue = await loadOutboxDelivery();
+    const unused = () => assert.fail();
+    const keys = { holds: ["~s"], awaits: ["~s"], isOrdered: false };
+    for (const [error, expected] of [
+      [new BatonError("internal", ""), ["1"]],
+      [new BatonError("resource_exhausted", "", { perSecond: 1 }), ["1"]],
+      [new BatonError("resource_exhausted", "", { quota: "1 submitted jobs per second" }), ["1"]],
+      [new BatonError("resource_exhausted", "", { quota: "1 job" }), ["1", "2"]],
+    ] as const) {
+      await pool.query("delete from baton_outbox.entry; select baton_outbox.emit('e', n) from generate_series(1, 2) as n");
+      const sent: string[] = [];
+      await deliverDue({
+        pool,
+        logger,
+        values: new ClientValues({ limits: unused, childInput: unused, store: unused }, undefined),
+        line: new Line({ pool, namespace: "default", keysOf: async (entries) => ({ entries: entries.map(() => keys), version: "" }) }),
+        claim: () => entryClaim(pool, "default", 30_000),
+        send: async (_, { input }) => {
+          sent.push(input);
+          throw error;
+        },
+        recover: unused,
+        finish: (ids) => entryDelete(pool, ids),
+      });
+
+      assert.deepEqual(sent, expected);
+    }
   });
 
   it("cancels an order while the event of another is refused", async () => {
@@ -84,6 +186,25 @@ describe("a server that takes entries", () => {
     await runs.signal(id, { name: "go" });
 
     assert.equal((await runs.wait(id)).state, "succeeded");
+  });
+
+  it("lets an event end the run for which a limit refuses a start with the same key", async () => {
+    const { runs } = site.client;
+    await aCustomersRun("other");
+    const start = (tx: pg.PoolClient) =>
+      runs.start("serves", "cy", { tx, limit: { key: "cy", count: 1 }, whenFull: "refuse" });
+    const [first, second] = await site.inTransaction(async (tx) => {
+      const both = [await start(tx), await start(tx)] as const;
+      await site.client.emit("left", "cy", { tx });
+      return both;
+    });
+
+    // Either start can get the limit.
+    const ends = [first, second].map(({ id }) => runs.wait(id));
+    assert.equal((await Promise.race(ends)).state, "cancelled");
+    await until(async () => !(await isSo(`select from baton_outbox.entry where input = '"cy"' limit 1`)));
+    await site.client.emit("left", "cy");
+    await Promise.all(ends);
   });
 
   it("cancels a run whose signal and event are refused", async () => {

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { BatonError, createClient, createOutbox, createWorker, durable, task } from "@baton/sdk";
+import { createClient, createOutbox, createWorker, durable, task } from "@baton/sdk";
 import fc from "fast-check";
 import type pg from "pg";
 
@@ -165,9 +165,7 @@ for (const [index, way] of WAYS.entries())
       for (const { kind, key } of written) await play(kind, { key, number: (count += 1) }, tx);
       await tx.query("commit");
       for (const { kind, key } of isShared ? direct : [])
-        await until(() =>
-          play(kind, { key, number: (count += 1) }).then(() => true, asFalseIfEarly),
-        );
+        await play(kind, { key, number: (count += 1) });
     }
 
     await until(
@@ -196,9 +194,3 @@ for (const [index, way] of WAYS.entries())
       runs.map(({ isCancelled, heard }) => (isCancelled ? "cancelled" : heard)),
     );
   });
-
-/** On a busy machine, a call can outwait its limit. */
-function asFalseIfEarly(error: unknown): false {
-  if (error instanceof BatonError && error.code === "order_required") return false;
-  throw error;
-}

@@ -25,7 +25,7 @@ from ..values import Codec, Sealer, ValueLimits
 from ..values.opaque import as_opaque
 from .line import Keys
 from .requests import rpc_of
-from .store import LEASE_SECONDS, Entry, Outline, Refusal, new_request_id
+from .store import LEASE_SECONDS, PARKED, Entry, Outline, Refusal, new_request_id
 
 _CALL_SECONDS = 10
 _RETRY_SECONDS_MAX = 30
@@ -79,6 +79,8 @@ class Sender:
 
     def deliver(self, entry: Entry, claimed_at: float) -> Refusal | None:
         """Returns None when Baton has the entry, from this attempt or an earlier one."""
+        if entry.is_given_up:
+            return self._settle(entry, BatonError(entry.error_code or PARKED, "It was given up."))
         try:
             _check_age(claimed_at, LEASE_SECONDS)
             method, request = rpc_of(entry, self._seal)
@@ -103,19 +105,21 @@ class Sender:
         self._channel.close()
 
     def _settle(self, entry: Entry, error: BatonError) -> Refusal | None:
-        is_permanent = _is_permanent(entry, error.code)
+        is_permanent = entry.is_given_up or _is_permanent(entry, error.code)
         if not is_permanent and error.code != "request_id_used":
             return retry_of(entry, error)
-        service = "JobService" if entry.kind == "job" else "RunService"
+        # Both read the same receipts. An entry may be given up for lack of a permission for runs.
+        is_as_job = entry.kind == "job" or entry.is_given_up
+        service = "JobService" if is_as_job else "RunService"
         try:
             answer = self._call(
                 f"{service}/Recover", wire.RecoverRequest(request_id=entry.request_id)
             )
         except BatonError as unknown:
             return retry_of(entry, unknown)
-        if entry.kind == "job" and wire.SubmitManyResponse.FromString(answer).jobs:
+        if is_as_job and wire.SubmitManyResponse.FromString(answer).jobs:
             return None
-        if entry.kind != "job" and wire.StartRunsResponse.FromString(answer).runs:
+        if not is_as_job and wire.StartRunsResponse.FromString(answer).runs:
             return None
         return retry_of(entry, error)._replace(
             retry_seconds=None if is_permanent else 0, next_request_id=new_request_id()
@@ -166,4 +170,8 @@ def _is_permanent(entry: Entry, code: str) -> bool:
 def retry_of(entry: Entry, error: BatonError) -> Refusal:
     seconds = min(_RETRY_SECONDS_MAX, 0.25 * 2 ** min(entry.attempts - 1, 10))
     message = shortened(error.message, 2_000).replace("\0", "")
-    return Refusal(error.code, message, seconds, entry.request_id)
+    # Only the code is stored, and a rate limit or a busy server must not look like a refusal.
+    is_rate = str(error.details.get("quota")).endswith("per second")
+    is_full = not is_rate and any(name in error.details for name in ("quota", "queue", "runId"))
+    code = "unavailable" if error.code == "resource_exhausted" and not is_full else error.code
+    return Refusal(code, message, seconds, entry.request_id)

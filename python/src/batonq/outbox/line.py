@@ -14,8 +14,9 @@ from ..memory import memory_bytes
 from .store import (
     CLAIM_ENTRIES_MAX,
     HEADS_MAX,
-    NO_REFUSALS,
     ORDER_REQUIRED,
+    REFUSALS,
+    TASK_REFUSALS,
     Entry,
     Head,
     Jobs,
@@ -28,8 +29,8 @@ _CACHED_KEYS_MAX = memory_bytes() // 16 // 100
 _WAKE_SECONDS_MIN, _WAKE_SECONDS_MAX = 0.01, 1
 # Looks at a long line take at most a fifth of the time.
 _REST_TIMES = 4
-# A job with such a refusal has not got as far as its order.
-_UNORDERED = ("task_not_found", "permission_denied", "job_limit_reached")
+# Begins the keys of orders across tasks.
+_ACROSS_TASKS = "j*"
 
 
 class Keys(NamedTuple):
@@ -47,6 +48,7 @@ class HeldKeys:
         self._first: dict[str, tuple[float, str]] = {}
         # The first position among entries that were refused, or wait for such an entry.
         self._stuck: dict[str, float] = {}
+        self._refused_tasks: set[str] = set()
         self._unknown_from: tuple[float, str] = (math.inf, "")
 
     @property
@@ -62,11 +64,15 @@ class HeldKeys:
             self.close(entry)
             return
         own = (entry.position, entry.id)
-        is_stuck = error_code not in (None, *NO_REFUSALS) or any(
+        is_stuck = error_code in REFUSALS or any(
             self._stuck.get(key, math.inf) < entry.position for key in keys.awaits
         )
+        if entry.kind == "job" and error_code in TASK_REFUSALS:
+            self._refused_tasks.add(entry.name)
+        # Also the jobs that are parked behind the refused one, and so never get its error.
+        is_apart = entry.kind == "job" and entry.name in self._refused_tasks
         for key in keys.holds:
-            if is_stuck and key.startswith("~"):
+            if is_stuck and key.startswith(("~", _ACROSS_TASKS) if is_apart else "~"):
                 continue
             if is_stuck:
                 self._stuck[key] = min(self._stuck.get(key, math.inf), entry.position)
@@ -114,6 +120,10 @@ class Line:
             for one, keys in zip(outlines, found, strict=True)
         ]
         entries.sort(key=lambda pair: pair[0].position)
+        for entry in claimed:
+            # Its keys depend on which runs exist, and outdated ones would mislead `wake`.
+            if entry.kind != "job":
+                self._cache.pop(version + entry.id, None)
         awaited = {key for _, keys in entries for key in keys.awaits}
         if not awaited:
             return entries, HeldKeys()
@@ -199,7 +209,9 @@ def _completed(entry: Entry | Head, keys: Keys) -> Keys:
     """
     if entry.kind != "job":
         return keys
-    own = (f"j {entry.name}",) if entry.error_code in _UNORDERED else (f"j {entry.name}", "j")
+    # A job that its limit refuses has not got as far as its order.
+    is_limited = entry.error_code == "job_limit_reached"
+    own = (f"j {entry.name}",) if is_limited else (f"j {entry.name}", _ACROSS_TASKS)
     if entry.error_code == ORDER_REQUIRED and not keys.is_ordered:
         return Keys(keys.holds + own, keys.awaits + own, is_ordered=True)
     return keys._replace(holds=keys.holds + own)

@@ -17,7 +17,7 @@ from ..errors import BatonError, refuse
 from ..values import Codec, read_codec
 from .line import HeldKeys, Keys, Line
 from .postgres import PostgresStore, connector_of
-from .store import ORDER_REQUIRED, PARKED, WAITS, Entry, Refusal, Store
+from .store import ORDER_REQUIRED, PARKED, REFUSALS, WAITS, Entry, Refusal, Store
 
 if TYPE_CHECKING:
     from .delivery import Sender
@@ -118,7 +118,9 @@ class Relay:
         try:
             entries, held = line.order(claimed)
         except BatonError as error:
-            self._settle([(one, retry_of(one, error)) for one in claimed])
+            # Baton has not seen the entries, so it has refused none.
+            code = "unavailable" if error.code in REFUSALS else error.code
+            self._settle([(one, retry_of(one, error)._replace(code=code)) for one in claimed])
             return True
         outcomes = _in_order(entries, held, threads, lambda one: sender.deliver(one, claimed_at))
         for entry, refusal in outcomes:
@@ -136,7 +138,7 @@ class Relay:
         for entry, refusal in outcomes:
             if refusal is None:
                 continue
-            if refusal.code in WAITS:
+            if refusal.code in WAITS and refusal.retry_seconds is not None:
                 parked.setdefault((refusal.code, refusal.message), []).append(entry.id)
                 continue
             self._store.fail(entry, refusal)
@@ -160,7 +162,7 @@ def _in_order(
     while entries:
         ahead, now, later = HeldKeys(), list[tuple[Entry, Keys]](), list[tuple[Entry, Keys]]()
         for entry, keys in entries:
-            if blocker := held.blocker_of(entry, keys):
+            if not entry.is_given_up and (blocker := held.blocker_of(entry, keys)):
                 code = ORDER_REQUIRED if entry.error_code == ORDER_REQUIRED else PARKED
                 message = f"It waits for the earlier entry {blocker}."
                 outcomes.append((entry, Refusal(code, message, 0, entry.request_id)))

@@ -26,11 +26,17 @@ PARKED = "waiting"
 # Parks a job that is ordered although its keys do not say so.
 ORDER_REQUIRED = "order_required"
 WAITS = (PARKED, ORDER_REQUIRED)
-# These say nothing against the entry itself, so later ones must not use them to get ahead.
-NO_REFUSALS = (
-    *(*WAITS, "request_id_used", "outcome_unknown"),
-    *("unavailable", "deadline_exceeded", "connection_failed"),
+# A job with such a refusal has no place in an order that it would share with other tasks.
+TASK_REFUSALS = ("task_not_found", "permission_denied")
+# Other errors say nothing against the entry itself, so later ones must not use them to get ahead.
+REFUSALS = (
+    *TASK_REFUSALS,
+    *("job_limit_reached", "run_limit_reached", "resource_exhausted", "input_check_timed_out"),
+    *("workflow_not_found", "run_not_found", "run_finished"),
+    *("secret_not_found", "secret_key_missing", "value_not_found"),
 )
+# `baton outbox discard` adds it to the attempts of an entry that is to be quarantined.
+_GIVEN_UP = 1_000_000_000
 
 IS_EVENT = f"(kind = 'run' and name = '{ENTRY_NAME}')"
 # No valid name is cut.
@@ -46,7 +52,7 @@ CLAIMED = f"attempts = attempts + 1, error_code = nullif(error_code, '{PARKED}')
 Jobs = Literal["all", "unrefused", "none"]
 _JOBS: dict[Jobs, str] = {
     "all": "true",
-    "unrefused": f"error_code is null or error_code in {NO_REFUSALS}",
+    "unrefused": f"error_code is null or error_code not in {REFUSALS}",
     "none": "false",
 }
 
@@ -105,6 +111,10 @@ class Entry(NamedTuple):
     position: int = 0
     error_code: str | None = None
     is_in_order: bool = False
+
+    @property
+    def is_given_up(self) -> bool:
+        return self.attempts >= _GIVEN_UP
 
 
 class Refusal(NamedTuple):

@@ -14,7 +14,7 @@ import { queueOf } from "../../engine/domain/new-job.ts";
 import { keyHashOf } from "../../workflows/domain/messages/message.ts";
 import { attempt, type Intent, type IntentOf } from "../domain/order-intent.ts";
 import { orderKeysOf, type OrderFacts } from "../domain/order-keys.ts";
-import { eventFactsRead, reachedRunList } from "../store/order-facts.ts";
+import { eventFactsRead, reachedRunList, ruleKeysInUse } from "../store/order-facts.ts";
 
 export interface OrderParts {
   readonly db: Database;
@@ -28,6 +28,8 @@ interface OrderRequest {
   readonly intents: readonly Intent[];
   /** @default true */
   readonly seesRuns?: boolean;
+  /** Whether the keys may show that an event finds a run. @default true */
+  readonly mayEmit?: boolean;
 }
 
 /** Reading many large inputs without a break could outlast the server's lease. */
@@ -39,7 +41,7 @@ const JSON_TYPE = /^(application\/json\s*(;.*)?)?$/i;
 /** @throws AppError unavailable */
 export async function readOrder(
   parts: OrderParts,
-  { namespaceId, intents, seesRuns = true }: OrderRequest,
+  { namespaceId, intents, seesRuns = true, mayEmit = true }: OrderRequest,
 ): Promise<VersionedKeys> {
   const { db, lanes, aroundSubmit, payloadBytesMax } = parts;
   const named = (nameOf: (intent: Intent) => string | false | undefined): string[] =>
@@ -65,7 +67,7 @@ export async function readOrder(
   const runsByAddress = new Map<string | false, (typeof runs)[number]>(
     runs.map((run) => [run.address, run]),
   );
-  const facts: OrderFacts = {
+  const facts: Omit<OrderFacts, "findsRun"> = {
     ...ofEvents,
     payloadBytesMax,
     hasMiddleware: aroundSubmit !== undefined,
@@ -76,15 +78,32 @@ export async function readOrder(
   const ofLimits = limitsVersion(lanes, namespaceId);
   const entries: OrderKeys[] = [];
   let turnAtMs = performance.now() + TURN_MS;
-  for (const intent of intents) {
-    entries.push(orderKeysOf(intent, facts));
-    if (performance.now() < turnAtMs) continue;
+  const rest = async (): Promise<void> => {
     await nextTurn();
     turnAtMs = performance.now() + TURN_MS;
-    // Jobs under a new order would not wait for those that have got their keys already.
-    if (limitsVersion(lanes, namespaceId) !== ofLimits)
-      throw new AppError("unavailable", "The limits have just changed. Try again.");
+  };
+  // The first pass shows which runs to look for. Only events that find one are read again.
+  const asked: { index: number; ruleId: string; key: string }[] = [];
+  for (const [index, intent] of intents.entries()) {
+    const findsRun = (ruleId: string, key: string): boolean => {
+      if (mayEmit && !key.includes("\0")) asked.push({ index, ruleId, key });
+      return false;
+    };
+    entries.push(orderKeysOf(intent, { ...facts, findsRun }));
+    if (performance.now() >= turnAtMs) await rest();
   }
+  const inUse = asked.length === 0 ? [] : await withRetry(db, () => ruleKeysInUse(db, asked));
+  const found = Map.groupBy(inUse, ({ index }) => index);
+  for (const [index, intent] of intents.entries()) {
+    const own = found.get(index);
+    if (own === undefined) continue;
+    const findsRun = (id: string): boolean => own.some(({ ruleId }) => ruleId === id);
+    entries[index] = orderKeysOf(intent, { ...facts, findsRun });
+    if (performance.now() >= turnAtMs) await rest();
+  }
+  // Jobs under a new order would not wait for those that have got their keys already.
+  if (limitsVersion(lanes, namespaceId) !== ofLimits)
+    throw new AppError("unavailable", "The limits have just changed. Try again.");
   return {
     entries,
     version: hashText(`${namespaceId} ${ofEvents.version} ${ofLimits}`).slice(0, 12),

@@ -8,7 +8,7 @@
  */
 import { hash } from "node:crypto";
 
-import { START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
+import { ACROSS_TASKS, START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
 
 import type { SubscriptionSpec } from "../../app-events/domain/app-event.ts";
 import { fillStartOptions } from "../../app-events/domain/start-options.ts";
@@ -21,6 +21,7 @@ import type { EventRule } from "../../workflows/domain/program.ts";
 import { attempt, debounceIdOf, type Intent, type IntentOf } from "./order-intent.ts";
 
 export interface OrderRule {
+  readonly id: string;
   readonly workflow: string;
   readonly definition: EventRule;
 }
@@ -37,6 +38,8 @@ export interface OrderFacts {
   /** @returns undefined if the job is ordered by an input that is unknown */
   readonly permitsOf: (job: IntentOf<"job">) => Partial<PermitsOfJob> | undefined;
   readonly runOf: (message: IntentOf<"message">) => ReachedRun | undefined;
+  /** Whether an unfinished run has this key. */
+  readonly findsRun: (ruleId: string, key: string) => boolean;
   readonly subscriptions: readonly SubscriptionSpec[];
   readonly rules: readonly OrderRule[];
   /** Whether a plugin can change the keys of jobs. */
@@ -48,7 +51,7 @@ export interface OrderFacts {
 type Address = readonly [scope: string, value: string | undefined];
 
 /** Of one entry. Lists as keys of many subscribers could make tens of thousands. */
-const EXACT_KEYS_MAX = 500;
+const EXACT_KEYS_MAX = 1_000;
 const WHOLE_PAYLOAD = '"${payload}"';
 
 export function orderKeysOf(intent: Intent, facts: OrderFacts): OrderKeys {
@@ -88,7 +91,9 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
   for (const { key, whenFull } of permits?.caps ?? [])
     if (picksByArrival(whenFull)) keys.takeTurns(`~job limit ${key}`);
   for (const key of permits === undefined ? [undefined] : (permits.orderedKeys ?? [])) {
-    keys.at(["order", key], ["job"], ["job"]);
+    // The job of an unknown or forbidden task gives up the first role.
+    const roles = [ACROSS_TASKS, `job ${job.task}`];
+    keys.at(["order", key], roles, roles);
     keys.isOrdered = true;
     if (facts.hasMiddleware) keys.takeTurns("~job ordered");
   }
@@ -112,7 +117,7 @@ function addStart(keys: Keys, run: IntentOf<"run">, { rules }: OrderFacts): void
     const key = input === undefined ? undefined : attempt(() => runKeyOf(definition, values));
     // It also waits, because an event must not reach a later run.
     if (key !== undefined || input === undefined)
-      keys.at(ruleAddress(workflow, definition.runKey, key), ["start"], ["event"]);
+      keys.at(ruleAddress(workflow, definition.runKey, key), ["start", "~start"], ["event"]);
   }
 }
 
@@ -159,20 +164,27 @@ function addEvent(keys: Keys, event: IntentOf<"event">, facts: OrderFacts): void
     values === undefined || attempt(() => passesFilter(filter, values));
   if (entryId !== undefined) keys.takeTurns(`~emit ${name} ${id}`);
 
-  for (const { workflow, definition } of rules.filter((rule) => passes(rule.definition.filter))) {
-    const key = values && attempt(() => fillKey("key", definition.key, values));
-    if (values !== undefined && key === undefined) continue;
+  const matches = rules.flatMap((rule) => {
+    if (!passes(rule.definition.filter)) return [];
+    const key = values && attempt(() => fillKey("key", rule.definition.key, values));
+    if (values !== undefined && key === undefined) return [];
+    return { ...rule, key, findsRun: key !== undefined && facts.findsRun(rule.id, key) };
+  });
+  for (const { workflow, definition, key } of matches) {
+    // A limit may refuse a start until this event has ended the run. So it passes that start, and the events that are only for it.
+    const findsRun = matches.some((one) => one.workflow === workflow && one.findsRun);
+    const events = findsRun ? ["~event", "reaching"] : ["event"];
     keys.at(
       ruleAddress(workflow, definition.runKey, key),
-      ["event", "~event"],
-      ["start", "event", "message"],
+      ["event", "~event", ...(findsRun || key === undefined ? ["reaching"] : [])],
+      [findsRun ? "~start" : "start", "event", "message"],
     );
     keys.holds.add("~events").add(`~events ${workflow}`);
     keys.awaits.add("~by id").add(`~by key ${workflow}`);
     // Events that find runs by different fields can find the same one.
     for (const other of facts.rules)
       if (other.workflow === workflow && other.definition.runKey !== definition.runKey)
-        keys.at(ruleAddress(workflow, other.definition.runKey, undefined), [], ["event"]);
+        keys.at(ruleAddress(workflow, other.definition.runKey, undefined), [], events);
   }
 
   for (const subscription of facts.subscriptions) {

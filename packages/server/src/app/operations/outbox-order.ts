@@ -31,6 +31,7 @@ export const OUTBOX_ORDER = {
         namespaceId: context.namespaceId,
         intents: entries.map(intentOfEntry),
         seesRuns: isPermittedForAll(context.caller, "runs:change"),
+        mayEmit: isPermittedForAll(context.caller, "app_events:emit"),
       });
     },
   }),

@@ -1,7 +1,7 @@
 /** What the order of outbox entries depends on. */
 import assert from "node:assert/strict";
 
-import { textArray } from "../../db/array-parameter.ts";
+import { textArray, uuidArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db } from "../../db/sql.ts";
 import type { OrderFacts, ReachedRun } from "../domain/order-keys.ts";
 
@@ -26,7 +26,7 @@ export async function eventFactsRead(
                   (select sum(uuid_hash_extended(id, 0)) from rule)) as version,
            to_json(array(select definition from subscription where ${isNamed})) as subscriptions,
            to_json(array(
-             select json_build_object('workflow', workflow, 'definition', definition)
+             select json_build_object('id', id, 'workflow', workflow, 'definition', definition)
                from rule
               where workflow = any(${textArray(workflows)}::text[]
                                    || array(select workflow from rule where ${isNamed})
@@ -35,6 +35,23 @@ export async function eventFactsRead(
   );
   assert(facts !== undefined, "a select without a table gives a row");
   return facts;
+}
+
+/** Those that an unfinished run has. */
+export async function ruleKeysInUse<Key extends { readonly ruleId: string; readonly key: string }>(
+  db: Db,
+  keys: readonly Key[],
+): Promise<readonly Key[]> {
+  const rows = await db.query<{ place: number }>(
+    sql`
+    select place::integer
+      from unnest(${uuidArray(keys.map(({ ruleId }) => ruleId))}::uuid[], ${textArray(keys.map(({ key }) => key))}::text[])
+           with ordinality as given(rule_id, key, place)
+     where exists (select from baton.run_subscription where rule_id = given.rule_id and key = given.key and not is_ended offset 0)`,
+    "rule_keys_in_use",
+  );
+  const places = new Set(rows.map(({ place }) => place));
+  return keys.filter((_, index) => places.has(index + 1));
 }
 
 /** @param addresses ids of runs or of their entries, and hashes of unique keys, which are longer */

@@ -6,7 +6,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import type { Line, VersionedKeys } from "@baton/sdk/internal";
+import type { Line, Stuck, VersionedKeys } from "@baton/sdk/internal";
 
 import type { Intent } from "../../app/domain/order-intent.ts";
 import type { Scope } from "../../base/scope.ts";
@@ -27,9 +27,13 @@ interface BarrierOptions {
   readonly signal: AbortSignal;
 }
 
-interface HeldCall extends PromiseWithResolvers<string | undefined> {
+/** An entry that is in the way. */
+export type Blocker = Pick<Stuck, "id"> & Partial<Pick<Stuck, "refused">>;
+
+interface HeldCall extends PromiseWithResolvers<Blocker | undefined> {
   readonly intents: readonly Intent[];
-  readonly untilMs: number;
+  /** Asked after each look that finds a blocker. It must not throw. */
+  readonly waitsFor: (blocker: Blocker) => boolean;
   /** Its place in the line. It stays, or a steady stream of entries would starve the call. */
   position?: number;
 }
@@ -51,10 +55,9 @@ export class Barrier {
     return this.#options.taker.mayBeTaking;
   }
 
-  /** @returns the id of an entry that is still in the way after `waitMs` @throws AppError unavailable */
-  pass(scope: Scope, intents: readonly Intent[], waitMs: number): Promise<string | undefined> {
-    const untilMs = performance.now() + waitMs;
-    const call = { ...Promise.withResolvers<string | undefined>(), intents, untilMs };
+  /** @returns the entry that the call has stopped waiting for @throws AppError unavailable */
+  pass(scope: Scope, intents: readonly Intent[], waitsFor: HeldCall["waitsFor"]): Promise<Blocker | undefined> {
+    const call = { ...Promise.withResolvers<Blocker | undefined>(), intents, waitsFor };
     const arrivals = this.#arrivals.get(scope.namespaceId);
     if (arrivals === undefined) void this.#serve(scope, { calls: [call], hint: new Hint() });
     arrivals?.calls.push(call);
@@ -77,9 +80,9 @@ export class Barrier {
       try {
         const blockers = await withRetry(db, () => this.#blockersOf(scope, calls));
         for (const [index, call] of calls.entries()) {
-          const isOver = signal.aborted || performance.now() >= call.untilMs;
-          if (blockers[index] === undefined || isOver) call.resolve(blockers[index]);
-          else held.push(call);
+          const blocker = blockers[index];
+          if (blocker !== undefined && !signal.aborted && call.waitsFor(blocker)) held.push(call);
+          else call.resolve(blocker);
         }
       } catch (error) {
         for (const call of calls) call.reject(error);
@@ -94,7 +97,7 @@ export class Barrier {
   async #blockersOf(
     { namespace, namespaceId }: Scope,
     calls: readonly HeldCall[],
-  ): Promise<readonly (string | undefined)[]> {
+  ): Promise<readonly (Blocker | undefined)[]> {
     const { lastOf, keysOf, lineOf } = this.#options;
     const last = await lastOf(namespace);
     if (last === undefined) return [];
@@ -108,6 +111,9 @@ export class Barrier {
       awaits: entries.slice(count, (count += call.intents.length)).flatMap(({ awaits }) => awaits),
     }));
     const held = await lineOf(namespace).heldBefore(waiters, version);
-    return waiters.map((waiter) => held.blockerOf(waiter));
+    return waiters.map((waiter) => {
+      const id = held.blockerOf(waiter);
+      return id === undefined ? undefined : (held.stuckBefore(waiter) ?? { id });
+    });
   }
 }

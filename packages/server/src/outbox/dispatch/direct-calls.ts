@@ -2,7 +2,6 @@
 import { mayBeOrdered } from "../../app/dispatch/read-order.ts";
 import { messageTo, type Intent } from "../../app/domain/order-intent.ts";
 import type { OperationName, Operations } from "../../app/operations.ts";
-import { AppError } from "../../base/errors.ts";
 import type { RequestId } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Lanes } from "../../engine/dispatch/lanes.ts";
@@ -10,9 +9,7 @@ import type { JobSpec } from "../../engine/domain/job-spec.ts";
 import type { Call, Wrapped } from "../../engine/server-module.ts";
 import { isHeld } from "../../engine/store/jobs/receipt.ts";
 import type { Barrier } from "./barrier.ts";
-
-/** Below the time limits of the SDKs' calls, and above the claim of a server that has died. */
-const WAIT_MS = 5_000;
+import { holdCall } from "./hold-call.ts";
 
 interface Place {
   readonly lanes: Lanes;
@@ -57,15 +54,9 @@ export function behindEntries(
     const intents = read(given, { lanes, scope });
     // A caller that is going to be refused must learn nothing about entries.
     if (intents.length === 0 || !isPermitted()) return call(given);
-    return barrier.pass(scope, intents, isGroup ? 0 : WAIT_MS).then((entryId) => {
-      if (entryId === undefined) return call(given);
-      if (isGroup) return [];
-      throw new AppError(
-        "order_required",
-        `The call would overtake outbox entry ${entryId}, which was committed before it, so it has had no effect. Try again, or see \`baton outbox list\`.`,
-        { entryId, isOrdered: true },
-      );
-    });
+    return isGroup
+      ? barrier.pass(scope, intents, () => false).then((blocker) => (blocker ? [] : call(given)))
+      : holdCall(barrier, scope, intents, given).then(() => call(given));
   };
 }
 

@@ -32,19 +32,21 @@ export interface OwnRoute extends Route<TakenEntry> {
   newCount(): number;
 }
 
-/** For one claim. */
+/** For one claim. @param enterToRecover without the role, whose missing permission may be why an entry is given up */
 export function routeOf(
   { db, logger, onError, payloadBytesMax }: Core,
   namespace: string,
   line: Line,
   enter: () => Operations | Promise<Operations>,
+  enterToRecover: typeof enter,
 ): OwnRoute {
   let entered: ReturnType<typeof enter> | undefined;
   const call = async <Answer>(
     work: (operations: Operations) => Promise<Answer>,
+    open = () => (entered ??= enter()),
   ): Promise<Answer> => {
     try {
-      return await work(await (entered ??= enter()));
+      return await work(await open());
     } catch (error) {
       if (error instanceof AppError) throw new BatonError(error.code, error.message, error.details);
       onError(error);
@@ -87,6 +89,7 @@ export function routeOf(
         kind === "job"
           ? operations.submitRecover(requestId)
           : operations.runStartRecover(requestId),
+        enterToRecover,
       );
     },
     // New receipts have deleted their entries. A repeated entry or signal can be accepted without a new one.

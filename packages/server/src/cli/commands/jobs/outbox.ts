@@ -73,7 +73,7 @@ export function createCommand(): Command {
     });
   for (const [change, description, done] of [
     ["retry", "Makes entries that were set aside pending again.", "Retried"],
-    ["discard", "Deletes entries that were set aside.", "Discarded"],
+    ["discard", "Deletes entries that were set aside, or by id also refused ones.", "Discarded"],
   ] as const) {
     onDatabase(change, description)
       .argument("[ids...]", "ids of the entries")
@@ -86,6 +86,8 @@ export function createCommand(): Command {
           throw usageError(`An entry's id is a UUID, got ${JSON.stringify(wrong)}.`);
         const count = await useOutbox(flags, (own) => own[change](flags.all ? "all" : ids));
         if (count < ids.length) note("Ids of entries that are not set aside were skipped.");
+        if (count < ids.length && change === "discard")
+          note("They may have been delivered. If a refused one is still listed, repeat this while a current server or relay takes entries.");
         await (flags.json ? writeJson({ count }) : writeLine(`${done}: ${count}`));
       });
   }
