@@ -65,7 +65,7 @@ class BatchItem(Generic[In, Out]):
         return bool(self._outcomes)
 
     def succeed(self, result: Out | None = None) -> None:
-        """Call it once the effect is committed: a later error voids it only under `around`."""
+        """Call it once the effect is committed: it counts unless an `around` has `rolls_back`."""
         try:
             # Now, because the handler may reuse the object for its next item.
             self._outcomes.append((self._encode(result), None))

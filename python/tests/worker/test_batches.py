@@ -1,6 +1,6 @@
 import asyncio
 import threading
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from datetime import date
 from typing import Annotated
 
@@ -194,10 +194,27 @@ def test_only_items_succeed_that_around_has_committed(baton):
             written.append(2 // (2 - item.input))
             item.succeed()
 
+    transaction.rolls_back = True
     baton.worker([insert], around=transaction, slots=1)
 
     assert [*map(end_of, enqueue(baton, insert, range(3)))] == [None, None, "ZeroDivisionError"]
     assert sorted(committed) == [1, 2]
+
+
+def test_middleware_that_declares_no_rollback_repeats_no_success(baton, caplog):
+    sent = []
+
+    @task(batch={"size": 3}, **ONCE)
+    def notify(items):
+        for item in items:
+            sent.append(2 // (2 - item.input))
+            item.succeed()
+
+    baton.worker([notify], around=nullcontext)
+
+    assert [*map(end_of, enqueue(baton, notify, range(3)))] == [None, None, "ZeroDivisionError"]
+    assert sent == [1, 2]
+    assert "set rolls_back" in caplog.text
 
 
 def test_a_validator_that_changes_an_ordered_key_is_reported(baton, caplog):

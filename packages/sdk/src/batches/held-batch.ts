@@ -5,6 +5,8 @@
 import { deferred } from "../base/deferred.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { TaskContext } from "../jobs/context.ts";
+import { Snooze } from "../jobs/control-errors.ts";
+import type { TaskLimit } from "../jobs/task-limit.ts";
 import { Attempt, type Ending } from "../worker/attempt.ts";
 import type { BatchHandler } from "./batch.ts";
 import { callHandler, resultOf } from "./call-handler.ts";
@@ -23,6 +25,8 @@ export class HeldBatch {
   /** As it has arrived. */
   size = 0;
   readonly #handler: BatchHandler;
+  /** All items, if they can follow each other in an ordered key. */
+  readonly #line: Attempt[] | undefined;
   readonly #awaited = new Set<Attempt>();
   readonly #joined = new Map<Attempt, Joined>();
   readonly #complete = deferred<void>();
@@ -32,7 +36,10 @@ export class HeldBatch {
   readonly #expired = new Map<Attempt, () => void>();
   #called: Promise<void> | undefined;
 
-  constructor(handler: BatchHandler, first: Attempt) {
+  constructor(handler: BatchHandler, first: Attempt, limits: readonly TaskLimit[] = []) {
+    this.#line = [...limits].some((one) => one.ordered && one.counts === "batches")
+      ? []
+      : undefined;
     this.#handler = handler;
     this.holder = new Attempt(first.job, first.namespace);
     this.holder.batch = this;
@@ -42,6 +49,7 @@ export class HeldBatch {
     attempt.batch = this;
     this.size += 1;
     this.items.add(attempt);
+    this.#line?.push(attempt);
     this.#awaited.add(attempt);
   }
 
@@ -95,6 +103,18 @@ export class HeldBatch {
     if (this.#awaited.delete(attempt) && this.#awaited.size === 0) this.#complete.resolve();
   }
 
+  /** The handler cannot stop at an item that it does not get, such as an invalid one. Those behind it would overtake it. */
+  #cutAtGap(): void {
+    const line = this.#line ?? [];
+    const gap = line.findIndex((attempt) => !this.#joined.has(attempt) || !this.items.has(attempt));
+    if (gap === -1) return;
+    const error = new Snooze(0, "an earlier item of its ordered batch has not reached the handler");
+    for (const attempt of line.slice(gap)) {
+      this.#joined.get(attempt)?.settle({ kind: "threw", error });
+      this.#joined.delete(attempt);
+    }
+  }
+
   async #call(): Promise<void> {
     await this.#complete.promise;
     for (const [attempt, { settle }] of this.#joined) {
@@ -102,6 +122,7 @@ export class HeldBatch {
       settle(stopOf(attempt));
       this.#joined.delete(attempt);
     }
+    this.#cutAtGap();
     const items = [...this.items].flatMap((attempt) => this.#joined.get(attempt)?.item ?? []);
     const otherwise = await callHandler(this.#handler, items);
     const isShared = otherwise.kind === "threw" && otherwise.isShared === true;

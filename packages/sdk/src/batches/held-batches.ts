@@ -26,7 +26,8 @@ export class HeldBatches {
     for (const attempt of attempts) {
       const task = this.#tasks.get(attempt.job.task);
       const handler = task && stepsOf(task).handleBatch;
-      const batch = handler && (byId.get(attempt.job.batchId) ?? new HeldBatch(handler, attempt));
+      const batch =
+        handler && (byId.get(attempt.job.batchId) ?? new HeldBatch(handler, attempt, task?.limits));
       holders.add(batch?.holder ?? attempt);
       if (batch === undefined) continue;
       batch.add(attempt);

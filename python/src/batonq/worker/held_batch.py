@@ -13,6 +13,7 @@ from ..context import JobContext
 from ..errors import refuse
 from ..gen import wire
 from ..tasks import Task
+from ..untidy import warn_once
 from .attempt import Attempt
 from .chunks import StreamWriter
 from .handler import arguments_of, call_function, result_json
@@ -21,6 +22,10 @@ from .job_log import JobLogger
 _LACKS_KEY = (
     "the job runs alone: its batch key is missing, or inside a large or encrypted value; "
     "take the key from a tag"
+)
+_MAY_ROLL_BACK = (
+    'the batch handler of "{}" has not returned, and its earlier successes count even if `around` '
+    "rolls them back; set rolls_back = True or False on each middleware"
 )
 
 
@@ -72,7 +77,7 @@ class HeldBatch:
 
     def __init__(self, serials: Iterable[int]) -> None:
         self._live = set(serials)
-        self._size = len(self._live)
+        self._serials = sorted(self._live)
         self._awaited = set(self._live)
         self._is_complete = asyncio.Event()
         self._joined: dict[Attempt, asyncio.Event] = {}
@@ -111,14 +116,20 @@ class HeldBatch:
             outcome.kind, outcome.is_shared = "retry", True
         elif outcome.kind == "timed_out":
             # For the log of failures. The server knows it.
-            outcome.is_shared = self._size > 1
+            outcome.is_shared = len(self._serials) > 1
 
     def _settled(self, attempt: Attempt) -> BatchItem | None:
         """`around` may be a transaction, which rolls a success back unless the handler returns."""
         item = self._items.get(attempt)
-        may_roll_back = any(getattr(one, "rolls_back", True) for one in attempt.host.around)
-        is_void = item and item._has_succeeded and may_roll_back and not self._has_committed
-        return None if is_void else item
+        if item is None or not item._has_succeeded or self._has_committed:
+            return item
+        declared = [getattr(one, "rolls_back", None) for one in attempt.host.around]
+        if any(declared):
+            return None
+        # Most middleware undoes nothing, and a repeat would double the item's effect.
+        if None in declared:
+            warn_once(_MAY_ROLL_BACK.format(attempt.job.task))
+        return item
 
     def _arrive(self, serial: int) -> None:
         self._awaited.discard(serial)
