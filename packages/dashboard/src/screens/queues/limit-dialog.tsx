@@ -50,7 +50,7 @@ export function LimitDialog({
       action="Save"
       faultTitle="The limit was not saved"
       isIncomplete={wish.name === ""}
-      onSubmit={() => putLimit(withoutHiddenFields(wish), updatedAt)}
+      onSubmit={() => putLimit(withoutHiddenFields(wish, limit), updatedAt)}
       onClose={onClose}
     >
       {isNew && (
@@ -95,11 +95,12 @@ export function LimitDialog({
   );
 }
 
-/** The server refuses the fields that the form hides. */
-function withoutHiddenFields(wish: LimitWish): LimitWish {
+/** The server refuses the fields that the form hides. An order that counts batches keeps doing so. */
+function withoutHiddenFields(wish: LimitWish, stored: LimitWish): LimitWish {
   const { whenDead: _whenDead, sharedAs: _sharedAs, ...unordered } = wish;
   if (wish.ordered !== true) return unordered;
-  return { ...wish, count: 1, permits: null, whenFull: null, counts: null };
+  const counts = stored.ordered === true ? (stored.counts ?? null) : null;
+  return { ...wish, count: 1, permits: null, whenFull: null, counts };
 }
 
 interface CountFieldsProps {
