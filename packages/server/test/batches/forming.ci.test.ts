@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
 import { task } from "@baton/sdk";
+import { z } from "zod";
 
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -166,7 +167,7 @@ describe("a batch", () => {
     [{ count: 3 }, [3, 3, 3, 3]],
     [{ count: 1, counts: "batches" }, [4, 4, 4]],
     [{ rate: { count: 10, perMs: 1_000 }, counts: "batches" }, [4, 4, 4]],
-    [{ rate: { count: 4, perMs: 400 } }, [4, 4, 4]],
+    [{ rate: { count: 600, perMs: 60_000 } }, [4, 4, 4]],
     [{ rate: { count: 10, perMs: 1_000, burst: 3 } }, [3, 3, 3, 3]],
     [{ ordered: true, counts: "batches", sharedAs: "all" }, [4, 4, 4]],
   ] as const) {
@@ -258,6 +259,30 @@ describe("a batch", () => {
         inputs(24).map(({ n }) => 2 * n + tenant),
       );
     assert.ok(calls.length <= 24, JSON.stringify(calls));
+  });
+
+  it("lets no ordered item overtake one that its validator refuses", async () => {
+    const booked: number[] = [];
+    const made = task({
+      name: randomUUID(),
+      input: z.object({ n: z.number().refine((n) => n !== 2), tenant: z.number() }),
+      batch: { size: 6 },
+      limits: [{ key, ordered: true, counts: "batches" }],
+      run: (items) => items.forEach(({ input, succeed }) => succeed(booked.push(input.n))),
+    });
+    await baton.worker({ tasks: [made] });
+
+    const { jobs } = await enqueueAll(
+      baton.client,
+      made,
+      inputs(6, (n) => n % 2),
+    );
+    await jobs[5]?.result();
+    assert.deepEqual(booked, [0, 1, 3, 5]);
+
+    await until(async () => (await jobs[2]?.get())?.state === "dead");
+    await baton.client.limits.skip(jobs[2]?.id ?? "");
+    assert.equal(await jobs[4]?.result(), 5);
   });
 
   it("waits to fill from when its delayed jobs are due, also under a limit", async () => {

@@ -170,6 +170,12 @@ describe("an ordered limit", () => {
     assert.deepEqual(await work(played, 3), [dead, ...later]);
   });
 
+  it("says that a job waits for a member of its list", async () => {
+    await aBlockedKey();
+    const [id = ""] = await submit({ task: "t", input: '{"key":["a","b"]}' });
+    assert.match((await holdOf(id))?.message ?? "", /for "a" \(the key \["a","b"\] is a list/);
+  });
+
   it("names the quarantined app event that has the turn", async () => {
     const { dead, later } = await aBlockedKey();
     await db.query(sql`

@@ -110,6 +110,8 @@ export interface LimitFacts {
     readonly task: string;
     readonly worker: string;
   } | null;
+  /** The job's own key, if `key` stands for a member of a list in that. */
+  readonly list?: string | null;
   readonly blocker?: Blocker | null;
   /** In place of a blocker that the caller may not see. */
   readonly hiddenTurn?: "turn_awaited" | "key_blocked";
@@ -198,7 +200,10 @@ export function limitHold(facts: LimitFacts): Hold {
     };
   }
   const ofKey = key === "" ? "" : ` for ${JSON.stringify(cutText(key, KEY_SHOWN_MAX))}`;
-  const rule = `The limit "${limit}" keeps the order${ofKey}`;
+  const ofList = facts.list
+    ? ` (the key ${cutText(facts.list, KEY_SHOWN_MAX)} is a list, which orders by each member; for one key of several parts, write "\${input.a}/\${input.b}")`
+    : "";
+  const rule = `The limit "${limit}" keeps the order${ofKey}${ofList}`;
   if (facts.blocker) return turnHold(rule, facts.blocker);
   if (facts.hiddenTurn) {
     const effect = facts.hiddenTurn === "key_blocked" ? "blocks it" : "comes first";

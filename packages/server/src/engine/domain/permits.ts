@@ -10,6 +10,7 @@ export interface PermitKey {
   readonly inUse: number;
   /** The items of a batch take its permits once. */
   readonly countsBatches?: boolean | undefined;
+  readonly isOfOneTask?: boolean | undefined;
   /** Of an ordered key: the only job that may start. */
   readonly firstId?: string | undefined;
   /** If it counts batches: for the jobs behind that one, the job before each. They may start with it. */
@@ -66,6 +67,8 @@ export const TURN_PREFIX = "~";
 const GROUP_MS = 100;
 /** When smaller jobs have taken all permits of a key this number of times, others wait until the larger one has its own. */
 const OVERTAKEN_TIMES = 10;
+/** The share of a rate that larger batches may cost. */
+const RATE_LOSS_MAX = 0.1;
 /** A batch mixes no keys, so more jobs must return before some fill one. */
 export const KEYED_TIMES = 10;
 /** Jobs that return when a closed key opens. */
@@ -127,20 +130,26 @@ function burstOf({ count, perMs, burst = 1 }: JobRate): number {
 }
 
 /**
- * A rate that spaced the items of a batch would let each run alone. So what it allows within the batch's wait, or its burst if it has
- * one, starts together, and the next start is that much later.
+ * A rate that spaced the items of a batch would let each run alone. So it saves up what it allows within the batch's wait.
+ *
+ * A period can hold a whole burst on top of the rate, so what the burst gains the rate must lose. That needs all jobs of the key to follow
+ * one rule: those of other tasks would use the full rate, and take each permit before a batch has enough.
  */
 export function forBatches(key: PermitKey, batch: TaskBatch): PermitKey {
   const { rate, count = Infinity } = key;
-  if (rate === undefined || rate.isWindowed === true || key.countsBatches === true) return key;
+  if (rate === undefined || rate.isWindowed === true) return key;
+  if (key.countsBatches === true || key.isOfOneTask !== true) return key;
   const burst = burstOf(rate);
-  const inWait = rate.burst ?? Math.floor(rate.count * Math.min(1, batch.waitMs / rate.perMs));
-  let permits = Math.min(batch.size, count, Math.max(burst, inWait));
-  // Only whole batches fit into a period: at 25 a second, batches of 12 would start 36 items in one. That may cost a tenth of the rate.
-  while (permits > burst && rate.count % permits > rate.count / 10) permits -= 1;
-  const unused = permits > burst ? rate.count % permits : 0;
-  const together = { permits, returningTimes: batch.key === undefined ? 1 : KEYED_TIMES };
-  return permits === 1 ? key : { ...key, together, rate: { ...rate, count: rate.count - unused } };
+  const gainMax = rate.burst === undefined ? Math.floor(rate.count * RATE_LOSS_MAX) : 0;
+  const inWait = Math.floor((rate.count * batch.waitMs) / rate.perMs);
+  const permits = Math.min(batch.size, count, inWait, burst + gainMax);
+  if (permits <= 1) return key;
+  const gain = Math.max(0, permits - burst);
+  return {
+    ...key,
+    together: { permits, returningTimes: batch.key === undefined ? 1 : KEYED_TIMES },
+    rate: { ...rate, count: rate.count - gain, burst: burst + gain },
+  };
 }
 
 /** The permits that rates have granted to batches for items that are still to start. */
@@ -303,7 +312,7 @@ function openingOf(key: PermitKey, permits: number): Opening | undefined {
   const everyMs = key.rate.perMs / key.rate.count;
   if (key.together !== undefined) {
     const { permits: size, returningTimes } = key.together;
-    const jobs = size * Math.max(1, Math.floor(GROUP_MS / everyMs / size));
+    const jobs = size * Math.ceil(GROUP_MS / everyMs / size);
     return {
       inMs: Math.max(inMs, waitMs({ ...key, inUse: 0 }, jobs)),
       jobs: jobs * returningTimes,

@@ -202,6 +202,8 @@ export async function limitFacts(
   >(
     sql`
     select job.id, job_limit.name as limit, substr(taken.key, strpos(taken.key, ':') + 1) as key, turn.blocker,
+           (select min(substr(own.key, strpos(own.key, ':') + 1)) from json_object_keys(job.permits) as own(key)
+             where own.key like job_limit.id || ':%[%]%' and length(own.key) > length(taken.key)) as list,
            job_limit.count, limit_key.in_use + (select count(*)::integer from ${keepersOf(sql`limit_key.key`)}) as "inUse",
            limit_key.opens_at as "opensAt", row_to_json(pause) as pause, ${overdueHolderOf(sql`limit_key.key`)} as overdue
       from baton.job

@@ -261,6 +261,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     rate: limit?.rate,
     inUse: row.in_use,
     countsBatches: limit?.counts === "batches",
+    isOfOneTask: limit?.task !== undefined,
     firstId: limit?.ordered === true ? (row.first_id ?? undefined) : undefined,
     keptBy: row.kept_by ?? undefined,
     hasWaiting: row.has_waiting,

@@ -3,30 +3,41 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { decideOutcome } from "../outcome.ts";
-import { decidePermits, forBatches } from "../permits.ts";
+import { decidePermits, forBatches, type PermitKey } from "../permits.ts";
 import { Outage } from "./outage.ts";
 
-it("starts a backlog in batches that keep the rate in every period, and use most of it", () => {
+const OWN = { inUse: 0, isOfOneTask: true };
+
+function offer(key: PermitKey, length: number) {
+  const items = Array.from({ length }, () => ({ batchId: "b", permits: { k: 1 } }));
+  const { started, times } = decidePermits(items, length, new Map([["k", key]]));
+  return { started, ...times.get("k") };
+}
+
+it("keeps a rate in every period however small and large batches alternate, and uses most of it", () => {
   for (const count of [4, 7, 25, 60, 599])
-    for (const size of [2, 12, 20, 100]) {
-      const rate = { count, perMs: 60_000 };
-      const items = Array.from({ length: 2 * size }, (_, n) => ({
-        batchId: `${n < size}`,
-        permits: { k: 1 },
-      }));
-      const startsMs: number[] = [];
-      for (let [nowMs, nextInMs] = [0, 0]; nowMs < 600_000;) {
-        const key = forBatches({ rate, inUse: 0, nextInMs }, { size, waitMs: 60_000 });
-        const { started, times } = decidePermits(items, items.length, new Map([["k", key]]));
-        const { nextInMs: plannedMs = 0, opening: { inMs } = { inMs: Infinity } } =
-          times.get("k") ?? {};
-        assert.ok(started.length >= Math.min(size, count) / 2);
-        startsMs.push(...started.map(() => nowMs));
-        [nowMs, nextInMs] = [nowMs + inMs, plannedMs - inMs];
+    for (const size of [2, 12, 20, 100])
+      for (const singles of [0, 1, 7, count - 1]) {
+        const rate = { count, perMs: 60_000 };
+        const startsMs: number[] = [];
+        for (let [round, nowMs, nextInMs] = [0, 0, 0]; nowMs < 300_000; round += 1) {
+          const key = forBatches({ ...OWN, rate, nextInMs }, { size, waitMs: 60_000 });
+          const answer = offer(key, round % (singles + 1) === 0 ? size + 1 : 1);
+          const inMs = answer.opening?.inMs ?? rate.perMs / count;
+          if (singles === 0) assert.ok(answer.started.length >= Math.min(size, count / 10));
+          startsMs.push(...answer.started.map(() => nowMs));
+          [nowMs, nextInMs] = [nowMs + inMs, (answer.nextInMs ?? 0) - inMs];
+        }
+        assert.ok(startsMs.every((atMs, n) => (startsMs[n + count] ?? Infinity) - atMs > 59_999));
+        if (singles === 0) assert.ok(startsMs.length >= 4.5 * count);
       }
-      assert.ok(startsMs.every((atMs, n) => (startsMs[n + count] ?? Infinity) - atMs > 59_999));
-      assert.ok(startsMs.length >= 9 * count);
-    }
+});
+
+it("saves up a burst for no longer than the wait, and not against other tasks", () => {
+  const spent = { ...OWN, rate: { count: 1, perMs: 1_000, burst: 20 }, nextInMs: 20_000 };
+  const opensInMs = (key: PermitKey) =>
+    offer(forBatches(key, { size: 20, waitMs: 3_000 }), 20).opening?.inMs;
+  assert.deepEqual([spent, { ...spent, isOfOneTask: false }].map(opensInMs), [3_000, 1_000]);
 });
 
 it("leaves an item half of its deadline after all halvings, whatever the backoff", () => {
