@@ -36,6 +36,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "packages/server/test/outbox/shared-law.slow.test.ts": 180,
   "test/upgrade/from-7599a007.slow.test.ts": 165,
   "packages/server/src/api/memory-budget.slow.test.ts": 160,
+  "packages/server/test/outbox/order-law.ci.test.ts": 150,
   "test/memory/app-events.slow.test.ts": 150,
   "test/memory/brokers.slow.test.ts": 150,
   "test/memory/messages.slow.test.ts": 150,

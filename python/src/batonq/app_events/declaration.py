@@ -15,7 +15,7 @@ from ..options import read_options
 
 
 class StartOptions(JobOptions, RunOptions, total=False):
-    """Those of jobs for a task, and those of runs for a workflow. Keys and tags can be templates."""
+    """Of a task's jobs, or a workflow's runs. Keys, tags and `run_at` can be templates."""
 
 
 class On(StartOptions, total=False):
