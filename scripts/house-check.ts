@@ -53,7 +53,9 @@ const RULES: readonly Rule[] = [
     const changes = text.match(/\bupdate\s+baton\.job\s[^`]*?(?=\bwhere\b|`)/g) ?? [];
     return changes
       .filter((change) =>
-        /(\bset|,)\s+(attempt = (job\.)?attempt - |worker_id = (?!null)|state = 'running')/.test(change),
+        /(\bset|,)\s+(attempt = (job\.)?attempt - |worker_id = (?!null)|state = 'running')/.test(
+          change,
+        ),
       )
       .map(
         () => "only lease-transition.ts may lease a job or undo that, because copies drift apart",

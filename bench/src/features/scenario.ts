@@ -47,5 +47,6 @@ async function installOutbox(connectionString: string): Promise<void> {
   const { OUTBOX_SQL } = await import("@baton/sdk");
   const client = new pg.Client({ connectionString });
   await client.connect();
-  await client.query(OUTBOX_SQL).finally(() => client.end());
+  await client.query(OUTBOX_SQL);
+  await client.end();
 }

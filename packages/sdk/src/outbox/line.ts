@@ -182,6 +182,7 @@ export class Line {
     const keys = new Map<string, OrderKeys>();
     for (const { id } of heads) {
       const text = cache.texts.get(version + id);
+      // oxlint-disable-next-line typescript/no-unsafe-argument -- only `remember` writes these texts
       if (text !== undefined) keys.set(id, JSON.parse(text));
     }
     for (;;) {

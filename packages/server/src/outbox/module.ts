@@ -52,7 +52,13 @@ export async function outboxModule(
     look: (load) => outboxLook(db, taking, load),
     lineOf,
     routeOf: (namespace, role, line) =>
-      routeOf(core, namespace, line, () => enterAs(callerOf(role), namespace), () => enterAs(DEFAULT_CALLER, namespace)),
+      routeOf(
+        core,
+        namespace,
+        line,
+        () => enterAs(callerOf(role), namespace),
+        () => enterAs(DEFAULT_CALLER, namespace),
+      ),
     signal,
   });
   const barrier = new Barrier({

@@ -83,14 +83,16 @@ export const SOURCES: Readonly<Record<string, Source>> = {
         copy > 0 && n === SURPLUS && trial.names.includes("refuse");
       const tx = await pool.connect();
       await tx.query("begin");
-      await oneByOne(
-        trial,
-        async (n, copy) =>
-          isLateCopy(n, copy) ||
-          client.enqueue(trial.name, trial.input(n), { ...trial.options(n), tx }),
-      )
-        .finally(() => tx.query("commit"))
-        .finally(() => tx.release());
+      try {
+        await oneByOne(
+          trial,
+          async (n, copy) =>
+            isLateCopy(n, copy) ||
+            client.enqueue(trial.name, trial.input(n), { ...trial.options(n), tx }),
+        );
+      } finally {
+        await tx.query("commit").finally(() => tx.release());
+      }
     },
   },
   event: {

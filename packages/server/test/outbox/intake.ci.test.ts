@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import { BatonError, createOutbox, createWorker, task } from "@baton/sdk";
-import { ClientValues, entryClaim, entryDelete, Line, loadOutboxDelivery } from "@baton/sdk/internal";
+import {
+  ClientValues,
+  entryClaim,
+  entryDelete,
+  Line,
+  loadOutboxDelivery,
+} from "@baton/sdk/internal";
 import type pg from "pg";
 
 import type { Barrier } from "../../src/outbox/dispatch/barrier.ts";
@@ -64,12 +70,16 @@ describe("a server that takes entries", () => {
   it("does not count a delivered entry as discarded", async () => {
     const job = await site.inTransaction(async (tx) => {
       const written = await site.client.enqueue(book, "lost answer", { tx });
-      await tx.query("create table sent as select * from baton_outbox.entry where created_at >= now()");
+      await tx.query(
+        "create table sent as select * from baton_outbox.entry where created_at >= now()",
+      );
       return written;
     });
     await job.result();
     const columns = "id, namespace, kind, name, input, options, request_id";
-    await site.pool.query(`insert into baton_outbox.entry (${columns}) select ${columns} from sent; ${REFUSE}`);
+    await site.pool.query(
+      `insert into baton_outbox.entry (${columns}) select ${columns} from sent; ${REFUSE}`,
+    );
 
     assert.equal(await site.outbox.discard([job.id]), 0);
     assert.equal(await isSo("select from baton_outbox.entry join sent using (id)"), false);
@@ -77,7 +87,8 @@ describe("a server that takes entries", () => {
 
   it("lets other tasks of an ordered queue pass the jobs of an unknown task", async () => {
     await site.client.limits.set({ name: "line", queue: "line", ordered: true });
-    await site.pool.query(`select baton_outbox.enqueue('job', name, '"x"'::json, '{"queue": "line"}')
+    await site.pool
+      .query(`select baton_outbox.enqueue('job', name, '"x"'::json, '{"queue": "line"}')
       from unnest('{ecoh,ecoh,echo}'::text[]) as name`);
 
     await site.client.enqueue("echo", "y", { queue: "line" });
@@ -94,7 +105,11 @@ describe("a server that takes entries", () => {
   });
 
   it("holds only so many calls, and fewer large ones", async () => {
-    const scope = { namespace: "default", namespaceId: 1, caller: { name: "a", permissions: new Set<never>() } };
+    const scope = {
+      namespace: "default",
+      namespaceId: 1,
+      caller: { name: "a", permissions: new Set<never>() },
+    };
     const countHeld = async (payload: string) => {
       const taken = Promise.withResolvers<undefined>();
       const calls = [];
@@ -103,7 +118,8 @@ describe("a server that takes entries", () => {
         line.isFull = !waitsFor({ id: "e" });
         return line.isFull ? Promise.resolve({ id: "e" }) : taken.promise;
       };
-      while (!line.isFull && calls.length < 100_000) calls.push(holdCall({ pass }, scope, [], [{ payload }]));
+      while (!line.isFull && calls.length < 100_000)
+        calls.push(holdCall({ pass }, scope, [], [{ payload }]));
       taken.resolve(undefined);
       await assert.rejects(Promise.all(calls), { code: "unavailable" });
       await Promise.allSettled(calls);
@@ -125,13 +141,19 @@ describe("a server that takes entries", () => {
       [new BatonError("resource_exhausted", "", { quota: "1 submitted jobs per second" }), ["1"]],
       [new BatonError("resource_exhausted", "", { quota: "1 job" }), ["1", "2"]],
     ] as const) {
-      await pool.query("delete from baton_outbox.entry; select baton_outbox.emit('e', n) from generate_series(1, 2) as n");
+      await pool.query(
+        "delete from baton_outbox.entry; select baton_outbox.emit('e', n) from generate_series(1, 2) as n",
+      );
       const sent: string[] = [];
       await deliverDue({
         pool,
         logger,
         values: new ClientValues({ limits: unused, childInput: unused, store: unused }, undefined),
-        line: new Line({ pool, namespace: "default", keysOf: async (entries) => ({ entries: entries.map(() => keys), version: "" }) }),
+        line: new Line({
+          pool,
+          namespace: "default",
+          keysOf: async (entries) => ({ entries: entries.map(() => keys), version: "" }),
+        }),
         claim: () => entryClaim(pool, "default", 30_000),
         send: async (_, { input }) => {
           sent.push(input);
@@ -202,7 +224,9 @@ describe("a server that takes entries", () => {
     // Either start can get the limit.
     const ends = [first, second].map(({ id }) => runs.wait(id));
     assert.equal((await Promise.race(ends)).state, "cancelled");
-    await until(async () => !(await isSo(`select from baton_outbox.entry where input = '"cy"' limit 1`)));
+    await until(
+      async () => !(await isSo(`select from baton_outbox.entry where input = '"cy"' limit 1`)),
+    );
     await site.client.emit("left", "cy");
     await Promise.all(ends);
   });

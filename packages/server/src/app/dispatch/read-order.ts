@@ -145,7 +145,7 @@ function permitsOf(
   if (task.length + queue.length > NAMES_CHARACTERS_MAX) return {};
   const limited = lanes.limits.of(namespaceId, queue, task);
   const inputContentType = JSON_TYPE.test(type) ? undefined : type;
-  const found =
+  const found: NonNullable<ReturnType<OrderFacts["permitsOf"]>> =
     attempt(() =>
       limited.permitsOf({ task, tags, inputContentType, input: input ?? "null" }, queue),
     ) ?? {};

@@ -56,7 +56,11 @@ export class Barrier {
   }
 
   /** @returns the entry that the call has stopped waiting for @throws AppError unavailable */
-  pass(scope: Scope, intents: readonly Intent[], waitsFor: HeldCall["waitsFor"]): Promise<Blocker | undefined> {
+  pass(
+    scope: Scope,
+    intents: readonly Intent[],
+    waitsFor: HeldCall["waitsFor"],
+  ): Promise<Blocker | undefined> {
     const call = { ...Promise.withResolvers<Blocker | undefined>(), intents, waitsFor };
     const arrivals = this.#arrivals.get(scope.namespaceId);
     if (arrivals === undefined) void this.#serve(scope, { calls: [call], hint: new Hint() });

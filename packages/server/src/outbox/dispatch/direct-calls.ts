@@ -44,6 +44,7 @@ export function behindEntries(
   { name, scope: scopeOf, isPermitted }: Wrapped,
   call: Call,
 ): Call {
+  // oxlint-disable-next-line typescript/no-unsafe-assignment -- each reader gets the arguments of the operation that names it
   const read: Reader<readonly unknown[]> | undefined = Reflect.get(INTENTS, name);
   if (read === undefined) return call;
   // A group declines, and its calls come again one by one. Otherwise one blocked key would delay the others.

@@ -54,5 +54,8 @@ function bytesOf(value: unknown, depth: number): number {
   if (typeof value === "string") return VALUE_BYTES + TEXT_FACTOR * value.length;
   if (ArrayBuffer.isView(value)) return value.byteLength;
   if (typeof value !== "object" || value === null || depth === 0) return VALUE_BYTES;
-  return Object.values(value).reduce<number>((sum, one) => sum + bytesOf(one, depth - 1), VALUE_BYTES);
+  return Object.values(value).reduce<number>(
+    (sum, one) => sum + bytesOf(one, depth - 1),
+    VALUE_BYTES,
+  );
 }

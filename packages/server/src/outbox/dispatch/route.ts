@@ -85,10 +85,11 @@ export function routeOf(
         call((operations) => send(operations, request, entry, payloadBytesMax)),
       ),
     recover: ({ kind, requestId }) => {
-      return call<readonly unknown[]>((operations) =>
-        kind === "job"
-          ? operations.submitRecover(requestId)
-          : operations.runStartRecover(requestId),
+      return call<readonly unknown[]>(
+        (operations) =>
+          kind === "job"
+            ? operations.submitRecover(requestId)
+            : operations.runStartRecover(requestId),
         enterToRecover,
       );
     },

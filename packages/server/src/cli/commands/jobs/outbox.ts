@@ -87,7 +87,9 @@ export function createCommand(): Command {
         const count = await useOutbox(flags, (own) => own[change](flags.all ? "all" : ids));
         if (count < ids.length) note("Ids of entries that are not set aside were skipped.");
         if (count < ids.length && change === "discard")
-          note("They may have been delivered. If a refused one is still listed, repeat this while a current server or relay takes entries.");
+          note(
+            "They may have been delivered. If a refused one is still listed, repeat this while a current server or relay takes entries.",
+          );
         await (flags.json ? writeJson({ count }) : writeLine(`${done}: ${count}`));
       });
   }
