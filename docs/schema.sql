@@ -33,6 +33,25 @@ CREATE OR REPLACE FUNCTION baton.clock()
  STABLE PARALLEL SAFE
 AS $function$select now()$function$;
 
+CREATE OR REPLACE FUNCTION baton.delivery_pass_turn()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  held bigint;
+begin
+  if new.state = 'quarantined' then
+    new.job_id := old.job_id;
+    return new;
+  end if;
+  with gone as (delete from baton.job_turn where job_id = old.job_id returning position)
+  select min(position) into held from gone;
+  if new.state = 'delivered' and held is not null then
+    update baton.job_turn set position = held where job_id = new.job_id;
+  end if;
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.event_horizon()
  RETURNS bigint
  LANGUAGE sql
@@ -133,7 +152,12 @@ AS $function$
 declare
   taken record;
 begin
-  if new.ids = '{}' or not baton.outbox_is_usable() then return new; end if;
+  if new.ids = '{}' then return new; end if;
+  -- Once for all receipts of a transaction: the check costs more than the delete.
+  if not coalesce(nullif(current_setting('baton.outbox_is_usable', true), ''),
+                  set_config('baton.outbox_is_usable', baton.outbox_is_usable()::text, true))::boolean then
+    return new;
+  end if;
   for taken in
     delete from baton_outbox.entry
      where request_id = new.request_id and namespace = (select name from baton.namespace where id = new.namespace_id)
@@ -197,6 +221,16 @@ begin
      and baton.outbox_allows('entry', 'update') and baton.outbox_allows('entry', 'delete');
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.outbox_last(own_is_on boolean, default_is_on boolean, in_namespace text)
+ RETURNS bigint
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+begin
+  if not coalesce(own_is_on, (select is_on from baton.outbox_setting), default_is_on) or not baton.outbox_is_usable() then return null; end if;
+  return (select max(position) from baton_outbox.entry where namespace = in_namespace and isfinite(due_at));
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.outbox_locate(wanted uuid, in_namespace integer, tasks text[], OUT state text, OUT detail text)
  RETURNS record
  LANGUAGE plpgsql
@@ -257,6 +291,37 @@ begin
   return next;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.outbox_look(own_is_on boolean, default_is_on boolean, has_entries boolean, is_busy boolean)
+ RETURNS TABLE(role text, is_notified boolean, is_muted boolean, namespaces text[], due_in_ms double precision)
+ LANGUAGE plpgsql
+AS $function$
+begin
+  select setting.role, false, false into role, is_notified, is_muted
+    from baton.outbox_setting as setting where coalesce(own_is_on, is_on, default_is_on);
+  if not found or not baton.outbox_is_usable() then return; end if;
+  if current_setting('max_prepared_transactions') = '0'
+     and baton.outbox_allows('watch', 'select') and baton.outbox_allows('watch', 'update')
+     and exists (select from pg_trigger where tgrelid = to_regclass('baton_outbox.entry') and tgname = 'wake' and tgenabled <> 'D') then
+    select watch.is_notified is true, watch.is_muted is true into is_notified, is_muted from baton.outbox_watch(has_entries, is_busy) as watch;
+  end if;
+  -- Skips through the index, however many entries wait.
+  with recursive used(name) as (
+    select min(namespace) from baton_outbox.entry where due_at is not null
+     union all
+    select (select min(namespace) from baton_outbox.entry where due_at is not null and namespace > used.name)
+      from used where used.name is not null
+  ), due as materialized (
+    select used.name,
+           least((select min(due_at) from baton_outbox.entry where namespace = used.name and (attempts > 0) = false),
+                 (select min(due_at) from baton_outbox.entry where namespace = used.name and (attempts > 0) = true)) as at
+      from used
+  )
+  select array(select name from due where at <= now() order by at limit 1000),
+         (select (extract(epoch from min(at)) - extract(epoch from now())) * 1000 from due)
+    into namespaces, due_in_ms;
+  return next;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.outbox_risks(most integer)
  RETURNS TABLE(risk text, subject text, at timestamp with time zone)
  LANGUAGE plpgsql
@@ -273,6 +338,33 @@ begin
               limit most) as entry;
 exception when lock_not_available then
   return;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.outbox_watch(has_entries boolean, is_busy boolean, OUT is_notified boolean, OUT is_muted boolean)
+ RETURNS record
+ LANGUAGE plpgsql
+AS $function$
+declare
+  yesterday constant timestamptz := now() - interval '24 hours';
+  stored timestamptz := (select until from baton_outbox.watch);
+  wanted timestamptz;
+begin
+  is_muted := stored between yesterday and yesterday + interval '5 seconds';
+  -- Commits that wait for NOTIFY's lock can be too few to look busy. Only another try shows whether they still would.
+  if has_entries and stored > now()
+     and (select count(*) > 1 from pg_locks where locktype = 'object' and classid = 'pg_database'::regclass and objid = 0 and not granted) then
+    wanted := yesterday + interval '2 seconds';
+  elsif is_busy then
+    wanted := greatest(yesterday + interval '300 ms', case when is_muted then stored end);
+  elsif not is_muted and stored < now() + interval '5 minutes' then
+    wanted := now() + interval '10 minutes';
+  end if;
+  if wanted <> stored then
+    perform set_config('synchronous_commit', 'off', true);
+    update baton_outbox.watch set until = wanted where is_only and until = stored;
+    is_muted := wanted < now();
+  end if;
+  is_notified := stored > now() and not is_muted;
 end $function$;
 
 CREATE OR REPLACE FUNCTION baton.partition_drop(parent text, days_kept integer)
@@ -371,6 +463,32 @@ begin
   return new;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.server_require_shared_order()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  shared text := (select min(name) from baton.job_limit where definition->>'sharedAs' is not null);
+begin
+  if shared is not null then
+    raise exception 'This server is too old for the shared order of the limit "%". Upgrade it, or delete the limit.', shared;
+  end if;
+  return new;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.server_require_start_options()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  subscribed text := (select min(event) from baton.app_subscription where definition->>'options' is not null);
+begin
+  if subscribed is not null then
+    raise exception 'This server is too old for the options of a subscription to "%". Upgrade it, or subscribe without them.', subscribed;
+  end if;
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.timeline()
  RETURNS text
  LANGUAGE plpgsql
@@ -382,6 +500,38 @@ begin
   return substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8);
 exception when others then
   return null;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.turn_passer(blocked_key text, passing_run_id uuid)
+ RETURNS uuid
+ LANGUAGE plpgsql
+ STABLE STRICT
+AS $function$
+begin
+  return (
+    with recursive tree as (
+      select passing_run_id as id
+       union all
+      select child.id
+        from tree
+       -- A cancel reaches a child through a timer. Its job must not slip through before.
+       cross join lateral (select run.id from baton.run
+                            where run.parent_id = tree.id
+                              and not exists (select from baton.timer where timer.run_id = run.id and what = 'cancel' offset 0)
+                           offset 0) as child
+    )
+    select job_id
+      from (select turn.job_id, turn.position
+              from tree
+             cross join lateral (select id from baton.job where job.run_id = tree.id offset 0) as job
+             cross join lateral (select job_id, position, key from baton.job_turn where job_id = job.id offset 0) as turn
+             where turn.key = blocked_key
+             union all
+            -- One that has passed and died blocks in turn, until its run has seen that.
+            select job_id, position from baton.job_turn
+             where key = blocked_key and is_dead and passed_by is null and position < 0) as line
+     order by position, job_id
+     limit 1);
 end $function$;
 
 create table baton.app_delivery (
@@ -709,6 +859,7 @@ create table baton.job (
   crash_count smallint default 0 not null,
   leased_start_by timestamp with time zone,
   batch text,
+  due_at timestamp with time zone,
   constraint job_pkey PRIMARY KEY (id),
   constraint attempts_count_up CHECK (attempt >= 0 AND failure_count >= 0 AND lost_count >= 0),
   constraint leased_jobs_know_since_when CHECK ((worker_id IS NULL) = (leased_at IS NULL)),
@@ -763,6 +914,7 @@ alter table baton.job alter column heard_at set statistics 0;
 alter table baton.job alter column crash_count set statistics 0;
 alter table baton.job alter column leased_start_by set statistics 0;
 alter table baton.job alter column batch set statistics 10;
+alter table baton.job alter column due_at set statistics 0;
 alter index baton.job_expiring alter column 1 set statistics 10;
 alter index baton.job_of_namespace alter column 1 set statistics 10;
 alter index baton.job_ready alter column 2 set statistics 10;
@@ -844,9 +996,13 @@ create table baton.job_turn (
   "position" bigint not null,
   is_dead boolean default false not null,
   key text collate "C" not null,
+  holder_id uuid,
+  holder_step integer,
+  passed_by uuid,
   constraint job_turn_pkey PRIMARY KEY (job_id, key)
 ) with (autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX job_turn_dead ON baton.job_turn USING btree (key) WHERE is_dead;
+CREATE INDEX job_turn_holder ON baton.job_turn USING btree (holder_id) WHERE (holder_id IS NOT NULL);
 CREATE INDEX job_turn_order ON baton.job_turn USING btree (key, "position", job_id);
 
 create table baton.kafka_installation (
@@ -1281,6 +1437,8 @@ create table baton.run_message (
   payload text not null,
   start text,
   reply text,
+  rule_id uuid,
+  rule_key text collate "C",
   constraint run_message_pkey PRIMARY KEY (run_id, arrival)
 );
 CREATE UNIQUE INDEX run_message_once_per_key ON baton.run_message USING btree (key_hash, id) WHERE (key_hash IS NOT NULL);
@@ -1861,6 +2019,8 @@ alter table baton.worker add constraint worker_server_id_fkey FOREIGN KEY (serve
 alter table baton.workflow add constraint workflow_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.workflow add constraint workflow_program_id_fkey FOREIGN KEY (program_id) REFERENCES baton.program(id);
 
+CREATE TRIGGER pass_turn BEFORE UPDATE ON baton.app_delivery FOR EACH ROW WHEN (((old.state = 'quarantined'::text) AND (old.job_id IS NOT NULL))) EXECUTE FUNCTION baton.delivery_pass_turn();
+
 CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR EACH ROW EXECUTE FUNCTION baton.audit_refuse_change();
 
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
@@ -1868,3 +2028,7 @@ CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.n
 CREATE TRIGGER delete_entry BEFORE INSERT ON baton.receipt FOR EACH ROW WHEN ((new.request_id >= 'ffffffff-0000-0000-0000-000000000000'::uuid)) EXECUTE FUNCTION baton.outbox_delete_entry();
 
 CREATE TRIGGER require_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.keeps_order)) EXECUTE FUNCTION baton.server_require_order();
+
+CREATE TRIGGER require_shared_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_shared_order();
+
+CREATE TRIGGER require_start_options BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_start_options();

@@ -16,7 +16,7 @@ import {
   type Feature,
 } from "./features.ts";
 
-export const ITEMS = [0, 1, 2, 3, 4];
+const ITEMS = [0, 1, 2, 3, 4];
 
 export class Trial {
   readonly name: string;

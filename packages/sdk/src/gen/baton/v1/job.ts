@@ -220,7 +220,7 @@ export interface GetOrderKeysResponse {
 
 /**
  * An entry waits for each earlier one that holds a key which it awaits. A key that starts with "~" is not held by an entry that
- * was refused, or that waits for a refused one.
+ * was refused, or that waits for a refused one. Nor is one with "j*" by a job of an unknown or forbidden task.
  */
 export interface OrderKeys {
   holds: string[];
