@@ -217,6 +217,30 @@ def test_middleware_that_declares_no_rollback_repeats_no_success(baton, caplog):
     assert "set rolls_back" in caplog.text
 
 
+def test_no_ordered_item_overtakes_an_invalid_one(baton):
+    calls, closed = [], set()
+
+    def is_open(account):
+        if account in closed:
+            raise ValueError("closed")
+        return account
+
+    @task(batch={"size": 3}, limits=[{"ordered": True, "counts": "batches", "when_dead": "skip"}])
+    def post(items: list[BatchItem[Annotated[int, AfterValidator(is_open)]]]) -> None:
+        calls.append([item.input for item in items])
+        for item in items:
+            item.succeed()
+
+    baton.worker([post]).stop()
+    jobs = enqueue(baton, post, range(3))
+    closed.add(1)
+
+    baton.worker([post])
+
+    assert [*map(end_of, jobs)] == [None, "invalid_input", None]
+    assert calls == [[0], [2]]
+
+
 def test_a_validator_that_changes_an_ordered_key_is_reported(baton, caplog):
     @task(limits=[{"key": "${input.account}", "ordered": True, "shared_as": "accounts"}])
     def book(account: Annotated[str, AfterValidator(lambda text: text.lower())]) -> str:
