@@ -22,6 +22,7 @@ import { MasterServiceService } from "../../../src/compat/gen/conductor/master.t
 import { OrchestratorService } from "../../../src/compat/gen/orchestrator/orchestrator.ts";
 import { marker, markerJson } from "../markers.ts";
 import {
+  APP_EVENT,
   aJob,
   aTakenJob,
   KEYS,
@@ -144,10 +145,16 @@ export const JOB_CASES = {
     same: [rpc(JobServiceService.releaseReceipts, () => ({ requestIds: [UNKNOWN_REQUEST_ID] }))],
   },
   orderKeysGet: {
-    same: [
-      rpc(JobServiceService.getOrderKeys, () => ({
-        entries: [{ kind: "job", name: JOB.task, options: "{}" }],
-      })),
+    shows: [
+      {
+        ...rpc(JobServiceService.getOrderKeys, () => ({
+          entries: [
+            { kind: "event", name: "", options: JSON.stringify({ correlationId: APP_EVENT.name }) },
+          ],
+        })),
+        // The key of the job that a subscription would start.
+        sign: () => "~j",
+      },
     ],
   },
   jobGet: {

@@ -106,8 +106,12 @@ export const submitKeyed = fc
         const repeated = isRepeated ? await submit(true) : answers;
 
         const expected = model.submitKeyed(wishes, KEEP_MS, isAllOrNone);
-        assert.deepEqual(answers, expected);
-        assert.deepEqual(repeated, expected);
+        // The other jobs of a refused bulk are not inserted, and so have no state.
+        const isRefused = isAllOrNone && expected.some(({ kind }) => kind.endsWith("conflict"));
+        const told = (all: readonly { readonly kind: string }[]) =>
+          all.map((one) => (isRefused && one.kind === "accepted" ? one.kind : one));
+        assert.deepEqual(told(answers), told(expected));
+        assert.deepEqual(told(repeated), told(expected));
       },
     ),
   );
