@@ -133,7 +133,7 @@ describe("a default worker", () => {
   });
 
   for (const [name, settings, options] of [
-    ["with a limit", { limits: [{ count: 5 }] }, {}],
+    ["with a rate", { limits: [{ rate: { count: 1_000, perMs: 1_000 } }] }, {}],
     ["that take two slots", { slots: 2 }, {}],
     ["with prefetch 0", {}, { prefetch: 0 }],
   ] as const) {
