@@ -250,7 +250,7 @@ export const reapGone = fc.constant(
 
     const number = model.goneHolder();
     expectTakenBack(tables, model, number, report);
-    takeBack(model, number, "snoozed");
+    takeBack(model, number, "snoozed", model.workers[number ?? 0]?.isDetached === false);
   }),
 );
 
@@ -277,7 +277,7 @@ export const release = fc
 
         const left = isHeard ? number : undefined;
         expectTakenBack(tables, model, left, report);
-        takeBack(model, left, "snoozed");
+        takeBack(model, left, "snoozed", true);
       },
     ),
   );
@@ -295,9 +295,18 @@ function expectTakenBack(
   );
 }
 
-function takeBack(model: JobModel, number: number | undefined, outcome: "lost" | "snoozed"): void {
+/** @param isUnstarted the jobs keep their queue timeouts */
+function takeBack(
+  model: JobModel,
+  number: number | undefined,
+  outcome: "lost" | "snoozed",
+  isUnstarted = false,
+): void {
   if (number === undefined) return;
-  for (const job of model.heldBy(number)) model.end(job, outcome, 0);
+  for (const job of model.heldBy(number)) {
+    model.end(job, outcome, 0);
+    if (isUnstarted) job.startBy = job.leasedStartBy;
+  }
   present(model.workers[number]).isGone = true;
 }
 

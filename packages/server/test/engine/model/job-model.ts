@@ -40,6 +40,8 @@ export interface ModelJob {
   position: number;
   runAt: number | undefined;
   startBy: number | undefined;
+  /** What `startBy` was before its lease. */
+  leasedStartBy: number | undefined;
   finishBy: number | undefined;
   worker: number | undefined;
   isCancelRequested: boolean;
@@ -113,6 +115,7 @@ export class JobModel {
       position: this.#nextPosition(),
       runAt: state === "scheduled" ? runAt : undefined,
       startBy: isRunning ? undefined : after(runAt, wish.queueTimeoutMs),
+      leasedStartBy: after(runAt, wish.queueTimeoutMs),
       finishBy: after(this.nowMs, wish.deadlineMs),
       worker: isRunning ? wish.worker : undefined,
       isCancelRequested: false,
@@ -167,7 +170,7 @@ export class JobModel {
       job.state = "running";
       job.attempt += 1;
       job.worker = workers[index];
-      job.startBy = undefined;
+      [job.leasedStartBy, job.startBy] = [job.startBy, undefined];
     });
     return leased;
   }
