@@ -1,7 +1,7 @@
 /**
  * The pending entries of one namespace, in the order in which they were written.
  *
- * An entry is sent only when no earlier one that it could affect is left in the table. That needs no lock between relays: whoever sees
+ * An entry is sent only when no earlier one that it could affect is left in the table. That needs no lock between relays: a relay that sees
  * an entry also sees those of its transaction, and those committed before it. An entry that has to wait is parked, so that claims
  * pass over it, and the relay that parked it makes it due again. If that relay dies, the parking ends by itself.
  */
@@ -91,7 +91,7 @@ export class Line {
     const entries = claimed
       .flatMap((entry, index) => (keys[index] ? keyed(entry, keys[index]) : []))
       .sort((one, other) => one.position - other.position);
-    // Their keys depend on which runs exist. With outdated ones, `wake` would leave an entry parked, or wake it again and again.
+    // Their keys depend on which runs exist. With outdated ones, `wake` would leave an entry parked, or wake it in a loop.
     for (const { id, kind } of claimed) if (kind !== "job") cache.texts.delete(version + id);
     const ids = claimed.map(({ id }) => id);
     return { entries, held: await this.heldBefore(entries, version, ids) };

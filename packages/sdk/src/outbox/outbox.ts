@@ -115,7 +115,7 @@ async function install(pool: OutboxPool): Promise<void> {
 /** Outlasts two looks of an idle server. */
 const DISCARD_MS = { wait: 15_000, poll: 250 };
 
-/** An attempt may be under way, or have lost its answer. Only who delivers an entry can rule that out, so a pending one is never deleted. */
+/** An attempt may be under way, or have lost its answer. Only the relay or server that delivers an entry can rule that out, so a pending one is never deleted. */
 async function discard(pool: OutboxPool, ids: readonly string[]): Promise<number> {
   const untilMs = performance.now() + DISCARD_MS.wait;
   let count = 0;
