@@ -7,11 +7,13 @@ from typing import Annotated, Any, Generic, get_args, get_origin
 
 from typing_extensions import Required, TypedDict, TypeVar
 
+from .batch_source import gives_no_outcome
 from .context import JobContext, current_job
 from .duration import Duration
 from .errors import BatonError, Fatal, refuse
 from .options import read_options
 from .signature import Signature, signature_of
+from .untidy import warn_once
 
 In = TypeVar("In", default=Any)
 Out = TypeVar("Out", default=Any)
@@ -95,7 +97,7 @@ class BatchItem(Generic[In, Out]):
 
 
 def call_handler(handler: Callable[..., Any], items: list[BatchItem]) -> Awaitable[None] | None:
-    """A handler that gives no item an outcome has done its work, and a retry would repeat that."""
+    """A handler that cannot give an outcome has done its work, and a retry would repeat that."""
 
     def refuse_results(returned: object) -> None:
         if any(item.has_outcome for item in items):
@@ -104,8 +106,13 @@ def call_handler(handler: Callable[..., Any], items: list[BatchItem]) -> Awaitab
             code, message = "invalid_result", _RETURNED
         elif any(item._job and item._job.stop_reason for item in items):
             return
-        else:
+        elif gives_no_outcome(handler):
             code, message = "outcome_missing", _MISSING
+        else:
+            # A working handler can leave out all items, as in an outage.
+            name = getattr(handler, "__qualname__", type(handler).__name__)
+            warn_once(f"{name}: {_MISSING} for any item. A retry repeats its effects")
+            return
         for item in items:
             item.fail(Fatal(f"{message}. A redrive repeats the handler's effects", code=code))
 

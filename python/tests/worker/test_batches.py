@@ -179,6 +179,31 @@ def test_a_handler_without_outcomes_is_not_repeated(baton):
     assert sent == [0, 1]
 
 
+def test_a_handler_that_can_give_outcomes_may_leave_out_all(caplog):
+    def names_one(items):
+        for item in items:
+            if item.input:
+                item.succeed()
+
+    def passes_list(items):
+        repr(items)
+
+    def passes_item(items):
+        repr([item for _, item in enumerate(items)])
+
+    def passes_first(items):
+        repr(items[0])
+
+    def reads(items):
+        repr([(item.input, items[at].job, len(items)) for at, item in enumerate(items)])
+
+    for handler in names_one, passes_list, passes_item, passes_first, reads:
+        [error] = run_batch(task(batch={"size": 2})(handler), [0])
+
+        assert (error.code, isinstance(error, Fatal)) == ("outcome_missing", handler is reads)
+        assert (f"{handler.__name__}: " in caplog.text) == (handler is not reads)
+
+
 def test_only_items_succeed_that_around_has_committed(baton):
     written, committed = [], []
 

@@ -18,6 +18,11 @@ export function tolerate(
   details: Readonly<Record<string, unknown>> = {},
 ): void {
   if (isStrict()) throw new BatonError("invalid_argument", problem, details);
+  warnOnce(problem, outcome);
+}
+
+/** The same for what `BATON_STRICT` cannot refuse. */
+export function warnOnce(problem: string, outcome: string): void {
   // The items of a list share one warning.
   const kind = problem.replaceAll(/\[\d+\]/g, "[]");
   if (warned.has(kind) || warned.size === WARNINGS_MAX) return;

@@ -1,7 +1,9 @@
 /** One call of a batch handler, in a worker or in a test. */
+import { warnOnce } from "../base/untidy.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import type { TaskContext, TaskLog } from "../jobs/context.ts";
 import type { BatchContext, BatchHandler } from "./batch.ts";
+import { givesNoOutcome } from "./gives-no-outcome.ts";
 import { failure, Item, type ItemOutcome } from "./item.ts";
 
 /** Never rejects. @returns the outcome of the items that the handler has given none */
@@ -10,11 +12,20 @@ export async function callHandler(
   items: readonly Item[],
 ): Promise<ItemOutcome> {
   try {
-    if (items.length > 0) refuseResults(items, await handler([...items], contextOf(items)));
+    const [first] = items;
+    if (first !== undefined) refuseResults(items, await handler([...items], contextOf(items)));
     const message = "the handler returned without calling item.succeed(result) or item.fail(error)";
-    if (items.some((item) => item.hasOutcome) || items.some((item) => item.signal.aborted))
+    if (first === undefined || items.some((item) => item.hasOutcome || item.signal.aborted))
       return failure("outcome_missing", message);
-    // It has not left out some items, or given up. It has done its work like the handler of a single job, and each retry would repeat that.
+    // A working handler can leave out all items, as in an outage.
+    if (!givesNoOutcome(Function.prototype.toString.call(handler))) {
+      warnOnce(
+        `The batch handler of "${first.job.task}" gave no item an outcome`,
+        "A retry repeats its effects. Call item.succeed(result) or item.fail(error) for each item.",
+      );
+      return failure("outcome_missing", message);
+    }
+    // No retry could succeed, and each would repeat its work.
     const error = new Fatal(`${message}. A redrive repeats its effects`, {
       code: "outcome_missing",
     });

@@ -70,8 +70,31 @@ describe("an item", () => {
     });
   }
 
-  it("is not repeated by a handler that gives no outcome at all", async () => {
-    const { made, calls } = aBatchTask({ size: 2 }, () => undefined, { maxAttempts: 3 });
+  it("is retried after a handler has left out its whole batch", async () => {
+    const { made } = aBatchTask(
+      { size: 2 },
+      (items, ctx) =>
+        echo(
+          items.filter(({ job }) => job.attempt > 1),
+          ctx,
+        ),
+      { maxAttempts: 2 },
+    );
+    await baton.worker({ tasks: [made] });
+
+    const { ends } = await enqueueAll(baton.client, made, inputs(2));
+
+    assert.deepEqual(await ends(), [0, 1]);
+  });
+
+  it("is not repeated by a handler that cannot give an outcome", async () => {
+    const calls: number[][] = [];
+    const made = task({
+      name: "silent",
+      batch: { size: 2 },
+      run: (items: BatchItem<{ n: number }>[]) =>
+        void calls.push(items.map((item) => item.input.n)),
+    });
     await baton.worker({ tasks: [made] });
 
     const { ends } = await enqueueAll(baton.client, made, inputs(2));
