@@ -37,6 +37,7 @@ export class DurableProgram implements Program, Steps {
   readonly #pending: PendingSteps;
   #moveCount = 0;
   #hasEnded = false;
+  #hasRejected = false;
   /** It has thrown the error of another replay. Its own next replay need not, so it can neither pause nor compensate. */
   #isPoisoned = false;
 
@@ -71,6 +72,10 @@ export class DurableProgram implements Program, Steps {
 
   get isEnding(): boolean {
     return this.lifecycle.isEnding;
+  }
+
+  get hasCaught(): boolean {
+    return this.#hasRejected && this.#rejections.size === 0 && this.lifecycle.hasSeenFailures;
   }
 
   get awaitsOther(): boolean {
@@ -182,6 +187,7 @@ export class DurableProgram implements Program, Steps {
         command.step.resolve(resultOf(command.step.spec, command.recorded));
         return true;
       case "reject":
+        this.#hasRejected = true;
         this.#pending.steps.delete(command.step);
         if (command.step.isCaught) this.lifecycle.awaited(command.step);
         command.step.reject(this.#watched(errorOf(command.recorded)));

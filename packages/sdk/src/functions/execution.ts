@@ -30,7 +30,12 @@ const STALLED = `The function has awaited something that is no step for ${STALL_
 export type ActivationEnd =
   | FunctionEnd
   | { readonly kind: "held" | "fits" }
-  | { readonly kind: "suspended"; readonly revision: number; readonly isUnwinding?: true };
+  | {
+      readonly kind: "suspended";
+      readonly revision: number;
+      readonly isUnwinding?: true;
+      readonly hasCaught?: true;
+    };
 
 export interface ExecutionHost extends Activation {
   readonly signal: AbortSignal;
@@ -126,7 +131,12 @@ export class Execution {
         this.#suspendedAt = performance.now();
         if (program.departure !== undefined) return { kind: "mismatch", value: program.departure };
         const { revision } = program.replay.history;
-        return { kind: "suspended", revision, ...(program.isEnding && { isUnwinding: true }) };
+        return {
+          kind: "suspended",
+          revision,
+          ...(program.isEnding && { isUnwinding: true }),
+          ...(program.hasCaught && { hasCaught: true }),
+        };
       }
     }
   }

@@ -39,6 +39,8 @@ export interface Program {
   /** Why the run must pause, unless the code still moves. */
   readonly departure?: string | undefined;
   readonly isEnding: boolean;
+  /** Steps have failed, and the code has received each failure and goes on. */
+  readonly hasCaught?: boolean;
   /** It waits for something that no record brings. */
   readonly awaitsOther: boolean;
   /** It needs the server's plan. */

@@ -81,6 +81,43 @@ describe("an ordered key whose job of a run has died", () => {
     assert.equal(await account.all(), "notice,stranger");
   });
 
+  it("is free while the run that has caught the failure waits for a signal", async () => {
+    const account = anAccount();
+    let runId = "";
+    const end = ended(account, async (ctx) => {
+      runId = ctx.run.id;
+      await account.call(ctx, "fee").catch(() => account.call(ctx, "notice"));
+      await ctx.waitFor("go");
+    });
+
+    assert.equal(await account.all(), "notice,stranger");
+    await baton.client.runs.signal(runId, { name: "go" });
+    await end;
+  });
+
+  for (const where of ["a step", "a branch", "a finally"]) {
+    it(`stays blocked while the failure is still in ${where}`, async (t) => {
+      // The test runner would take the rejection of a branch that is awaited later for its own.
+      for (const listener of process.listeners("unhandledRejection")) {
+        process.off("unhandledRejection", listener);
+        t.after(() => process.on("unhandledRejection", listener));
+      }
+      const account = anAccount();
+      await ended(account, async (ctx) => {
+        const fee = account.call(ctx, "fee");
+        if (where === "a finally") await fee.finally(() => account.call(ctx, "next"));
+        const later = where === "a step" ? fee : fee.then(() => null);
+        await account.call(ctx, "next");
+        await ctx.sleep("rest", "300ms");
+        await later;
+      });
+      assert.deepEqual(
+        [account.booked, (await account.holdOfStranger())?.kind],
+        [["next"], "key_blocked"],
+      );
+    });
+  }
+
   it("runs a later call that the run still awaits", async () => {
     const account = anAccount();
     await ended(

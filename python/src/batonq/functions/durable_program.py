@@ -71,6 +71,7 @@ class DurableProgram(Program):
     _main: BranchTask
     _stall: BaseException | None = None
     _has_cancelled_tasks = False
+    _has_raised = False
 
     def __init__(self, history: History, body: Body, options: ProgramOptions) -> None:
         self.options = options
@@ -104,6 +105,12 @@ class DurableProgram(Program):
     @property
     def is_ending(self) -> bool:
         return self.lifecycle.is_ending
+
+    @property
+    def has_caught(self) -> bool:
+        if not (self._has_raised and self.lifecycle.has_seen_failures):
+            return False
+        return self.loop.unread_error() is None and not self.loop.forgotten_errors()
 
     @property
     def is_replaying(self) -> bool:
@@ -189,6 +196,7 @@ class DurableProgram(Program):
                 if step.is_abandoned:
                     step.future.cancel()
                 elif not has_result:
+                    self._has_raised = True
                     step.fail(error_of_step(recorded))
                 elif recorded.state == "failed":
                     step.future.set_result(*step.spec.fallback)

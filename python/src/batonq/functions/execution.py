@@ -104,6 +104,8 @@ class Execution:
                 return {"kind": "mismatch", "value": program.departure}
             else:
                 end = {"kind": "suspended", "revision": self.replay.history.revision}
+                if program.has_caught:
+                    return {**end, "hasCaught": True}
                 return {**end, "isUnwinding": True} if program.is_ending else end
 
     def _is_held(self) -> bool:

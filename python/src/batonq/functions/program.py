@@ -99,6 +99,11 @@ class Program(Protocol):
     def is_ending(self) -> bool:
         """Whether the run only cleans up."""
 
+    @property
+    def has_caught(self) -> bool:
+        """Steps have failed, and the code has received each failure and goes on."""
+        return False
+
     def advance(self) -> bool:
         """Does the next thing. Returns False if only steps can go on."""
 

@@ -88,6 +88,11 @@ export class Lifecycle<Own extends Step> {
     return isUndoing || steps.has(STOP) || steps.has(UNWIND) || steps.has(FAILURE);
   }
 
+  /** Whether the code goes on, and has awaited each step that has failed. */
+  get hasSeenFailures(): boolean {
+    return this.#unseen.size === 0 && (this.#ending ?? this.#fault) === undefined && !this.isEnding;
+  }
+
   /** Whether the code awaits something that is no step, and nothing else. */
   get awaitsOther(): boolean {
     return this.#awaited.size === 0 && (this.#ending ?? this.#fault ?? this.#undoing) === undefined;

@@ -10,6 +10,7 @@ import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { wakeFirst } from "../../engine/transactions/turns.ts";
 import type { Happening } from "../domain/decision.ts";
 import { isRepair } from "../domain/functions/decide-function.ts";
+import { waitsOf } from "../domain/functions/function-state.ts";
 import type { DecidedRun } from "./run-parts.ts";
 
 /** @param happenings by the ids of locked runs @returns those that get turns */
@@ -55,9 +56,21 @@ function hasReacted({ state: { function: own }, end, isContinuedAsNew }: Decided
   return own.job === undefined && own.seenRevision >= own.newsRevision;
 }
 
-/** Only its end tells whether a function has caught a failure: further steps can be in a `finally`, or beside a call that it awaits later. */
-function handledBy({ row: { id: runId }, end, isContinuedAsNew, decided }: DecidedRun) {
-  if (end?.state === "succeeded" || isContinuedAsNew === true) return [{ runId }];
+/** Further work does not show that: it can be the clean-up of a `finally`, or of a `catch` that throws again. */
+function hasMovedOn({ state: { function: own, ending }, end }: DecidedRun): boolean {
+  if (own?.hasCaught !== true || (ending ?? end) !== undefined) return false;
+  return waitsOf(own).every(([, { kind }]) => !["step", "task", "workflow"].includes(kind));
+}
+
+function handledBy(run: DecidedRun) {
+  const {
+    row: { id: runId },
+    end,
+    isContinuedAsNew,
+    decided,
+  } = run;
+  if (hasMovedOn(run) || end?.state === "succeeded" || isContinuedAsNew === true)
+    return [{ runId }];
   return decided
     .flatMap(({ changes }) => changes)
     .filter(({ state }) => state === "ignored" || state === "succeeded")

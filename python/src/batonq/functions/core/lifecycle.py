@@ -100,6 +100,11 @@ class Lifecycle(Generic[Own]):
         return self._undoing.end if self._undoing else None
 
     @property
+    def has_seen_failures(self) -> bool:
+        """Whether the code goes on, and has awaited each step that has failed."""
+        return not (self._unseen or self.ending or self.fault or self.is_ending)
+
+    @property
     def is_ending(self) -> bool:
         """Whether the run only cleans up."""
         steps = self._history.steps

@@ -25,6 +25,8 @@ export interface FunctionState {
   /** The function must run if the server has added records since the revision at which it was suspended. */
   newsRevision: number;
   seenRevision: number;
+  /** At that revision, its code had received each failure of a step, and went on. */
+  hasCaught?: true | undefined;
   /** By their place, see `packStep`. */
   waits: Record<number, Wait>;
   /** Child runs that go on when the function calls them again, as pairs of step name and run id. */
