@@ -160,7 +160,9 @@ export function wireDispatch(core: Core) {
   const { announce } = announcer;
   const workers = new Workers({ ...core, lanes });
   const check = new SubmitCheck({ ...core, lanes });
-  const placement = new Placement({ ...core, workers, announce });
+  const onListKey = (laneId: number): void =>
+    void incidentNoteTasks(db, "order_list_key", [laneId]).catch(onError);
+  const placement = new Placement({ ...core, workers, announce, onListKey });
   const submissions = new Submissions({ ...core, check, workers, placement });
   const leaser = new Leaser({ ...core, lanes, workers, announce });
   const prefetcher = new Prefetcher({ ...core, workers, announce });

@@ -170,10 +170,21 @@ describe("an ordered limit", () => {
     assert.deepEqual(await work(played, 3), [dead, ...later]);
   });
 
+  it("takes a list as one key, and reports that", async () => {
+    const { played } = await aBlockedKey();
+
+    const ids = await submit({ task: "t", input: '{"key":["a","b"]}' });
+
+    assert.deepEqual(await work(played, 1), ids);
+    await until(async () => (await riskList(db)).some(({ kind }) => kind === "order_list_key"));
+  });
+
   it("says that a job waits for a member of its list", async () => {
     await aBlockedKey();
+    await operations.limitPut({ ...ORDER, sharedAs: "members" });
     const [id = ""] = await submit({ task: "t", input: '{"key":["a","b"]}' });
     assert.match((await holdOf(id))?.message ?? "", /for "a" \(the key \["a","b"\] is a list/);
+    await operations.limitDelete(ORDER.name);
   });
 
   it("names the quarantined app event that has the turn", async () => {

@@ -195,6 +195,8 @@ export interface PermitsOfJob {
   readonly orderedKeys?: readonly string[] | undefined;
   /** Whether it may share a batch with the jobs before it in these. */
   readonly batchesTurns?: boolean;
+  /** One of these is a list that counts as one key, which may not be meant. */
+  readonly hasListKey?: boolean;
   /** The permits are those of the closest job without the problem. */
   readonly problem?: SpecProblem | undefined;
   /** The problem is that a limit needs the content of an opaque value. */
@@ -244,6 +246,7 @@ export class LimitedJobs {
     let problem: SpecProblem | undefined;
     let share: Share | undefined;
     let keyCount = 0;
+    let hasListKey = false;
     let orderedKeys: string[] | undefined;
     const caps: Cap[] = [];
     for (const limit of this.#limits) {
@@ -275,11 +278,10 @@ export class LimitedJobs {
       const own = Math.min(permitsMax(limit), most);
       permits[ofKey] = own;
       if (listed !== undefined) {
-        // The whole list stays a key, as for stored jobs and on older servers. Its length bounds the number of members.
-        const turns = this.#turnsOf(limit, [
-          key,
-          ...listed.slice(0, KEY_CHARACTERS_MAX).map(storableKey),
-        ]);
+        // A list can be the parts of one key, such as tenant and account. As keys of their own, they would serialise the tenant.
+        const members = limit.sharedAs === undefined ? [] : listed.slice(0, KEY_CHARACTERS_MAX);
+        hasListKey ||= limit.sharedAs === undefined && listed.length > 0;
+        const turns = this.#turnsOf(limit, [key, ...members.map(storableKey)]);
         for (const turn of turns) permits[turn] = 1;
         orderedKeys = [...new Set([...(orderedKeys ?? []), ...turns])];
       }
@@ -296,6 +298,7 @@ export class LimitedJobs {
       caps: caps.length === 0 ? undefined : caps,
       orderedKeys,
       ...(orderedKeys && this.#batchesTurns && { batchesTurns: true }),
+      ...(hasListKey && { hasListKey }),
       problem,
     };
     return this.readsInput && hasOpaque(spec.input)
@@ -386,7 +389,7 @@ export function templateContext(
 ): ExpressionContext {
   return {
     input: readsInput && spec.inputContentType === undefined ? jsonOf(spec.input) : null,
-    tags: valuesOf(spec.tags ?? []),
+    tags: tagValues(spec.tags ?? []),
     queue,
     task: spec.task,
   };
@@ -438,7 +441,7 @@ function jsonOf(text: string): unknown {
 }
 
 /** Tags such as `customer:42` by their names. */
-function valuesOf(tags: readonly string[]): Readonly<Record<string, string>> {
+export function tagValues(tags: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(
     tags.map((tag) => {
       const colon = tag.indexOf(":");

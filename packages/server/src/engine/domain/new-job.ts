@@ -48,6 +48,7 @@ export interface NewJobExtra {
   /** Those of its keys in which it takes a turn. */
   readonly orderedKeys?: readonly string[] | undefined;
   readonly batchesTurns?: boolean;
+  readonly hasListKey?: boolean;
   /** It is inserted as waiting for this, unless it is delayed. */
   readonly waitsFor?: string | undefined;
 }
@@ -118,7 +119,7 @@ export function newJobExtra(
   spec: JobSpec,
   task: TaskDefinition,
   namespaceId: number,
-  { permits, share, caps, orderedKeys, batchesTurns }: Partial<PermitsOfJob> = {},
+  { permits, share, caps, orderedKeys, batchesTurns, hasListKey }: Partial<PermitsOfJob> = {},
 ): NewJobExtra | undefined {
   const { runAt, inputContentType, uniqueKey } = spec;
   const delayMs =
@@ -152,6 +153,7 @@ export function newJobExtra(
     caps,
     orderedKeys,
     ...(batchesTurns && { batchesTurns }),
+    ...(hasListKey && { hasListKey }),
   };
 }
 

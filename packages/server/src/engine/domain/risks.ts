@@ -86,6 +86,11 @@ export const RISKS = {
     remedy:
       "Fix the cause and run `baton dlq redrive <job>`, or `baton runs retry` for the job of a run. Or go on without the job: `baton dlq skip <job>`.",
   },
+  order_list_key: {
+    what: "Jobs of these tasks have a list as their ordered key, so only those with equal lists keep their order",
+    remedy:
+      'To order by each member, give the limit a `sharedAs`. For one key of several parts, write "${input.a}/${input.b}".',
+  },
   order_split: {
     what: "Ordered limits look alike but keep separate orders, so their jobs can overtake each other",
     remedy:

@@ -10,15 +10,21 @@ import {
 } from "../../transactions/admission/admit-jobs.ts";
 import { jobsOf, stateOf, type Entrant } from "../../transactions/admission/entrant.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../transactions/effects.ts";
+import type { Lane } from "../lane.ts";
 import type { JobDelivery } from "../workers/worker-session.ts";
 import type { ReservedSlot } from "../workers/reserved-slot.ts";
 import type { Workers } from "../workers/workers.ts";
 import { isDelayed, type CheckedJob } from "./submit-check.ts";
 
+/** Between two reports of one lane. Each is a commit. */
+const REPORT_MS = 60_000;
+
 export interface PlacementOptions {
   readonly workers: Workers;
   readonly idempotencyMs: number;
   readonly announce: (effects: Effects) => void;
+  /** Reports that a job of this lane has a list as one ordered key. */
+  readonly onListKey?: (laneId: number) => void;
 }
 
 interface Admission extends Pick<AdmitOptions, "source" | "isRepeat" | "receiptsOf"> {
@@ -33,6 +39,7 @@ type States = readonly (string | undefined)[];
 export class Placement {
   readonly #options: PlacementOptions;
   readonly #workers: Workers;
+  readonly #reportedAtMs = new WeakMap<Lane, number>();
 
   constructor(options: PlacementOptions) {
     this.#options = options;
@@ -72,8 +79,15 @@ export class Placement {
       defer(() => this.#deliver(jobs, states, slots, startMs));
       const own = effectsOf(jobs, states);
       announce(effects === NO_EFFECTS ? own : mergeEffects([own, effects]));
+      for (const { lane, extra } of jobs) if (extra?.hasListKey) this.#reportListKey(lane, startMs);
     });
     return verdicts;
+  }
+
+  #reportListKey(lane: Lane, nowMs: number): void {
+    if (nowMs < (this.#reportedAtMs.get(lane) ?? -Infinity) + REPORT_MS) return;
+    this.#reportedAtMs.set(lane, nowMs);
+    this.#options.onListKey?.(lane.id);
   }
 
   #deliver(jobs: readonly CheckedJob[], states: States, slots: Slots, startMs: number): void {

@@ -108,6 +108,7 @@ describe("SubmitCheck", () => {
         | "caps"
         | "orderedKeys"
         | "batchesTurns"
+        | "hasListKey"
         | "waitsFor"
       >,
       Partial<JobSpec>
