@@ -95,8 +95,11 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       own?: EnqueueOptions,
     ) => enqueue<Output>(http, { task, input, secretsInText }, own),
     emit: async (name, value, own = {}) => {
-      const { id, payload } = encodeEvent(name, value, own);
-      const call = { body: bodyOf({ name, id }, { payload }), isCompared: own.id !== undefined };
+      const { id, payload, tags } = encodeEvent(name, value, own);
+      const call = {
+        body: bodyOf({ name, id, tags }, { payload }),
+        isCompared: own.id !== undefined,
+      };
       return asEmitted(await http.call("POST", "/app-events", call), own);
     },
     job,

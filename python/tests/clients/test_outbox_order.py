@@ -112,3 +112,29 @@ def test_the_relay_of_sqlite_keeps_it_too(baton, booked, tmp_path):
         until(lambda: len(booked) == len(NUMBERS))
 
     assert booked == NUMBERS
+
+
+def test_a_refused_start_gets_the_tagged_event_that_has_passed_it(baton, database):
+    told = {"event": "told", "key": "${tags.key}", "run_key": "${input}", "signal": "told"}
+
+    @durable(name="hears", signal_on=told)
+    async def hears(ctx, key, /):
+        heard.append([await ctx.wait_for("told"), await ctx.wait_for("told")])
+
+    heard = []
+    baton.worker([hears])
+    alone = {"limit": {"key": "one", "count": 1}, "when_full": "refuse"}
+    baton.client.runs.start("hears", "a", **alone)
+    with pytest.importorskip("psycopg").connect(database) as tx:
+        tx.execute(OUTBOX_SQL)
+        Outbox(tx).emit("told", 1, tags=["key:a"])
+        Outbox(tx).start("hears", "a", **alone)
+        Outbox(tx).emit("told", 2, tags=["key:a"])
+        tx.commit()
+        with Relay(database):
+            until(lambda: not tx.execute("select 1 from baton_outbox.entry").fetchall())
+
+    baton.client.emit("told", 3, tags=["key:a"])
+
+    until(lambda: len(heard) == 2)
+    assert heard == [[1, 2], [2, 3]]

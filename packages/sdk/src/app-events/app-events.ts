@@ -78,13 +78,14 @@ export function makeEmit({ services }: Calls, limits: CallLimits) {
     given?: unknown,
     all: EmitOptions & Partial<InTransaction> = {},
   ): Promise<unknown> {
-    checkOptionNames(all, ["id", "tx"]);
+    checkOptionNames(all, ["id", "tags", "tx"]);
     const { tx, ...options } = all;
-    const { id, payload } = encodeEvent(event, given, options);
+    const { id, payload, tags } = encodeEvent(event, given, options);
     const request = {
       event,
       id,
       payload: Buffer.from(payload),
+      tagList: tags && { tags },
       traceParent: activeTraceParent() ?? "",
     };
     if (!hasTransaction(all))

@@ -10,7 +10,8 @@ const HEAD_BYTES = 512;
 
 export const EMIT: GroupedMethod<EmitRequest, EmittedAppEvent> = {
   sizeMin: 2,
-  bytesOf: ({ payload }) => HEAD_BYTES + payload.length,
+  bytesOf: ({ payload, tagList }) =>
+    HEAD_BYTES + payload.length + Buffer.byteLength(tagList?.tags.join() ?? ""),
   alone: emitOne,
   together: async (services, events, limits) => {
     const options = { ...limits, repeat: "safe" } as const;

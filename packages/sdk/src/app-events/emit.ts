@@ -9,6 +9,8 @@ import { newId } from "../web/request-text.ts";
 export interface EmitOptions {
   /** A name takes one event of each id, for at least 7 days. @default a new one */
   readonly id?: string | undefined;
+  /** Its jobs and runs get them. They are never encrypted, so keys and filters can name `order:42` as `tags.order`. */
+  readonly tags?: readonly string[] | undefined;
 }
 
 export interface EmittedAppEvent {
@@ -30,15 +32,23 @@ export function encodeEvent(
   name: string,
   payload: unknown,
   options: EmitOptions,
-): { readonly id: string; readonly payload: string } {
-  checkOptionNames(options, ["id"]);
+): { readonly id: string; readonly payload: string; readonly tags: string[] | undefined } {
+  checkOptionNames(options, ["id", "tags"]);
   const { id = newId() } = options;
   const { max } = JOB_OPTIONS.idempotencyKey;
   if (!isEventName(name))
     refuse(`an event's name must be 1 to 128 letters, digits or _ - . : /, got ${shown(name)}`);
   if (typeof id !== "string" || id === "" || id.length > max)
     refuse(`option id must be a text of 1 to ${max} characters, got ${shown(id)}`);
-  return { id, payload: jsonText("payload", payload ?? null) };
+  return { id, payload: jsonText("payload", payload ?? null), tags: eventTags(options) };
+}
+
+/** The server checks their number and lengths. @throws BatonError invalid_argument */
+export function eventTags({ tags }: { readonly tags?: unknown }): string[] | undefined {
+  if (tags === undefined) return undefined;
+  if (!Array.isArray(tags) || !tags.every((tag) => typeof tag === "string"))
+    refuse(`option tags must be a list of texts, got ${shown(tags)}`);
+  return tags.length === 0 ? undefined : [...tags];
 }
 
 /** An id that the SDK has made is a duplicate only of the same call. */

@@ -6,7 +6,6 @@ import { deferred } from "../base/deferred.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { TaskContext } from "../jobs/context.ts";
 import { Snooze } from "../jobs/control-errors.ts";
-import type { TaskLimit } from "../jobs/task-limit.ts";
 import { Attempt, type Ending } from "../worker/attempt.ts";
 import type { BatchHandler } from "./batch.ts";
 import { callHandler, resultOf } from "./call-handler.ts";
@@ -25,8 +24,8 @@ export class HeldBatch {
   /** As it has arrived. */
   size = 0;
   readonly #handler: BatchHandler;
-  /** All items, if they can follow each other in an ordered key. */
-  readonly #line: Attempt[] | undefined;
+  /** All items, as they have arrived. */
+  readonly #line: Attempt[] = [];
   readonly #awaited = new Set<Attempt>();
   readonly #joined = new Map<Attempt, Joined>();
   readonly #complete = deferred<void>();
@@ -36,10 +35,7 @@ export class HeldBatch {
   readonly #expired = new Map<Attempt, () => void>();
   #called: Promise<void> | undefined;
 
-  constructor(handler: BatchHandler, first: Attempt, limits: readonly TaskLimit[] = []) {
-    this.#line = [...limits].some((one) => one.ordered && one.counts === "batches")
-      ? []
-      : undefined;
+  constructor(handler: BatchHandler, first: Attempt) {
     this.#handler = handler;
     this.holder = new Attempt(first.job, first.namespace);
     this.holder.batch = this;
@@ -49,7 +45,7 @@ export class HeldBatch {
     attempt.batch = this;
     this.size += 1;
     this.items.add(attempt);
-    this.#line?.push(attempt);
+    this.#line.push(attempt);
     this.#awaited.add(attempt);
   }
 
@@ -105,11 +101,11 @@ export class HeldBatch {
 
   /** The handler cannot stop at an item that it does not get, such as an invalid one. Those behind it would overtake it. */
   #cutAtGap(): void {
-    const line = this.#line ?? [];
+    const line = this.#line;
     const gap = line.findIndex((attempt) => !this.#joined.has(attempt) || !this.items.has(attempt));
     if (gap === -1) return;
     const error = new Snooze(0, "an earlier item of its ordered batch has not reached the handler");
-    for (const attempt of line.slice(gap)) {
+    for (const attempt of line.slice(gap).filter(({ job }) => job.followsItem)) {
       this.#joined.get(attempt)?.settle({ kind: "threw", error });
       this.#joined.delete(attempt);
     }

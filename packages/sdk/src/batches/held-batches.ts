@@ -26,8 +26,7 @@ export class HeldBatches {
     for (const attempt of attempts) {
       const task = this.#tasks.get(attempt.job.task);
       const handler = task && stepsOf(task).handleBatch;
-      const batch =
-        handler && (byId.get(attempt.job.batchId) ?? new HeldBatch(handler, attempt, task?.limits));
+      const batch = handler && (byId.get(attempt.job.batchId) ?? new HeldBatch(handler, attempt));
       holders.add(batch?.holder ?? attempt);
       if (batch === undefined) continue;
       batch.add(attempt);

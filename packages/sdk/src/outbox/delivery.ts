@@ -19,7 +19,14 @@ import { messageOf } from "../worker/job-error.ts";
 import { eventOfEntry, jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
 import { HeldKeys, ORDER_REQUIRED, PARKED, REFUSALS } from "./held-keys.ts";
 import type { KeyedEntry, Line } from "./line.ts";
-import { entryFail, isGivenUp, type ClaimedEntry, type Failure, type OutboxPool } from "./store.ts";
+import {
+  entryFail,
+  GIVEN_UP,
+  isGivenUp,
+  type ClaimedEntry,
+  type Failure,
+  type OutboxPool,
+} from "./store.ts";
 
 export type EntryRequest = Awaited<
   ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry | typeof eventOfEntry>
@@ -172,9 +179,9 @@ async function deliver(
   entry: ClaimedEntry,
   claimedAtMs: number,
 ): Promise<Failure | undefined> {
-  const { attempts, errorCode } = entry;
+  const { attempts } = entry;
   if (isGivenUp(entry))
-    return fence(route, entry, { code: errorCode ?? PARKED, message: "It was given up." }, true);
+    return fence(route, entry, { code: GIVEN_UP, message: "It was given up." }, true);
   let refusal: Pick<Failure, "code" | "message">;
   try {
     await PARSED_OPTIONS.during(parsedBytesOf(entry.options), () =>
@@ -234,7 +241,8 @@ async function send(route: Route, entry: ClaimedEntry, claimedAtMs: number): Pro
 /** Only the code is stored, and a rate limit or a busy server must not look like a full quota, queue or mailbox. */
 function codeOf({ code, details }: BatonError): string {
   const { quota } = details;
-  const isRate = typeof quota === "string" && quota.endsWith("per second");
+  // Older servers say it only in words.
+  const isRate = "isRate" in details || (typeof quota === "string" && quota.endsWith("per second"));
   const isFull = !isRate && ["quota", "queue", "runId"].some((name) => name in details);
   return code === "resource_exhausted" && !isFull ? "unavailable" : code;
 }

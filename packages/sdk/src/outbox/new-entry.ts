@@ -72,12 +72,13 @@ export function entryOfMessage(
  * The row that `baton_outbox.emit` writes, which older outboxes lack. The reason for its form is there.
  */
 export function entryOfEvent(
-  { event, id, payload, traceParent }: EmitRequest,
+  { event, id, payload, traceParent, tagList }: EmitRequest,
   namespace: string,
 ): NewEntry {
   const options = {
     correlationId: event,
     idempotencyKey: id,
+    tags: tagList?.tags,
     debounce: { key: "order", delayMs: 1 },
     traceParent: traceParent || undefined,
   };

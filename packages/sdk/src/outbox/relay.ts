@@ -104,8 +104,8 @@ function routeOf({ pool, services, logger }: Relay): Route {
       else await callUnary(services, services.runs.start, request, options);
     },
     // Both calls read the same receipts. An entry may be given up because this relay has no permission for runs.
-    recover: async ({ kind, requestId, attempts }) =>
-      kind === "job" || isGivenUp({ attempts })
+    recover: async ({ kind, requestId, ...entry }) =>
+      kind === "job" || isGivenUp(entry)
         ? (await callUnary(services, services.jobs.recover, { requestId }, CALL)).jobs
         : (await callUnary(services, services.runs.recover, { requestId }, CALL)).runs,
     finish: (ids) => entryDelete(pool, ids),

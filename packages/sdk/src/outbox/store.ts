@@ -31,6 +31,10 @@ export interface StoredEntry {
   /** JSON text. Empty: the entry is too large to be read. */
   readonly options: string;
   readonly waitedMs: number;
+  /** By the clock of its database. */
+  readonly writtenAtMs?: number;
+  /** Whether it was refused or parked, so that later events may have passed it. */
+  readonly isOvertaken?: boolean;
   /** Whether it has waited for its turn as an ordered job. */
   readonly isOrdered?: boolean;
 }
@@ -64,8 +68,8 @@ export const ENTRY_BYTES_MAX: number = Math.max(64 * 1024 * 1024, Math.floor(HEA
 export const OUTLINE_BYTES_MAX: number = 1024 * 1024;
 /** Of new entries, and as many of those that were tried before: neither kind starves the other. */
 export const CLAIM_ENTRIES_MAX = 100;
-/** Added to the attempts of an entry that is to be set aside. It needs no column, and older relays leave it in place. */
-const GIVEN_UP = 1_000_000_000;
+/** The error code of an entry that relays are to set aside. */
+export const GIVEN_UP = "given_up";
 /** A claim ends with the entry that exceeds this. */
 const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
 /** The table bounds only `input`, and the options of a message have the input of the run that it starts. */
@@ -125,7 +129,8 @@ export async function entryClaim<Entry extends ClaimedEntry>(
      update baton_outbox.entry
         set attempts = attempts + 1, due_at = now() + $2::integer * interval '1 ms', error_code = nullif(error_code, '${PARKED}')
       where id = any(${TAKEN})
-     returning ${CONTENT}, attempts,
+     returning ${CONTENT}, attempts, attempts > 1 or error_code is not null as "isOvertaken",
+               (extract(epoch from created_at) * 1000)::float8 as "writtenAtMs",
                case when debounce_id is not null and id <> (${SAME_DEBOUNCE} order by other.position desc limit 1) then 0
                     else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
                end::float8 as "waitedMs" ${moreColumns}`,
@@ -181,7 +186,7 @@ export async function entryList(
 ): Promise<readonly OutboxEntry[]> {
   const rows = await rowsOf<ListedRow>(
     pool,
-    `select id::text, namespace, kind, ${NAME}, state, attempts % ${GIVEN_UP} as attempts, error_code, error,
+    `select id::text, namespace, kind, ${NAME}, state, attempts, error_code, error,
             (extract(epoch from created_at) * 1000)::float8 as created_at_ms
        from baton_outbox.entry
       cross join lateral (select case when due_at is null then 'set_aside' else 'pending' end as state) as derived
@@ -197,17 +202,21 @@ export async function entryList(
   }));
 }
 
-export function isGivenUp({ attempts }: Pick<ClaimedEntry, "attempts">): boolean {
-  return attempts >= GIVEN_UP;
+/** The retry of a quarantined entry keeps its code, and starts its attempts anew. */
+export function isGivenUp({
+  attempts,
+  errorCode,
+}: Pick<ClaimedEntry, "attempts" | "errorCode">): boolean {
+  return errorCode === GIVEN_UP && attempts > 1;
 }
 
 /** Asks relays to set aside those of these entries whose last attempt has failed. @returns whether any is still pending */
 export async function entryGiveUp(pool: OutboxPool, ids: readonly string[]): Promise<boolean> {
   const { rows } = await pool.query(
     `update baton_outbox.entry
-        set attempts = attempts % ${GIVEN_UP} + ${GIVEN_UP}, due_at = least(due_at, now())
+        set error_code = '${GIVEN_UP}', due_at = least(due_at, now())
       where id = any($1::uuid[]) and due_at is not null
-        and (attempts >= ${GIVEN_UP} or (attempts > 0 and error_code not in ('${PARKED}', '${ORDER_REQUIRED}')))
+        and attempts > 0 and error_code not in ('${PARKED}', '${ORDER_REQUIRED}')
      returning id`,
     [ids],
   );

@@ -1,4 +1,5 @@
 /** From outbox entries to requests. */
+import { eventTags } from "../app-events/emit.ts";
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
@@ -51,6 +52,7 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
   return {
     ...request,
     input: entry.input,
+    eventsAfterMs: entry.isOvertaken ? entry.writtenAtMs : undefined,
     traceParent: traceOf(traceParent),
     waitedMs: entry.waitedMs,
   };
@@ -86,10 +88,20 @@ export async function signalOfEntry(
 /** @throws as {@link jobOfEntry} */
 export async function eventOfEntry(entry: StoredEntry): Promise<EmitRequest> {
   const options: StartRunOptions & Traced = optionsOf(entry);
-  checkOptionNames(options, ["correlationId", "idempotencyKey", "debounce", "traceParent"]);
+  checkOptionNames(options, ["correlationId", "idempotencyKey", "debounce", "traceParent", "tags"]);
   const { correlationId: event = "", idempotencyKey: id = entry.id, traceParent = "" } = options;
   for (const [name, text] of Object.entries({ event, id, traceParent })) checkText(name, text);
-  return { event, id, traceParent, payload: Buffer.from(entry.input) };
+  const { writtenAtMs, isOvertaken } = entry;
+  const tags = eventTags(options);
+  return {
+    event,
+    id,
+    traceParent,
+    tagList: tags && { tags },
+    writtenAtMs,
+    isOvertaken,
+    payload: Buffer.from(entry.input),
+  };
 }
 
 /** The table guarantees an object. The callers check its members, as those of a call from plain JavaScript. */

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { durable, task } from "@baton/sdk";
+import { createClient, durable, task } from "@baton/sdk";
+import { createFetchClient } from "@baton/sdk/fetch";
 import { testFunction } from "@baton/sdk/testing";
 
 import { present } from "../engine/a-job.ts";
@@ -15,6 +16,45 @@ describe("subscribers", () => {
     await baton.client.emit(name, payload, { id });
     return present((await baton.client.appEvents.get(name, id)).deliveries[0]);
   };
+
+  it("are ordered and cancelled by the tags of an encrypted event", async (t) => {
+    const codec = `k:${Buffer.alloc(32).toString("base64")}`;
+    const client = createClient({ address: baton.server.address, codec });
+    t.after(() => client.close());
+    const booked: number[] = [];
+    const book = task({
+      name: "sealed",
+      on: "sealed",
+      retry: { baseMs: 100 },
+      limits: [{ key: "${tags.account}", ordered: true }],
+      run(n: number, { job }) {
+        assert.ok(n > 1 || job.attempt > 1);
+        booked.push(n);
+      },
+    });
+    const waits = durable({
+      name: "sealed",
+      on: { event: "sealed", input: { id: "${tags.account}", n: "${payload}" } },
+      cancelOn: { event: "sealed", key: "${tags.account}", runKey: "${input.id}" },
+      run: (_: unknown, ctx) => ctx.waitFor("never"),
+    });
+    await baton.worker({ codec, tasks: [book], workflows: [waits] });
+    const tags = ["account:A"];
+
+    await client.emit("sealed", 1, { id: "1", tags });
+    await createFetchClient({ url: `http://127.0.0.1:${baton.server.httpPort}`, codec }).emit(
+      "sealed",
+      2,
+      { tags },
+    );
+
+    await until(() => booked.length === 2);
+    const { deliveries } = await client.appEvents.get("sealed", "1");
+    const run = await client.runs.wait(present(deliveries.find(({ runId }) => runId)?.runId));
+    assert.deepEqual([booked, run.state, run.tags], [[1, 2], "cancelled", tags]);
+    assert.ok((await client.emit("sealed", 1, { id: "1", tags })).isDuplicate);
+    await assert.rejects(client.emit("sealed", 1, { id: "1" }), /other tags/);
+  });
 
   it("debounce and deduplicate runs by fields of the payload", async () => {
     const on = [

@@ -261,16 +261,22 @@ describe("a batch", () => {
     assert.ok(calls.length <= 24, JSON.stringify(calls));
   });
 
-  it("lets no ordered item overtake one that its validator refuses", async () => {
+  it("lets no ordered item overtake one that its validator refuses, under an operator's limit", async () => {
     const booked: number[] = [];
     const made = task({
       name: randomUUID(),
       input: z.object({ n: z.number().refine((n) => n !== 2), tenant: z.number() }),
       batch: { size: 6 },
-      limits: [{ key, ordered: true, counts: "batches" }],
       run: (items) => items.forEach(({ input, succeed }) => succeed(booked.push(input.n))),
     });
     await baton.worker({ tasks: [made] });
+    await baton.client.limits.set({
+      name: made.name,
+      task: made.name,
+      key,
+      ordered: true,
+      counts: "batches",
+    });
 
     const { jobs } = await enqueueAll(
       baton.client,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { BatonError, createOutbox, createWorker, task } from "@baton/sdk";
+import { BatonError, createOutbox, createWorker, durable, task } from "@baton/sdk";
 import {
   ClientValues,
   entryClaim,
@@ -138,6 +138,7 @@ describe("a server that takes entries", () => {
     for (const [error, expected] of [
       [new BatonError("internal", ""), ["1"]],
       [new BatonError("resource_exhausted", "", { perSecond: 1 }), ["1"]],
+      [new BatonError("resource_exhausted", "", { quota: "1 job", isRate: true }), ["1"]],
       [new BatonError("resource_exhausted", "", { quota: "1 submitted jobs per second" }), ["1"]],
       [new BatonError("resource_exhausted", "", { quota: "1 job" }), ["1", "2"]],
     ] as const) {
@@ -222,14 +223,53 @@ describe("a server that takes entries", () => {
     });
 
     // Either start can get the limit.
-    const ends = [first, second].map(({ id }) => runs.wait(id));
-    assert.equal((await Promise.race(ends)).state, "cancelled");
-    await until(
-      async () => !(await isSo(`select from baton_outbox.entry where input = '"cy"' limit 1`)),
-    );
-    await site.client.emit("left", "cy");
-    await Promise.all(ends);
+    for (const { id } of [first, second]) assert.equal((await runs.wait(id)).state, "cancelled");
   });
+
+  for (const way of ["start", "message", "event"])
+    it(`gives the run of a refused ${way} the events that have passed it, and no earlier one`, async (t) => {
+      const { client, pool } = site;
+      const name = `hears-${way}`;
+      const hears = durable({
+        name,
+        on: `${name}.opened`,
+        signalOn: { event: name, key: "${tags.key}", runKey: "${input}", signal: "told" },
+        run: async (_: string, ctx) => [
+          await ctx.waitFor("told"),
+          await ctx.waitFor("told"),
+          await ctx.waitFor("told"),
+        ],
+      });
+      const worker = createWorker({ ...site.reach, workflows: [hears] });
+      t.after(() => worker.stop());
+      await worker.start();
+      const first = await client.runs.start(hears, name);
+      const tags = [`key:${name}`];
+      const isStart = `name like '${name}%' or input = '"${name}"'`;
+      await site.inTransaction(async (tx) => {
+        await client.emit(name, 1, { tx, tags });
+        if (way === "start") await client.runs.start(hears, name, { tx });
+        else if (way === "event") await client.emit(`${name}.opened`, name, { tx });
+        else
+          await client.runs.send(
+            { workflow: name, key: "k", start: { input: name } },
+            { name: "other" },
+            { tx },
+          );
+        await tx.query(`${REFUSE} and (${isStart})`);
+        await tx.query("select baton_outbox.emit($1, 2, tags => $2)", [name, tags]);
+      });
+      await client.emit(name, 3, { tags });
+      assert.deepEqual(await first.result(), [1, 2, 3]);
+
+      await pool.query(
+        `update baton_outbox.entry set due_at = now(), error_code = null where ${isStart}`,
+      );
+      await client.emit(name, 4, { tags, id: "last" });
+
+      const [last] = (await client.appEvents.get(name, "last")).deliveries;
+      assert.deepEqual((await client.runs.wait(last?.runId ?? "")).output, [2, 3, 4]);
+    });
 
   it("cancels a run whose signal and event are refused", async () => {
     const { runs } = site.client;

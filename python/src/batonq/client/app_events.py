@@ -1,7 +1,7 @@
 """The operations on app events and their subscriptions."""
 
 import re
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
 from urllib.parse import urlencode
@@ -10,6 +10,7 @@ from typing_extensions import TypedDict
 
 from ..app_events.declaration import StartOptions, read_entry
 from ..errors import BatonError, refuse, shown
+from ..gen.options import JobOptions
 from ..json_text import tagged_json, to_json
 from ..options import read_options
 from ..secret_text import with_references
@@ -104,7 +105,7 @@ class _Identity(TypedDict, total=False):
     id: Annotated[str, 1, 255]
 
 
-def event_of(name: str, payload: Any, id: str | None) -> Submission:
+def event_of(name: str, payload: Any, id: str | None, tags: Sequence[str] | None) -> Submission:
     """In the form of the outbox. It always has an id, so it is safe to repeat."""
     refuse_in_function()
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][\w.:/-]*", name, re.A):
@@ -117,12 +118,15 @@ def event_of(name: str, payload: Any, id: str | None) -> Submission:
         "idempotencyKey": id or new_id(),
         # Entries with one name and debounce key are relayed in order.
         "debounce": {"key": "order", "delayMs": 1},
+        **read_options(JobOptions, {"tags": tags or None}),
     }
     return Submission(ENTRY_NAME, Payload("payload", text, is_compared=True), options)
 
 
-async def emit(api: Api, name: str, payload: Any, id: str | None, tx: Any) -> EmittedAppEvent:
-    event = event_of(name, payload, id)
+async def emit(
+    api: Api, name: str, payload: Any, id: str | None, tags: Sequence[str] | None, tx: Any
+) -> EmittedAppEvent:
+    event = event_of(name, payload, id, tags)
     event_id = event.options["idempotencyKey"]
     if tx is not ...:
         transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
@@ -131,7 +135,8 @@ async def emit(api: Api, name: str, payload: Any, id: str | None, tx: Any) -> Em
     if ids := take_detour(api.settings, "run", [event]):
         return EmittedAppEvent(event_id, outbox_id=ids[0].removeprefix(OUTBOX_PREFIX))
     [sealed] = await api.seal(event.input)
-    body = body_of({"name": name, "id": event_id}, payload=sealed)
+    tagged = {"tags": event.options["tags"]} if tags else {}
+    body = body_of({"name": name, "id": event_id, **tagged}, payload=sealed)
     emitted = view_of(EmittedAppEvent, await api.call(Request("POST", "/app-events", body)))
     # A new id can only meet an earlier try of this call.
     return emitted._replace(is_duplicate=False) if id is None else emitted

@@ -60,13 +60,19 @@ class AsyncClient:
         return [AsyncJobHandle(job) for job in await jobs.enqueue_many(self._api, calls, tx)]
 
     async def emit(
-        self, name: str, payload: Any = None, *, id: str | None = None, tx: Any = ...
+        self,
+        name: str,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        tags: Sequence[str] | None = None,
+        tx: Any = ...,
     ) -> EmittedAppEvent:
         """Emits an app event, and returns when it is stored. A name takes one event of each `id`.
 
         With `tx`, it writes to the outbox in that transaction.
         """
-        return await app_events.emit(self._api, name, payload, id, tx)
+        return await app_events.emit(self._api, name, payload, id, tags, tx)
 
     def job(self, id: str, task: Task[..., R] | None = None) -> AsyncJobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""

@@ -54,7 +54,8 @@ _CLAIM = f"""
     update baton_outbox_entry set {CLAIMED}, due_at = %s
      where id in (select value from json_each(%s)) and due_at <= %s
     returning {CONTENT.format(size=_SIZE)},
-              max(0, cast((%s - created_at) * 1000 as integer)), position, error_code"""
+              max(0, cast((%s - created_at) * 1000 as integer)), position, error_code,
+              created_at * 1000"""
 _DELETE = "delete from baton_outbox_entry where id in (select value from json_each(%s))"
 _FAIL = """
     update baton_outbox_entry set error_code = %s, error = %s, due_at = %s + %s, request_id = %s

@@ -1,6 +1,6 @@
 """From what a caller submits to rows of the outbox. No server is needed."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from ..client.api import new_id
@@ -44,8 +44,10 @@ def run_entry(
     return entry_of(settings, "run", run_of(settings, workflow, input, options))
 
 
-def event_entry(settings: Settings, name: str, payload: Any, id: str | None) -> NewEntry:
-    return entry_of(settings, "run", event_of(name, payload, id))
+def event_entry(
+    settings: Settings, name: str, payload: Any, id: str | None, tags: Sequence[str] | None
+) -> NewEntry:
+    return entry_of(settings, "run", event_of(name, payload, id, tags))
 
 
 def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEntry:

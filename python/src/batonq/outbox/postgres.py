@@ -57,7 +57,8 @@ _CLAIM = f"""
     returning {CONTENT.format(size=_SIZE)},
               case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
-              end::bigint as waited_ms, position, error_code"""
+              end::bigint as waited_ms, position, error_code,
+              (extract(epoch from created_at) * 1000)::float8 as written_at_ms"""
 _DURABLY = """
     with changed as ({})
     select set_config('synchronous_commit',

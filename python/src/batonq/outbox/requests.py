@@ -22,7 +22,10 @@ from .store import ENTRY_BYTES_MAX, Entry
 
 Seal = Callable[[Payload], bytes]
 
-_NOT_OPTIONS = {"task", "workflow", "definition", "input", "wants", "waitedMs", "isInOrder"}
+_NOT_OPTIONS = {
+    *("task", "workflow", "definition", "input", "wants"),
+    *("waitedMs", "isInOrder", "eventsAfterMs"),
+}
 _RFC_3339 = (
     r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?"
     r"(?:Z|UTC|GMT|(?:UTC|GMT)?([-+]\d\d):?(\d\d)?)"
@@ -93,17 +96,24 @@ def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
 def _run(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.StartRunRequest:
     run = wire.StartRunRequest(workflow=entry.name, waited_ms=entry.waited_ms)
     _fill(run, options)
+    if entry.is_overtaken and entry.written_at_ms is not None:
+        run.events_after_ms = entry.written_at_ms
     run.input = seal(Payload("input", entry.input.encode(), bool(run.idempotency_key))).decode()
     return run
 
 
 def _event(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.EmitRequest:
-    _check_names(options, {"correlationId", "idempotencyKey", "debounce", "traceParent"})
+    _check_names(options, {"correlationId", "idempotencyKey", "debounce", "traceParent", "tags"})
+    tags = wire.AppEventTags()
+    _fill(tags, {"tags": options.get("tags", [])})
     return wire.EmitRequest(
         event=options.get("correlationId"),
         id=options.get("idempotencyKey") or entry.id,
         payload=seal(Payload("payload", entry.input.encode(), is_compared=True)),
         trace_parent=options.get("traceParent"),
+        tag_list=tags,
+        written_at_ms=entry.written_at_ms,
+        is_overtaken=entry.is_overtaken,
     )
 
 

@@ -102,9 +102,9 @@ end $$;
 -- Older relays would quarantine a row of an unknown kind, or start a workflow of the event's name. This row they deliver in order, or
 -- retry. Newer ones read it as the kind "event".
 create or replace function baton_outbox.emit(
-  name text, payload anycompatible default null::text, id text default null, namespace text default 'default'
+  name text, payload anycompatible default null::text, id text default null, namespace text default 'default', tags text[] default null
 ) returns uuid language plpgsql as $$
 begin
   return baton_outbox.enqueue('run', '*app event', payload,
-    jsonb_build_object('correlationId', name, 'idempotencyKey', id, 'debounce', '{"key": "order", "delayMs": 1}'::jsonb), namespace);
+    jsonb_build_object('correlationId', name, 'idempotencyKey', id, 'tags', tags, 'debounce', '{"key": "order", "delayMs": 1}'::jsonb), namespace);
 end $$;

@@ -35,8 +35,8 @@ REFUSALS = (
     *("workflow_not_found", "run_not_found", "run_finished"),
     *("secret_not_found", "secret_key_missing", "value_not_found"),
 )
-# `baton outbox discard` adds it to the attempts of an entry that is to be quarantined.
-_GIVEN_UP = 1_000_000_000
+# The error code by which `baton outbox discard` asks for a quarantine.
+_GIVEN_UP = "given_up"
 
 IS_EVENT = f"(kind = 'run' and name = '{ENTRY_NAME}')"
 # No valid name is cut.
@@ -110,11 +110,18 @@ class Entry(NamedTuple):
     waited_ms: int
     position: int = 0
     error_code: str | None = None
+    written_at_ms: float | None = None
     is_in_order: bool = False
 
     @property
     def is_given_up(self) -> bool:
-        return self.attempts >= _GIVEN_UP
+        """The retry of a quarantined entry keeps its code, and starts its attempts anew."""
+        return self.error_code == _GIVEN_UP and self.attempts > 1
+
+    @property
+    def is_overtaken(self) -> bool:
+        """Whether it was refused or parked, so that later events may have passed it."""
+        return self.attempts > 1 or self.error_code is not None
 
 
 class Refusal(NamedTuple):

@@ -61,9 +61,16 @@ class Outbox:
         """Sends a message. Those to one address keep their order."""
         return self._insert([message_entry(self._settings, to, Message(name, payload, id))])[0]
 
-    def emit(self, name: str, payload: Any = None, *, id: str | None = None) -> str:
+    def emit(
+        self,
+        name: str,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        tags: Sequence[str] | None = None,
+    ) -> str:
         """Emits an app event. Those of one namespace keep their order."""
-        return self._insert([event_entry(self._settings, name, payload, id)])[0]
+        return self._insert([event_entry(self._settings, name, payload, id, tags)])[0]
 
     def _insert(self, entries: Sequence[NewEntry]) -> list[str]:
         return block(self._transaction.insert(entries))
@@ -115,7 +122,14 @@ class AsyncOutbox:
         entry = message_entry(self._settings, to, Message(name, payload, id))
         return (await self._transaction.insert([entry]))[0]
 
-    async def emit(self, name: str, payload: Any = None, *, id: str | None = None) -> str:
+    async def emit(
+        self,
+        name: str,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        tags: Sequence[str] | None = None,
+    ) -> str:
         """Emits an app event. Those of one namespace keep their order."""
-        entry = event_entry(self._settings, name, payload, id)
+        entry = event_entry(self._settings, name, payload, id, tags)
         return (await self._transaction.insert([entry]))[0]

@@ -164,7 +164,7 @@ class HeldBatch:
             item = self._items[attempt] = item_of(task, attempt, attempt.job)
             if attempt.stop_reason and not item.has_outcome:
                 item.fail(attempt.stop_reason)
-        self._cut_at_gap(task)
+        self._cut_at_gap()
         whole.items = [one for one in whole.items if not self._items[one].has_outcome]
         items = [self._items[one] for one in whole.items]
         value = call_handler(task._batch_handler, items) if items and task._batch_handler else None
@@ -173,15 +173,12 @@ class HeldBatch:
         self._has_returned = True
         return None
 
-    def _cut_at_gap(self, task: Task[..., Any]) -> None:
+    def _cut_at_gap(self) -> None:
         """The handler cannot stop at an item that it does not get, so later ones would overtake."""
-        limits = task._settings.get("limits", ())
-        if not any(one.get("ordered") and one.get("counts") == "batches" for one in limits):
-            return
-        ready = {one.serial: item for one, item in self._items.items() if not item.has_outcome}
+        ready = {one.serial: one for one, item in self._items.items() if not item.has_outcome}
         for serial in dropwhile(ready.__contains__, self._serials):
-            if serial in ready:
-                ready[serial].fail(Snooze(0))
+            if serial in ready and ready[serial].job.follows_item:
+                self._items[ready[serial]].fail(Snooze(0))
 
     async def _finish(self, running: Awaitable[object]) -> None:
         await running

@@ -256,7 +256,7 @@ export function signalOf(
 }
 
 export function runRequest(request: StartRunRequest, payloadBytesMax: number): RunRequest {
-  const { workflow, version, definition, input, traceParent, waitedMs } = request;
+  const { workflow, version, definition, input, traceParent, waitedMs, eventsAfterMs } = request;
   return {
     ...runTargetOf({
       workflow: presentText(workflow),
@@ -267,6 +267,7 @@ export function runRequest(request: StartRunRequest, payloadBytesMax: number): R
     ...readOptions(RUN_OPTIONS, request, "message"),
     traceParent: presentText(traceParent),
     waitedMs,
+    eventsAfterMs,
   };
 }
 

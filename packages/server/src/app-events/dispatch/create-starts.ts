@@ -48,7 +48,7 @@ export async function createStarts(
     const verdictsOf = await parts.placement.admit(
       tx,
       group.map((job) => entrantOf(job, tasksOf(job))),
-      { source: "event" },
+      { source: starts.some(({ isLate }) => isLate) ? "retried_event" : "event" },
     );
     const verdicts = verdictsOf();
     group.forEach((job, index) => {

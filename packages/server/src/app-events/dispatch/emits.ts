@@ -34,6 +34,7 @@ export class Emits {
   readonly #parts: EmitParts;
   readonly #subscribers = new TurnReads<Subscribers>();
   readonly #batcher: Batcher<EmitCall>;
+  readonly #unbatched = new Set<Promise<void>>();
 
   constructor(parts: EmitParts) {
     this.#parts = parts;
@@ -71,8 +72,8 @@ export class Emits {
   }
 
   /** Waits until everything accepted is written. */
-  idle(): Promise<void> {
-    return this.#batcher.idle();
+  async idle(): Promise<void> {
+    await Promise.all([this.#batcher.idle(), ...this.#unbatched]);
   }
 
   #add(emit: Emit<CheckedJob>, hasRules: boolean): Promise<Emitted> {
@@ -85,9 +86,16 @@ export class Emits {
       const call = { resolve, reject, ...emit };
       // These can take seconds or wait for the locks of runs, and would hold up the others.
       const isLimited = starts.some(({ run }) => run?.start.limit !== undefined);
-      if (hasRules || isLimited || bytes > BATCH_BYTES_MAX) void this.#write([call]);
+      if (hasRules || isLimited || bytes > BATCH_BYTES_MAX) this.#writeAlone(call);
       else this.#batcher.add(call, Math.max(1, starts.length), bytes);
     });
+  }
+
+  #writeAlone(call: EmitCall): void {
+    const writing = this.#write([call])
+      .catch(call.reject)
+      .finally(() => this.#unbatched.delete(writing));
+    this.#unbatched.add(writing);
   }
 
   #write(batch: readonly EmitCall[]): Promise<void> {

@@ -12,14 +12,13 @@ import type { Lanes } from "../../engine/dispatch/lanes.ts";
 import type { CheckedJob, SubmitCheck } from "../../engine/dispatch/submit/submit-check.ts";
 import { queueOf } from "../../engine/domain/new-job.ts";
 import { subscribedRun, type SubscribedRunParts } from "../../workflows/dispatch/keyed-run.ts";
-import type { SubscriptionSpec } from "../domain/app-event.ts";
-import { quarantined, valuesOf, type NamedEvent } from "../domain/delivery.ts";
+import { WHOLE_PAYLOAD, type SubscriptionSpec } from "../domain/app-event.ts";
+import { quarantined, startTags, valuesOf, type NamedEvent } from "../domain/delivery.ts";
 import { fillStartOptions } from "../domain/start-options.ts";
 import type { Subscribers } from "../store/subscription.ts";
 import { INLINE_RUNS_MAX } from "../transactions/deliver.ts";
 import type { Start } from "../transactions/deliver-starts.ts";
 
-const WHOLE_PAYLOAD = '"${payload}"';
 /** Of the inputs that one transaction holds until its commit. */
 const INPUTS_BYTES_MAX = HEAP_BYTES / 3;
 /** Filling in larger inputs without a break could outlast the server's lease. */
@@ -103,17 +102,18 @@ async function planStarts(
           traceParent,
           ...own,
           ...late,
+          tags: startTags(event, own),
+          eventsAfterMs: event.isOvertaken ? event.writtenAtMs : undefined,
         }),
       };
     }
     const own = fillStartOptions(START_OPTIONS.task, options, values);
     const [job] = await parts.check.admit(
       namespaceId,
-      [{ task, input, traceParent, ...own, ...late }],
+      [{ task, input, traceParent, ...own, ...late, tags: startTags(event, own) }],
       [],
     );
-    if (late && job?.extra?.caps) return { job: { ...job, extra: { ...job.extra, caps: [] } } };
-    return { job, orderedKeys: job?.extra?.orderedKeys };
+    return { job, isLate, orderedKeys: job?.extra?.orderedKeys };
   };
   const starts: Start<CheckedJob>[] = [];
   for (const { id, definition } of subscriptions) {
@@ -160,11 +160,18 @@ function orderedKeysOf(
   );
   if (!lanes.limits.isOrdered(namespaceId, queue, task)) return undefined;
   // In these, a missing field is null.
-  const values = { payload: strict["payload"], event: strict["event"] };
+  const values = Object.fromEntries(Object.entries(strict));
   const bytesMax = TEXT_FACTOR * (Buffer.byteLength(event.payload) + template.length);
   const input =
     unlessRefused(() => fillInput(template, values, { bytesMax, isForJob: true })) ?? "null";
-  const spec = { task, input, ...unlessRefused(() => fillStartOptions({ tags }, options, strict)) };
+  const spec = {
+    task,
+    input,
+    tags: startTags(
+      event,
+      unlessRefused(() => fillStartOptions({ tags }, options, strict)),
+    ),
+  };
   const { orderedKeys, problem } = lanes.limits.of(namespaceId, queue, task).permitsOf(spec, queue);
   // The stand-in for a missing key is shared by unrelated jobs.
   return problem === undefined ? orderedKeys : undefined;

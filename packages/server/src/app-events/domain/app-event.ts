@@ -10,7 +10,14 @@ export interface NewAppEvent {
   /** @default a new one */
   readonly id?: string | undefined;
   readonly traceParent?: string | undefined;
+  readonly tags?: readonly string[] | undefined;
+  /** See the message `EmitRequest`. */
+  readonly writtenAtMs?: number | undefined;
+  readonly isOvertaken?: boolean | undefined;
 }
+
+/** The default template of a subscriber's input. */
+export const WHOLE_PAYLOAD = '"${payload}"';
 
 export const EVENT_SELECTIONS = ["untaken", "pending", "quarantined"] as const;
 

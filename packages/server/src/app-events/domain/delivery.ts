@@ -6,6 +6,7 @@ import { STRICT, type ExpressionContext } from "../../base/expression/evaluate-e
 import { fillKey, passesFilter } from "../../base/expression/trigger.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
+import { tagValues } from "../../engine/domain/job-limit.ts";
 import type { EventRule } from "../../workflows/domain/program.ts";
 import type { DeliveryView, NewAppEvent } from "./app-event.ts";
 
@@ -28,8 +29,23 @@ export interface Delivery extends DeliveryView {
 export type Outcome = Pick<Delivery, "state" | "errorCode" | "error" | "jobId" | "runId">;
 
 /** What filters and templates can name. */
-export function valuesOf({ name, id, payload }: NamedEvent): ExpressionContext {
-  return { payload: readJson(payload), event: { name, id }, [STRICT]: true };
+export function valuesOf({
+  name,
+  id,
+  payload,
+  tags = [],
+}: Pick<NamedEvent, "name" | "id" | "payload" | "tags">): ExpressionContext {
+  return { payload: readJson(payload), event: { name, id }, tags: tagValues(tags), [STRICT]: true };
+}
+
+type Tagged = Pick<NewAppEvent, "tags">;
+
+/** Of a job or run. The subscription's come last, because the last of a name gives its value. */
+export function startTags(event: Tagged, options: Tagged | undefined): Tagged["tags"] {
+  const own = options?.tags;
+  return event.tags === undefined
+    ? own
+    : [...event.tags.filter((tag) => !own?.includes(tag)), ...(own ?? [])];
 }
 
 export function quarantined(error: unknown): Outcome {

@@ -13,6 +13,7 @@ import { validTraceParent } from "../../base/trace-parent.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { requireValues } from "../../engine/dispatch/require-values.ts";
+import { checkTags } from "../../engine/domain/check-spec.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { requireAppEvents } from "../../engine/store/old-server.ts";
 import type { EmitParts, Emits } from "../dispatch/emits.ts";
@@ -124,8 +125,11 @@ export const APP_EVENTS = {
 async function emit(context: Context, given: NewAppEvent, requestId?: string): Promise<Emitted> {
   const { db, namespaceId, caller, emits, payloadBytesMax: bytesMax } = context;
   const uuid = newJobId(Date.now());
-  const { name, payload, id = uuid } = given;
+  const { name, payload, id = uuid, writtenAtMs, isOvertaken } = given;
   checkAddress(name, id);
+  const tags = given.tags?.length ? given.tags : undefined;
+  refuse(checkTags(tags));
+  if (!Number.isFinite(writtenAtMs ?? 0)) refuse(problemAt("writtenAtMs", "must be finite"));
   const bytes = Buffer.byteLength(payload);
   if (bytes > bytesMax)
     throw new AppError(
@@ -143,6 +147,9 @@ async function emit(context: Context, given: NewAppEvent, requestId?: string): P
     uuid,
     payload,
     emittedBy: caller.name,
+    tags,
+    writtenAtMs,
+    isOvertaken,
     traceParent: validTraceParent(given.traceParent),
   };
   return emits.emit(event, requestId);

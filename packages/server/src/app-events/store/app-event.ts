@@ -4,7 +4,7 @@ import { queryViews, sql, type Db } from "../../db/sql.ts";
 import type { AppEventFilter, AppEventView } from "../domain/app-event.ts";
 import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
 
-const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload`;
+const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload, tags`;
 
 /** Waits for concurrent inserts of the same ids. @returns by `uuid`, the numbers of those whose ids were free */
 export async function eventInsert(
@@ -14,16 +14,32 @@ export async function eventInsert(
   const column = new BatchColumns(emits);
   const rows = await tx.query<{ uuid: string; number: number }>(
     sql`
-    insert into baton.app_event (uuid, namespace_id, name, id, emitted_by, trace_parent, payload, subscriber_count)
+    insert into baton.app_event (uuid, namespace_id, name, id, emitted_by, trace_parent, payload, subscriber_count, tags)
     select ${column.uuid(({ event }) => event.uuid)}, ${column.integer(({ event }) => event.namespaceId)},
            ${column.text(({ event }) => event.name)}, ${column.text(({ event }) => event.id)},
            ${column.text(({ event }) => event.emittedBy)}, ${column.text(({ event }) => event.traceParent)},
-           ${column.text(({ event }) => event.payload)}, ${column.integer(({ starts }) => starts.length)}
+           ${column.text(({ event }) => event.payload)}, ${column.integer(({ starts }) => starts.length)},
+           ${column.text(({ event }) => event.tags && JSON.stringify(event.tags))}::json
         on conflict do nothing
     returning uuid, number`,
     nameFor("app_event_insert", emits),
   );
   return new Map(rows.map(({ uuid, number }) => [uuid, number]));
+}
+
+/** Places an event among the entries of an outbox. A direct one has a place only where these have the same clock. */
+export async function eventPlace(
+  tx: Db,
+  number: number,
+  writtenAtMs: number | undefined,
+): Promise<void> {
+  await tx.query(
+    sql`
+    update baton.app_event
+       set written_at_ms = coalesce(${writtenAtMs ?? null}::float8, extract(epoch from now()) * 1000)
+     where number = ${number} and (${writtenAtMs !== undefined}::boolean or baton.outbox_is_usable())`,
+    "app_event_place",
+  );
 }
 
 export async function eventAddSubscribers(tx: Db, number: number, count: number): Promise<void> {

@@ -11,7 +11,7 @@ import assert from "node:assert/strict";
 import { AppError } from "../../base/errors.ts";
 import { show } from "../../base/names.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
+import { isHeld, receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { valuesOwn } from "../../engine/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/domain/messages/message.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
@@ -25,7 +25,13 @@ import {
   type Delivery,
   type NamedEvent,
 } from "../domain/delivery.ts";
-import { eventAddSubscribers, eventFind, eventInsert, eventSummary } from "../store/app-event.ts";
+import {
+  eventAddSubscribers,
+  eventFind,
+  eventInsert,
+  eventPlace,
+  eventSummary,
+} from "../store/app-event.ts";
 import { deliveryFanOut, deliveryInsert, type NewDelivery } from "../store/delivery.ts";
 import { ruleListInUse } from "../store/subscription.ts";
 import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
@@ -119,9 +125,17 @@ async function storeEvents<Job>(
 async function reachRuns(
   tx: Transaction,
   parts: DeliveryParts,
-  { event: { namespaceId }, number: eventNumber, starts }: StoredEmit<unknown>,
+  {
+    event: { namespaceId, writtenAtMs },
+    number: eventNumber,
+    starts,
+    requestId,
+  }: StoredEmit<unknown>,
   ofRules: readonly Delivery[],
 ): Promise<void> {
+  // An older relay tells no time. With the present one, its event would reach runs that were written after it.
+  if (writtenAtMs !== undefined || requestId === undefined || !isHeld(requestId))
+    await eventPlace(tx.unawaited(), eventNumber, writtenAtMs);
   const { runIds, others } = await matchRuns(tx, eventNumber, ofRules);
   // Deliveries have their effects one by one, and would take the locks of run limits in any order, and deadlock.
   const keys = starts.flatMap(({ run }) =>
@@ -201,10 +215,11 @@ async function requireSame(tx: Transaction, event: NamedEvent) {
   const first = await eventFind(tx, event);
   if (first === undefined)
     throw new AppError("unavailable", "The app event with this id has just expired. Try again.");
-  if (!isOtherPayload(first.payload, event.payload)) return first;
+  const hasSameTags = new Set(first.tags).symmetricDifference(new Set(event.tags)).size === 0;
+  if (hasSameTags && !isOtherPayload(first.payload, event.payload)) return first;
   throw new AppError(
     "idempotency_conflict",
-    `The app event ${show(event.name)} with the id ${show(event.id)} was emitted with another payload. That event was accepted, and this call has had no effect.`,
+    `The app event ${show(event.name)} with the id ${show(event.id)} was emitted with ${hasSameTags ? "another payload" : "other tags"}. That event was accepted, and this call has had no effect.`,
     { field: "id" },
   );
 }

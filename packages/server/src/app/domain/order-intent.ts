@@ -52,6 +52,7 @@ export type Intent = { readonly entryId?: string; readonly debounceId?: string |
       readonly name: string;
       readonly id: string;
       readonly payload: string | undefined;
+      readonly tags?: readonly string[] | undefined;
     }
   /** A change by a filter, of one task or workflow, or of all. */
   | { readonly kind: "jobs" | "runs"; readonly name: string | undefined }
@@ -83,6 +84,7 @@ export function intentOfEntry({ id, kind, name, content, options: json }: EntryO
       name: correlationId,
       id: options.idempotencyKey || id,
       payload: input,
+      tags: options.tags,
     };
   const entry = { entryId: id, debounceId: debounce && debounceIdOf(kind, name, debounce.key) };
   if (kind === "job") return { ...options, ...entry, kind, task: name, input };

@@ -10,9 +10,10 @@ import { hash } from "node:crypto";
 
 import { ACROSS_TASKS, START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
 
-import type { SubscriptionSpec } from "../../app-events/domain/app-event.ts";
+import { WHOLE_PAYLOAD, type SubscriptionSpec } from "../../app-events/domain/app-event.ts";
+import { startTags, valuesOf } from "../../app-events/domain/delivery.ts";
 import { fillStartOptions } from "../../app-events/domain/start-options.ts";
-import { STRICT, type ExpressionContext } from "../../base/expression/evaluate-expression.ts";
+import type { ExpressionContext } from "../../base/expression/evaluate-expression.ts";
 import { fillInput, fillKey, passesFilter } from "../../base/expression/trigger.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import type { PermitsOfJob } from "../../engine/domain/job-limit.ts";
@@ -52,7 +53,6 @@ type Address = readonly [scope: string, value: string | undefined];
 
 /** Of one entry. Lists as keys of many subscribers could make tens of thousands. */
 const EXACT_KEYS_MAX = 1_000;
-const WHOLE_PAYLOAD = '"${payload}"';
 
 export function orderKeysOf(intent: Intent, facts: OrderFacts): OrderKeys {
   const keys = new Keys();
@@ -151,14 +151,7 @@ function addMessage(keys: Keys, message: IntentOf<"message">, facts: OrderFacts)
 function addEvent(keys: Keys, event: IntentOf<"event">, facts: OrderFacts): void {
   const { name, id, payload, entryId } = event;
   const rules = facts.rules.filter(({ definition }) => definition.event === name);
-  const values =
-    payload === undefined
-      ? undefined
-      : attempt(() => ({
-          payload: readJson(payload),
-          event: { name, id },
-          [STRICT]: true as const,
-        }));
+  const values = payload === undefined ? undefined : attempt(() => valuesOf({ ...event, payload }));
   // Undefined: it fails. A start that is quarantined for that keeps its turn.
   const passes = (filter: string | undefined): boolean | undefined =>
     values === undefined || attempt(() => passesFilter(filter, values));
@@ -172,6 +165,7 @@ function addEvent(keys: Keys, event: IntentOf<"event">, facts: OrderFacts): void
   });
   for (const { workflow, definition, key } of matches) {
     // A limit may refuse a start until this event has ended the run. So it passes that start, and the events that are only for it.
+    // The run of that start gets it afterwards, see `subscribeRuns`.
     const findsRun = matches.some((one) => one.workflow === workflow && one.findsRun);
     const events = findsRun ? ["~event", "reaching"] : ["event"];
     keys.at(
@@ -192,7 +186,7 @@ function addEvent(keys: Keys, event: IntentOf<"event">, facts: OrderFacts): void
     if (subscription.event !== name || passes(filter) === false) continue;
     // A subscriber's jobs are created in the order of their events.
     if (entryId !== undefined) keys.takeTurns(`~subscriber ${task} ${workflow}`);
-    addSubscriber(keys, subscription, { payload, values }, facts);
+    addSubscriber(keys, subscription, { event, values }, facts);
   }
 }
 
@@ -200,15 +194,15 @@ function addSubscriber(
   keys: Keys,
   { task, workflow = "", input: template = WHOLE_PAYLOAD, options }: SubscriptionSpec,
   {
-    payload,
+    event,
     values,
-  }: { readonly payload: string | undefined; readonly values: ExpressionContext | undefined },
+  }: { readonly event: IntentOf<"event">; readonly values: ExpressionContext | undefined },
   facts: OrderFacts,
 ): void {
   const bounds = { bytesMax: facts.payloadBytesMax, isForJob: task !== undefined };
   const input =
     template === WHOLE_PAYLOAD
-      ? payload
+      ? event.payload
       : values && attempt(() => fillInput(template, values, bounds));
   if (task === undefined) {
     const own = attempt(() => fillStartOptions(START_OPTIONS.workflow, options, values ?? {}));
@@ -219,7 +213,7 @@ function addSubscriber(
   if (own?.debounce) keys.takeTurns(debounceIdOf("job", task, own.debounce.key));
   // It is no template, so it is known without the payload.
   const { queue } = fillStartOptions({ queue: START_OPTIONS.task.queue }, options, {});
-  addJob(keys, { ...own, kind: "job", task, queue, input }, facts);
+  addJob(keys, { ...own, kind: "job", task, queue, input, tags: startTags(event, own) }, facts);
 }
 
 function picksByArrival(whenFull: string | undefined): boolean {

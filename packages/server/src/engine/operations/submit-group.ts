@@ -21,7 +21,7 @@ export async function submitGroup(
       ? submissions.submitGroup(context, jobs, requestId)
       : inOwnSpans(spans, specs, (traced) => submissions.submit(context, traced, [], requestId));
   const results = await withRequestId(db, { namespaceId, requestId }, () =>
-    quotas.submit(namespaceId, specs.length, submit),
+    quotas.submit(namespaceId, specs.length, submit, "bulk_rejected"),
   );
   return holds.warn(namespaceId, specs, results);
 }

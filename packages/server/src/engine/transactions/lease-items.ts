@@ -122,6 +122,10 @@ async function start(
         size: own.length,
         permits: heldTogether(permits, keys),
         lacksKey,
+        followsItem:
+          Object.keys(permits ?? {}).some(
+            (key) => keys.get(key)?.predecessors?.get(id) !== undefined,
+          ) || undefined,
       },
     })),
   );

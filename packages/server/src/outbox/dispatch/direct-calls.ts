@@ -77,8 +77,8 @@ function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readon
     .map((spec) => ({ ...spec, kind: "job" }));
 }
 
-function eventOf({ name, id = "", payload }: First<"appEventEmit">): Intent {
-  return { kind: "event", name, id, payload };
+function eventOf({ name, id = "", payload, tags }: First<"appEventEmit">): Intent {
+  return { kind: "event", name, id, payload, tags };
 }
 
 function messageOf({ to }: First<"messageSend">): Intent {

@@ -49,6 +49,7 @@ export function keyedRun(
     tags,
     uniqueKey,
     limit,
+    eventsAfterMs: request.eventsAfterMs,
     ...(delay && { delay: delayLeft(delay, request) }),
   };
   const start = { id, namespaceId, ...program, ...given, ...inherited };

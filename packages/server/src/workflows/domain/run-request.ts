@@ -19,6 +19,8 @@ interface RunStart extends OptionValues<typeof RUN_OPTIONS> {
   readonly entryId?: string | undefined;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
+  /** When its outbox entry was written, if later events may have passed that. */
+  readonly eventsAfterMs?: number | undefined;
   /** The caller's span, as the header `traceparent` names it. */
   readonly traceParent?: string | undefined;
   readonly jobDefaults?: JobDefaults | undefined;

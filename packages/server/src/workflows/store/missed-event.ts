@@ -18,13 +18,13 @@ export async function nameLock(
 }
 
 /** An event has at least one delivery with its key for each rule in use, even if it has matched no run. */
-function missedBy(runId: string, action: "cancel" | "signal"): Statement {
+function missedBy(runId: string, isWanted: Statement): Statement {
   return sql`
-    select event_number, subscription_id, workflow, signal, own.key
+    select event_number, subscription_id, workflow, signal, own.key, action
       from baton.run_subscription as own
-      join baton.app_delivery as sent on subscription_id = rule_id and sent.key = own.key and event_number > after_number
-     where own.run_id = ${runId} and action = ${action}
-     group by event_number, subscription_id, workflow, signal, own.key
+      join baton.app_delivery as sent on subscription_id = rule_id and sent.key = own.key
+     where own.run_id = ${runId} and ${isWanted}
+     group by event_number, subscription_id, workflow, signal, own.key, action
     having count(*) filter (where sent.run_id = own.run_id and state <> 'skipped') = 0`;
 }
 
@@ -35,19 +35,32 @@ export async function missedCancelFind(
   const [event] = await tx.query<{ name: string; id: string }>(sql`
     select name, id
       from baton.app_event
-     where number = any(array(select event_number from (${missedBy(runId, "cancel")}) as missed)) and not is_dismissed
+     where number = any(array(select event_number from (${missedBy(runId, sql`action = 'cancel' and event_number > after_number`)}) as missed)) and not is_dismissed
      order by number
      limit 1`);
   return event;
 }
 
 /** Gives each a pending delivery, in order. @returns whether there were any */
-export async function missedSignalsQueue(tx: Db, runId: string): Promise<boolean> {
+export function missedSignalsQueue(tx: Db, runId: string): Promise<boolean> {
+  return missedQueue(tx, runId, sql`action = 'signal' and event_number > after_number`);
+}
+
+/** The same for the events that have passed a run's start in an outbox. @param afterMs when that was written */
+export function passedEventsQueue(tx: Db, runId: string, afterMs: number): Promise<boolean> {
+  return missedQueue(
+    tx,
+    runId,
+    sql`(select written_at_ms > ${afterMs}::float8 and not is_dismissed from baton.app_event where app_event.number = event_number)`,
+  );
+}
+
+async function missedQueue(tx: Db, runId: string, isWanted: Statement): Promise<boolean> {
   const rows = await tx.query(sql`
-    with missed as (${missedBy(runId, "signal")}
+    with missed as (${missedBy(runId, isWanted)}
     ), queued as (
       insert into baton.app_delivery (event_number, subscription_id, workflow, signal, key, action, state, run_id)
-      select event_number, subscription_id, workflow, signal, key, 'signal', 'pending', ${runId}
+      select event_number, subscription_id, workflow, signal, key, action, 'pending', ${runId}
         from missed
        order by event_number
     ), matched as (

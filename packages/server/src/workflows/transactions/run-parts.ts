@@ -83,6 +83,8 @@ export interface RunStart extends Inherited, Pick<RunState, "given" | "uniqueKey
   readonly workflowVersion: number | undefined;
   /** JSON text. */
   readonly input: string;
+  /** When its outbox entry was written, if later events may have passed that. */
+  readonly eventsAfterMs?: number | undefined;
   readonly correlationId?: string | undefined;
   readonly limit?: RunLimit | undefined;
   /** The schedule whose tick starts it. */

@@ -92,7 +92,7 @@ export async function startKeyedRuns(
   const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
   const renewed = runs.flatMap(({ start }) => {
     const id = replaced.holderIds.get(start.id);
-    return id === undefined ? [] : { id, programId: start.programId };
+    return id === undefined ? [] : { ...start, id };
   });
   await subscribeRuns(tx, parts, renewed);
   const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);

@@ -29,6 +29,20 @@ export interface EmitRequest {
   id: string;
   /** W3C trace context, which the jobs and runs continue. */
   traceParent: string;
+  /** Its jobs and runs get them, and templates can name them. */
+  tagList?:
+    | AppEventTags
+    | undefined;
+  /** From an outbox: the creation time of its entry in Unix milliseconds, with their fraction. */
+  writtenAtMs?:
+    | number
+    | undefined;
+  /** Its entry was refused or parked before, so later events may have passed it. Its runs get those. */
+  isOvertaken?: boolean | undefined;
+}
+
+export interface AppEventTags {
+  tags: string[];
 }
 
 export interface EmittedAppEvent {
@@ -200,7 +214,15 @@ export interface DeleteAppSubscriptionResponse {
 }
 
 function createBaseEmitRequest(): EmitRequest {
-  return { event: "", payload: Buffer.alloc(0), id: "", traceParent: "" };
+  return {
+    event: "",
+    payload: Buffer.alloc(0),
+    id: "",
+    traceParent: "",
+    tagList: undefined,
+    writtenAtMs: undefined,
+    isOvertaken: undefined,
+  };
 }
 
 export const EmitRequest: MessageFns<EmitRequest> = {
@@ -216,6 +238,15 @@ export const EmitRequest: MessageFns<EmitRequest> = {
     }
     if (message.traceParent !== "") {
       writer.uint32(34).string(message.traceParent);
+    }
+    if (message.tagList !== undefined) {
+      AppEventTags.encode(message.tagList, writer.uint32(42).fork()).join();
+    }
+    if (message.writtenAtMs !== undefined) {
+      writer.uint32(49).double(message.writtenAtMs);
+    }
+    if (message.isOvertaken !== undefined) {
+      writer.uint32(56).bool(message.isOvertaken);
     }
     return writer;
   },
@@ -265,6 +296,30 @@ export const EmitRequest: MessageFns<EmitRequest> = {
             message.traceParent = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.tagList = AppEventTags.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.writtenAtMs = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isOvertaken = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -286,6 +341,66 @@ export const EmitRequest: MessageFns<EmitRequest> = {
     message.payload = object.payload ?? Buffer.alloc(0);
     message.id = object.id ?? "";
     message.traceParent = object.traceParent ?? "";
+    message.tagList = (object.tagList !== undefined && object.tagList !== null)
+      ? AppEventTags.fromPartial(object.tagList)
+      : undefined;
+    message.writtenAtMs = object.writtenAtMs ?? undefined;
+    message.isOvertaken = object.isOvertaken ?? undefined;
+    return message;
+  },
+};
+
+function createBaseAppEventTags(): AppEventTags {
+  return { tags: [] };
+}
+
+export const AppEventTags: MessageFns<AppEventTags> = {
+  encode(message: AppEventTags, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.tags ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppEventTags {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppEventTags();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tags.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AppEventTags>, I>>(base?: I): AppEventTags {
+    return AppEventTags.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AppEventTags>, I>>(object: I): AppEventTags {
+    const message = createBaseAppEventTags();
+    message.tags = object.tags?.map((e) => e) || [];
     return message;
   },
 };

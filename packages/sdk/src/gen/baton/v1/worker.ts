@@ -278,7 +278,11 @@ export interface LeasedJob {
     | boolean
     | undefined;
   /** A failure or loss of this attempt ends the job, unless the handler asks for another attempt. */
-  isAtMostOnce?: boolean | undefined;
+  isAtMostOnce?:
+    | boolean
+    | undefined;
+  /** It follows another item of its batch in an ordered key. Snooze it if an earlier item does not reach the handler. */
+  followsItem?: boolean | undefined;
 }
 
 export interface JobSecrets {
@@ -2398,6 +2402,7 @@ function createBaseLeasedJob(): LeasedJob {
     batchId: undefined,
     lacksBatchKey: undefined,
     isAtMostOnce: undefined,
+    followsItem: undefined,
   };
 }
 
@@ -2465,6 +2470,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.isAtMostOnce !== undefined) {
       writer.uint32(168).bool(message.isAtMostOnce);
+    }
+    if (message.followsItem !== undefined) {
+      writer.uint32(176).bool(message.followsItem);
     }
     return writer;
   },
@@ -2650,6 +2658,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.isAtMostOnce = reader.bool();
             continue;
           }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.followsItem = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2690,6 +2706,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.batchId = object.batchId ?? undefined;
     message.lacksBatchKey = object.lacksBatchKey ?? undefined;
     message.isAtMostOnce = object.isAtMostOnce ?? undefined;
+    message.followsItem = object.followsItem ?? undefined;
     return message;
   },
 };

@@ -108,7 +108,11 @@ export interface StartRunRequest {
     | Debounce
     | undefined;
   /** If an unfinished run of the workflow has this key, that run is returned. Not together with debounce. */
-  uniqueKey?: string | undefined;
+  uniqueKey?:
+    | string
+    | undefined;
+  /** From an outbox, if its entry was refused or parked before: its creation time, as in EmitRequest. The run gets the events that have passed it. */
+  eventsAfterMs?: number | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -1476,6 +1480,7 @@ function createBaseStartRunRequest(): StartRunRequest {
     waitedMs: undefined,
     debounce: undefined,
     uniqueKey: undefined,
+    eventsAfterMs: undefined,
   };
 }
 
@@ -1525,6 +1530,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.uniqueKey !== undefined) {
       writer.uint32(122).string(message.uniqueKey);
+    }
+    if (message.eventsAfterMs !== undefined) {
+      writer.uint32(129).double(message.eventsAfterMs);
     }
     return writer;
   },
@@ -1662,6 +1670,14 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.uniqueKey = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 129) {
+              break;
+            }
+
+            message.eventsAfterMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1698,6 +1714,7 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
       ? Debounce.fromPartial(object.debounce)
       : undefined;
     message.uniqueKey = object.uniqueKey ?? undefined;
+    message.eventsAfterMs = object.eventsAfterMs ?? undefined;
     return message;
   },
 };

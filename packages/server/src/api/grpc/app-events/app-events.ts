@@ -85,14 +85,22 @@ function emitGroupMethod(context: MethodContext, payloadBytesMax: number): Metho
 }
 
 export function eventOf(
-  { event: name, payload, id, traceParent }: EmitRequest,
+  { event: name, payload, id, traceParent, tagList, writtenAtMs, isOvertaken }: EmitRequest,
   bytesMax: number,
 ): NewAppEvent {
   const text =
     payload.length === 0
       ? "null"
       : requireJson(parseJsonText(payload, { bytesMax }), "payload").text;
-  return { name, payload: text, id: presentText(id), traceParent: presentText(traceParent) };
+  return {
+    name,
+    payload: text,
+    id: presentText(id),
+    traceParent: presentText(traceParent),
+    tags: tagList?.tags,
+    writtenAtMs,
+    isOvertaken,
+  };
 }
 
 function specOf({ input, target, ...spec }: AppSubscriptionSpec): SubscriptionSpec {

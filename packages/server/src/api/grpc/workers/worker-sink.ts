@@ -181,6 +181,7 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     hasStreams: job.options?.hasStreams,
     batchId: batch?.id,
     lacksBatchKey: batch?.lacksKey,
+    followsItem: batch?.followsItem,
     isAtMostOnce: isAtMostOnce(job.options) || undefined,
     runId: job.owner?.kind === "run" ? job.owner.id : undefined,
   };

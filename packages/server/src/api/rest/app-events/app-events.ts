@@ -29,6 +29,11 @@ export function appEventRoutes(app: HttpApp): void {
       name: Type.String(),
       payload: Type.Optional(Type.Unknown()),
       id: optional(Type.String({ description: "A name takes one event of each id." })),
+      tags: optional(
+        Type.Array(Type.String(), {
+          description: "Its jobs and runs get them, and templates can name them.",
+        }),
+      ),
     }),
     response: { 200: viewOf(EmittedAppEvent), ...refusals(400, 404, 409, 413, 415, 429) },
     handler: (request) => {
@@ -37,6 +42,7 @@ export function appEventRoutes(app: HttpApp): void {
       return operations.appEventEmit({
         name: body.name,
         id: body.id ?? undefined,
+        tags: body.tags ?? undefined,
         payload,
         ...traceOf(request),
       });

@@ -14,6 +14,7 @@ const Body = closed({
   emit: Type.String(),
   payload: Type.Optional(Type.Unknown()),
   id: optional(Type.String()),
+  tags: optional(Type.Array(Type.String())),
 });
 
 /** @returns undefined unless it is a JSON object with `emit` */
@@ -34,5 +35,5 @@ export function brokerEventOf(message: unknown, key: string): NewAppEvent | unde
   const { value: body, text } = json;
   requireShape(compileShape<Static<typeof Body>>(Body), body);
   const payload = asData(JSON.stringify(memberOf(exactJson(body, text), "payload") ?? null));
-  return { name: body.emit, id: body.id ?? key, payload };
+  return { name: body.emit, id: body.id ?? key, payload, ...(body.tags && { tags: body.tags }) };
 }

@@ -12,16 +12,21 @@ export function createCommand(): Command {
     .argument("<name>", "name of the event")
     .argument("[payload]", 'JSON; "-" reads it from standard input (default: null)')
     .option("--id <id>", "deduplication id: a repeat is ignored, and another payload is refused")
+    .option(
+      "--tag <tag>",
+      "a tag for its jobs and runs; repeatable",
+      (tag, tags: string[] = []) => [...tags, tag],
+    )
     .action(
       async (
         name: string,
         text: string | undefined,
-        flags: ClientFlags & { readonly id?: string },
+        flags: ClientFlags & { readonly id?: string; readonly tag?: string[] },
       ) => {
         const json = text === STDIN ? await readText(STDIN, "the payload") : (text ?? "null");
         const payload = parseJsonText(json, "the payload");
         const emitted = await useClient(flags, (client) =>
-          client.emit(name, payload, { id: flags.id }),
+          client.emit(name, payload, { id: flags.id, tags: flags.tag }),
         );
         if (flags.json) return writeJson(emitted);
         const { id, isDuplicate, subscriberCount, quarantinedCount } = emitted;

@@ -57,12 +57,14 @@ export class Quotas {
   /**
    * Submits jobs if the quotas of their namespace allow it.
    *
+   * @param resentAfter the error after which the jobs come again at once: from a relay, or a group one by one
    * @throws AppError resource_exhausted
    */
   async submit<Result>(
     namespaceId: number,
     jobCount: number,
     submit: () => Promise<Result>,
+    resentAfter: "order_required" | "bulk_rejected" = "order_required",
   ): Promise<Result> {
     const use = this.#uses.get(namespaceId);
     if (use === undefined) return submit();
@@ -75,9 +77,8 @@ export class Quotas {
     try {
       return await submit();
     } catch (error) {
-      // Relays and groups send them again at once, and would never find tokens.
-      if (error instanceof AppError && ["order_required", "bulk_rejected"].includes(error.code))
-        use.tokens += jobCount;
+      // They would pay twice, and might never find tokens.
+      if (error instanceof AppError && error.code === resentAfter) use.tokens += jobCount;
       throw error;
     } finally {
       use.openCount -= jobCount;
@@ -140,7 +141,8 @@ function isFull(use: Use, jobCount: number): boolean {
 function takeTokens(use: Use, jobCount: number): void {
   const { submitsPerSecond } = use.quota;
   if (submitsPerSecond === undefined) return;
-  if (refill(use) < 1) throw quotaExceeded(`${submitsPerSecond} submitted jobs per second`);
+  if (refill(use) < 1)
+    throw quotaExceeded(`${submitsPerSecond} submitted jobs per second`, { isRate: true });
   use.tokens -= jobCount;
 }
 
@@ -159,10 +161,10 @@ function queueFull({ quota }: Use): AppError {
   return quotaExceeded(`${quota.queuedMax} waiting jobs`);
 }
 
-export function quotaExceeded(what: string): AppError {
+export function quotaExceeded(what: string, rate?: { readonly isRate: true }): AppError {
   return new AppError(
     "resource_exhausted",
     `This namespace has reached its quota of ${what}. Try again later.`,
-    { quota: what },
+    { quota: what, ...rate },
   );
 }

@@ -8,6 +8,8 @@ export interface Membership {
   readonly permits?: Readonly<Record<string, number>> | undefined;
   /** It runs alone because its key has no value that the server can read. */
   readonly lacksKey?: true | undefined;
+  /** It follows another item in an ordered key. */
+  readonly followsItem?: true | undefined;
 }
 
 /** Uniform in [0, 1), and the same for all items: with a jitter of their own, they would return one by one. */

@@ -8,7 +8,7 @@ import type { Membership } from "../../domain/batches/membership.ts";
 /** The column without the attempt, for {@link leasedIn}. */
 export function membershipText({ id, size, ...others }: Membership): string {
   return JSON.stringify(
-    (others.permits ?? others.lacksKey) ? [id, size, others] : [id, size],
+    (others.permits ?? others.lacksKey ?? others.followsItem) ? [id, size, others] : [id, size],
   ).slice(1);
 }
 

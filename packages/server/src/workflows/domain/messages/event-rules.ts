@@ -17,9 +17,11 @@ import type { EventRule } from "../program.ts";
 export const EVENT_NAMES: TemplateNames = {
   example: "payload.id",
   problemOf: ({ name, path: [field = "id"] }) =>
-    name === "payload" || (name === "event" && (field === "id" || field === "name"))
+    name === "payload" ||
+    name === "tags" ||
+    (name === "event" && (field === "id" || field === "name"))
       ? undefined
-      : `can name payload, event.id and event.name, got ${show(name === "event" ? `event.${field}` : name)}`,
+      : `can name payload, tags, event.id and event.name, got ${show(name === "event" ? `event.${field}` : name)}`,
 };
 
 const RUN_NAMES: TemplateNames = {

@@ -28,6 +28,8 @@ export interface KeyedStart extends Omit<OptionValues<typeof RUN_OPTIONS>, "runA
   /** Text once it has been stored. */
   readonly runAt?: Date | string | undefined;
   readonly traceParent?: string | undefined;
+  /** See the message `StartRunRequest`. */
+  readonly eventsAfterMs?: number | undefined;
 }
 
 export interface Message {

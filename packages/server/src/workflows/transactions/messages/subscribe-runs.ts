@@ -2,6 +2,7 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { ruleId, runKeyOf } from "../../domain/messages/event-rules.ts";
+import { nameLock, passedEventsQueue } from "../../store/missed-event.ts";
 import * as store from "../../store/run-subscription.ts";
 import { programOf } from "../programs.ts";
 import type { DecidedRun, RunParts, RunStart } from "../run-parts.ts";
@@ -10,7 +11,7 @@ import type { DecidedRun, RunParts, RunStart } from "../run-parts.ts";
 export async function subscribeRuns(
   tx: Transaction,
   parts: RunParts,
-  runs: readonly Pick<RunStart, "id" | "programId">[],
+  runs: readonly (Pick<RunStart, "id" | "programId"> | RunStart)[],
 ): Promise<void> {
   const programs = await parts.programs.read(
     tx,
@@ -25,6 +26,16 @@ export async function subscribeRuns(
       parts,
       own.map(({ id }) => id),
     );
+  const overtaken = own.flatMap((run) =>
+    "input" in run && run.eventsAfterMs !== undefined ? run : [],
+  );
+  for (const [namespaceId, some] of Map.groupBy(overtaken, (run) => run.namespaceId)) {
+    const rules = some.flatMap(({ programId }) => programOf(programs, programId).eventRules ?? []);
+    // An emit shares this lock, so it either commits before the search, or finds the run itself.
+    await nameLock(tx, namespaceId, [...new Set(rules.map(({ event }) => event))]);
+    for (const { id, eventsAfterMs = Infinity } of some)
+      if (await passedEventsQueue(tx, id, eventsAfterMs)) tx.onCommit(parts.wakeDeliveries);
+  }
 }
 
 /** Replaces the keys of locked runs, whatever their programs are and were. */

@@ -70,6 +70,7 @@ export async function prepareStart(
     ...(delayMs !== undefined && { delay: { forMs: delayMs } }),
     ...(runAt !== undefined && { delay: { untilMs: new Date(runAt).getTime() } }),
     traceParent: validTraceParent(given.traceParent),
+    eventsAfterMs: given.eventsAfterMs,
   };
   return { start, whenFull };
 }
