@@ -14,6 +14,7 @@ import { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
+import type { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import type { ClientValues } from "../values/client-values.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { eventOfEntry, jobOfEntry, runOfEntry, signalOfEntry } from "./stored-entry.ts";
@@ -40,6 +41,8 @@ export interface Route<Entry extends ClaimedEntry = ClaimedEntry> {
   readonly line: Line;
   claim(): Promise<readonly Entry[]>;
   send(request: EntryRequest, entry: Entry): Promise<unknown>;
+  /** Commits the first of these events together, in their order. @returns how many */
+  emitFirst?(requests: readonly EmitRequest[], entries: readonly Entry[]): Promise<number>;
   /** What the entry's request has created. If nothing, it never will. */
   recover(entry: Entry): Promise<readonly unknown[]>;
   /** Deletes accepted entries. */
@@ -52,6 +55,8 @@ const UNKNOWN_ATTEMPTS_MAX = 2_880;
 /** About a minute, which outlasts a claim. */
 const EARLY_ATTEMPTS_MAX = 9;
 const ERROR_CHARACTERS_MAX = 2_000;
+/** Of an event that shares a commit. Larger ones gain little, and need their turns in the memory budget. */
+const SHARING_CHARACTERS_MAX = 16 * 1024;
 /** A claim bounds only text. */
 const PARSED_OPTIONS = new Semaphore(32 * 1024 * 1024, 64 * 1024);
 
@@ -114,7 +119,13 @@ async function deliverInOrder(
     if (stays) held.add(entry, failure.code);
     if (stays ? isWait(failure) : entry.attempts > 1) route.line.note(stays ? "parked" : "gone");
   };
+  let mayShare = route.emitFirst !== undefined;
   for (let rest = entries; rest.length > 0; rest = rest.filter((entry) => !outcomes.has(entry))) {
+    const emitted = mayShare ? await emitTogether(route, freeEvents(rest, held), claimedAtMs) : [];
+    for (const entry of emitted) note(entry, undefined);
+    if (emitted.length > 0) continue;
+    // Another try in each round would read the same events again and again.
+    mayShare = false;
     const ahead = new HeldKeys();
     const round = [];
     for (const entry of rest) {
@@ -131,6 +142,44 @@ async function deliverInOrder(
     );
   }
   return outcomes;
+}
+
+/** Small events without an error that wait only for each other, as those of one subscriber do. */
+function freeEvents(entries: readonly KeyedEntry<ClaimedEntry>[], held: HeldKeys) {
+  if (entries.every(({ kind }) => kind !== "event")) return [];
+  const others = new HeldKeys();
+  return entries.filter((entry) => {
+    const { kind, errorCode, input, options } = entry;
+    const isFree =
+      kind === "event" &&
+      errorCode === null &&
+      input.length + options.length <= SHARING_CHARACTERS_MAX &&
+      (held.blockerOf(entry) ?? others.blockerOf(entry)) === undefined;
+    if (!isFree) others.add(entry, null);
+    return isFree;
+  });
+}
+
+/** @returns those that are known to be accepted */
+async function emitTogether<Entry extends ClaimedEntry>(
+  route: Route,
+  events: readonly Entry[],
+  claimedAtMs: number,
+): Promise<readonly Entry[]> {
+  if (events.length < 2) return [];
+  try {
+    const count = await route.values.send(
+      await Promise.all(events.map(eventOfEntry)),
+      async (requests) => {
+        requireRecent(claimedAtMs);
+        return route.emitFirst?.(requests, events);
+      },
+    );
+    return events.slice(0, count ?? 0);
+  } catch {
+    // Sent alone, each gets its own error, or finds its receipt.
+    return [];
+  }
 }
 
 function parkingOf({ errorCode }: ClaimedEntry, blockerId: string): Failure {
@@ -227,15 +276,15 @@ async function send(route: Route, entry: ClaimedEntry, claimedAtMs: number): Pro
   const readers = { job: jobOfEntry, run: runOfEntry, signal: signalOfEntry, event: eventOfEntry };
   const given = await readers[entry.kind](entry);
   await route.values.sendOne(given, async (request) => {
-    // Another relay may have finished the entry meanwhile, and a released receipt expires.
-    if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX) {
-      throw new BatonError(
-        "deadline_exceeded",
-        "the relay was suspended after it claimed the entry",
-      );
-    }
+    requireRecent(claimedAtMs);
     await route.send(request, entry);
   });
+}
+
+/** Another relay may have finished the entry meanwhile, and a released receipt expires. */
+function requireRecent(claimedAtMs: number): void {
+  if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX)
+    throw new BatonError("deadline_exceeded", "the relay was suspended after it claimed the entry");
 }
 
 /** Only the code is stored, and a rate limit or a busy server must not look like a full quota, queue or mailbox. */

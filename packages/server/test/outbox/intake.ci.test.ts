@@ -324,6 +324,27 @@ describe("a server that takes entries", () => {
     );
   });
 
+  for (const bad of [0, 7])
+    it(`takes the events of one subscriber in order, ${bad ? "beside an invalid one" : "in shared commits"}`, async () => {
+      const event = `logged-${bad}`;
+      await site.client.appEvents.subscribe({ event, task: "echo", queue: "idle" });
+
+      await site.pool.query(
+        "select baton_outbox.emit($1, n, id => case n when $2::int then '..' end, tags => array[$1]) from generate_series(1, 30) as n",
+        [event, bad],
+      );
+
+      const numbers = Array.from({ length: 30 }, (_, n) => n + 1).filter((n) => n !== bad);
+      const jobs = `select from baton.job where '${event}' = any(tags) having`;
+      await until(() => isSo(`${jobs} count(*) >= ${numbers.length}`));
+      assert.ok(
+        await isSo(
+          `${jobs} string_agg(input::text, ',' order by queue_position) = '${numbers.join()}'`,
+        ),
+      );
+      assert.ok(bad > 0 || (await isSo(`${jobs} count(distinct xmin::text) <= 3`)));
+    });
+
   it("has producers stop notifying while it is busy, and only then", async () => {
     await site.pool.query(`
       create table mutes (until timestamptz);

@@ -16,9 +16,15 @@ import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import type { NamedEvent } from "../domain/delivery.ts";
 import { subscribersOf, type Subscribers } from "../store/subscription.ts";
-import type { StartParts } from "../transactions/deliver-starts.ts";
+import type { Start, StartParts } from "../transactions/deliver-starts.ts";
 import { emitEvents, type Emit } from "../transactions/emit.ts";
-import { withStarts, type PlanParts } from "./plan-starts.ts";
+import {
+  bytesOfPlan,
+  withStarts,
+  withStartsOfAll,
+  type Plan,
+  type PlanParts,
+} from "./plan-starts.ts";
 
 export interface EmitParts extends PlanParts, StartParts<CheckedJob> {
   readonly quotas: Quotas;
@@ -34,7 +40,7 @@ export class Emits {
   readonly #parts: EmitParts;
   readonly #subscribers = new TurnReads<Subscribers>();
   readonly #batcher: Batcher<EmitCall>;
-  readonly #unbatched = new Set<Promise<void>>();
+  readonly #unbatched = new Set<Promise<unknown>>();
 
   constructor(parts: EmitParts) {
     this.#parts = parts;
@@ -56,12 +62,10 @@ export class Emits {
   /** Resolves after the commit. @throws AppError idempotency_conflict, resource_exhausted, request_id_used, unavailable */
   async emit(event: NamedEvent, requestId: string | undefined): Promise<Emitted> {
     const { db, quotas } = this.#parts;
-    const { namespaceId, name } = event;
-    const { subscriptions, hasRules } = await this.#subscribers.read(`${namespaceId} ${name}`, () =>
-      withRetry(db, () => subscribersOf(db, namespaceId, name)),
-    );
+    const { namespaceId } = event;
+    const { subscriptions, hasRules } = await this.#subscribersOf(event);
     return withStarts(this.#parts, { event, subscriptions }, (planned) => {
-      const starts = planned.filter(({ delivery }) => delivery.state !== "skipped");
+      const starts = planned.filter(isWanted);
       const write = (): Promise<Emitted> =>
         withinMs(this.#add({ event, starts, requestId }, hasRules), DATABASE_WAIT_MS_MAX);
       const jobCount = starts.filter(({ delivery }) => delivery.task !== undefined).length;
@@ -71,9 +75,64 @@ export class Emits {
     });
   }
 
+  /**
+   * Commits the first events of one namespace together and in their order, up to one that needs a decision of its own.
+   *
+   * @returns the answers of those @throws if any fails. Sent alone under its request id, each then gets its own answer
+   */
+  async emitFirst(
+    events: readonly NamedEvent[],
+    requestIds: readonly string[],
+  ): Promise<readonly Emitted[]> {
+    const { db, quotas } = this.#parts;
+    const plans = await this.#firstPlans(events);
+    return withStartsOfAll(this.#parts, plans, async (planned) => {
+      const emits: Emit<CheckedJob>[] = [];
+      for (const [index, { event }] of plans.entries()) {
+        const starts = planned[index]?.filter(isWanted);
+        if (starts?.every(isCertain) !== true) break;
+        emits.push({ event, starts, requestId: requestIds[index] });
+      }
+      const namespaceId = emits[0]?.event.namespaceId;
+      const jobCount = emits.flatMap(({ starts }) => starts).filter(({ job }) => job).length;
+      if (namespaceId === undefined || !quotas.hasRoomForEach(namespaceId, jobCount)) return [];
+      return quotas.submit(namespaceId, jobCount, () => {
+        const writing = withRetry(db, (isRepeat) =>
+          db.transaction((tx) => emitEvents(tx, this.#parts, emits, isRepeat)),
+        );
+        this.#track(writing);
+        return withinMs(writing, DATABASE_WAIT_MS_MAX);
+      });
+    });
+  }
+
   /** Waits until everything accepted is written. */
   async idle(): Promise<void> {
     await Promise.all([this.#batcher.idle(), ...this.#unbatched]);
+  }
+
+  #subscribersOf({ namespaceId, name }: NamedEvent): Promise<Subscribers> {
+    const { db } = this.#parts;
+    return this.#subscribers.read(`${namespaceId} ${name}`, () =>
+      withRetry(db, () => subscribersOf(db, namespaceId, name)),
+    );
+  }
+
+  /** Of as many events as fit one transaction. */
+  async #firstPlans(events: readonly NamedEvent[]): Promise<readonly Plan[]> {
+    const byName = new Map<string, Subscribers>();
+    const plans: Plan[] = [];
+    let [bytes, startCount] = [0, 0];
+    for (const event of events) {
+      const own = byName.get(event.name) ?? (await this.#subscribersOf(event));
+      byName.set(event.name, own);
+      const plan = { event, subscriptions: own.subscriptions };
+      bytes += bytesOfPlan(plan);
+      startCount += own.subscriptions.length;
+      if (own.hasRules || bytes > BATCH_BYTES_MAX || startCount > RUN_BATCH_MAX) break;
+      plans.push(plan);
+    }
+    return plans;
   }
 
   #add(emit: Emit<CheckedJob>, hasRules: boolean): Promise<Emitted> {
@@ -86,16 +145,17 @@ export class Emits {
       const call = { resolve, reject, ...emit };
       // These can take seconds or wait for the locks of runs, and would hold up the others.
       const isLimited = starts.some(({ run }) => run?.start.limit !== undefined);
-      if (hasRules || isLimited || bytes > BATCH_BYTES_MAX) this.#writeAlone(call);
+      if (hasRules || isLimited || bytes > BATCH_BYTES_MAX)
+        this.#track(this.#write([call]).catch(reject));
       else this.#batcher.add(call, Math.max(1, starts.length), bytes);
     });
   }
 
-  #writeAlone(call: EmitCall): void {
-    const writing = this.#write([call])
-      .catch(call.reject)
-      .finally(() => this.#unbatched.delete(writing));
-    this.#unbatched.add(writing);
+  #track(writing: Promise<unknown>): void {
+    const ended: Promise<unknown> = Promise.allSettled([writing]).then(() =>
+      this.#unbatched.delete(ended),
+    );
+    this.#unbatched.add(ended);
   }
 
   #write(batch: readonly EmitCall[]): Promise<void> {
@@ -109,4 +169,14 @@ export class Emits {
       return () => answers.forEach((answer, index) => calls[index]?.resolve(answer));
     });
   }
+}
+
+function isWanted({ delivery }: Start<CheckedJob>): boolean {
+  return delivery.state !== "skipped";
+}
+
+/** Starts with keys are created in rounds, and so out of order. Those that can be refused need savepoints. */
+function isCertain({ job, run }: Start<CheckedJob>): boolean {
+  if (job !== undefined) return (job.keyed ?? job.extra?.caps) === undefined;
+  return run !== undefined && (run.start.limit ?? run.keys.idempotency) === undefined;
 }

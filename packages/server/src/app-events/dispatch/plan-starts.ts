@@ -30,7 +30,7 @@ export interface PlanParts extends SubscribedRunParts {
   readonly payloadBytesMax: number;
 }
 
-interface Plan {
+export interface Plan {
   readonly event: NamedEvent;
   readonly subscriptions: Subscribers["subscriptions"];
   /** For a retry. It is not debounced, and its job waits at a full limit: it would replace the work of a later event. */
@@ -47,15 +47,30 @@ export function withStarts<Result>(
   plan: Plan,
   write: (starts: readonly Start<CheckedJob>[]) => Promise<Result>,
 ): Promise<Result> {
+  return withStartsOfAll(parts, [plan], ([starts = []]) => write(starts));
+}
+
+/** The most memory that its starts take. */
+export function bytesOfPlan(plan: Plan): number {
   const { payload } = plan.event;
   const payloadBytes = heldBytesOf(payload);
   let bytes = payloadBytes + INLINE_RUNS_MAX * TEXT_FACTOR * payload.length;
   // Each reference can stand for the whole payload.
   for (const { input = WHOLE_PAYLOAD } of plan.subscriptions.map((one) => one.definition))
     bytes += TEXT_FACTOR * input.length + (input.split("${").length - 1) * payloadBytes;
+  return bytes;
+}
+
+/** {@link withStarts} for several events. One after the other, so that the ids of their jobs ascend. */
+export function withStartsOfAll<Result>(
+  parts: PlanParts,
+  plans: readonly Plan[],
+  write: (starts: readonly (readonly Start<CheckedJob>[])[]) => Promise<Result>,
+): Promise<Result> {
+  const bytes = plans.reduce((sum, plan) => sum + bytesOfPlan(plan), 0);
   return new Promise((resolve, reject) => {
     void PROCESS_BUDGET.inTurn("app events", bytes, () => {
-      const writing = planStarts(parts, plan).then(write);
+      const writing = Array.fromAsync(plans, (plan) => planStarts(parts, plan)).then(write);
       writing.then(resolve, reject);
       // A slow transaction keeps its inputs after its caller was told to try again.
       return writing.catch(lateFailure);

@@ -19,7 +19,7 @@ import { requireAppEvents } from "../../engine/store/old-server.ts";
 import type { EmitParts, Emits } from "../dispatch/emits.ts";
 import { withStarts } from "../dispatch/plan-starts.ts";
 import type { AppEventFilter, AppEventView, Emitted, NewAppEvent } from "../domain/app-event.ts";
-import type { StoredEvent } from "../domain/delivery.ts";
+import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
 import { eventFind, eventList, eventSummary, type EventSummary } from "../store/app-event.ts";
 import { deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.ts";
 import { subscribersOf } from "../store/subscription.ts";
@@ -123,7 +123,11 @@ export const APP_EVENTS = {
 
 /** @param requestId a UUID that only one call can use */
 async function emit(context: Context, given: NewAppEvent, requestId?: string): Promise<Emitted> {
-  const { db, namespaceId, caller, emits, payloadBytesMax: bytesMax } = context;
+  return context.emits.emit(await checkedEvent(context, given), requestId);
+}
+
+async function checkedEvent(context: Context, given: NewAppEvent): Promise<NamedEvent> {
+  const { db, namespaceId, caller, payloadBytesMax: bytesMax } = context;
   const uuid = newJobId(Date.now());
   const { name, payload, id = uuid, writtenAtMs, isOvertaken } = given;
   checkAddress(name, id);
@@ -140,7 +144,7 @@ async function emit(context: Context, given: NewAppEvent, requestId?: string): P
   if (hasOpaque(payload))
     await withRetry(db, () => requireAppEvents(db, "emit a large or encrypted payload"));
   await requireValues(db, context, [payload]);
-  const event = {
+  return {
     namespaceId,
     name,
     id,
@@ -152,15 +156,21 @@ async function emit(context: Context, given: NewAppEvent, requestId?: string): P
     isOvertaken,
     traceParent: validTraceParent(given.traceParent),
   };
-  return emits.emit(event, requestId);
 }
 
+/** @param requestIds of outbox entries. Their events keep their order, so only the first ones may get answers */
 async function emitGroup(
   context: Context,
   events: readonly NewAppEvent[],
+  requestIds?: readonly string[],
 ): Promise<readonly (Emitted | undefined)[]> {
   if (events.length > EMITS_MAX || events.some(({ id }) => id === undefined))
     refuse(problemAt("events", `must be at most ${EMITS_MAX}, and each must have an id`));
+  if (requestIds !== undefined) {
+    return Array.fromAsync(events, (event) => checkedEvent(context, event))
+      .then((checked) => context.emits.emitFirst(checked, requestIds))
+      .catch(() => []);
+  }
   return Promise.all(events.map((event) => emit(context, event).catch(() => undefined)));
 }
 

@@ -27,7 +27,7 @@ const INTENTS: { readonly [Name in OperationName]?: Reader<Parameters<Operations
       .filter((name) => name === (task ?? name))
       .map((name) => ({ kind: "jobs", name })),
   appEventEmit: ([event, requestId]) => (isRelayed(requestId) ? [] : [eventOf(event)]),
-  appEventEmitGroup: ([events]) => events.map(eventOf),
+  appEventEmitGroup: ([events, requestIds]) => (requestIds ? [] : events.map(eventOf)),
   runSignal: ([runId, , requestId]) => (isRelayed(requestId) ? [] : [messageTo(runId)]),
   messageSend: ([message, requestId]) => (isRelayed(requestId) ? [] : [messageOf(message)]),
   messageAsk: ([message]) => [messageOf(message)],

@@ -84,6 +84,12 @@ export function routeOf(
       PROCESS_BUDGET.inTurn("outbox", bytesOf(request), () =>
         call((operations) => send(operations, request, entry, payloadBytesMax)),
       ),
+    emitFirst: (requests, entries) =>
+      call(async (operations) => {
+        const events = requests.map((request) => eventOf(request, payloadBytesMax));
+        const requestIds = entries.map(({ requestId }) => requestId);
+        return (await operations.appEventEmitGroup(events, requestIds)).length;
+      }),
     recover: ({ kind, requestId }) => {
       return call<readonly unknown[]>(
         (operations) =>
