@@ -105,9 +105,12 @@ describe("an ordered key whose job of a run has died", () => {
       const account = anAccount();
       await ended(account, async (ctx) => {
         const fee = account.call(ctx, "fee");
-        if (where === "a finally") await fee.finally(() => account.call(ctx, "next"));
-        const later = where === "a step" ? fee : fee.then(() => null);
-        await account.call(ctx, "next");
+        const later = where === "a branch" ? fee.then(() => null) : fee;
+        try {
+          if (where === "a finally") await fee;
+        } finally {
+          await account.call(ctx, "next");
+        }
         await ctx.sleep("rest", "300ms");
         await later;
       });

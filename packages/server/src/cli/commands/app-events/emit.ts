@@ -12,11 +12,10 @@ export function createCommand(): Command {
     .argument("<name>", "name of the event")
     .argument("[payload]", 'JSON; "-" reads it from standard input (default: null)')
     .option("--id <id>", "deduplication id: a repeat is ignored, and another payload is refused")
-    .option(
-      "--tag <tag>",
-      "a tag for its jobs and runs; repeatable",
-      (tag, tags: string[] = []) => [...tags, tag],
-    )
+    .option("--tag <tag>", "a tag for its jobs and runs; repeatable", (tag, tags?: string[]) => [
+      ...(tags ?? []),
+      tag,
+    ])
     .action(
       async (
         name: string,
