@@ -144,4 +144,20 @@ describe("app events and ordered limits in the dashboard", { skip: whyNoBrowser(
     const [limit] = (await site.api<{ items: Limit[] }>("GET", "limits")).items;
     assert.deepEqual([limit?.ordered, limit?.whenDead, limit?.counts], [null, null, "batches"]);
   });
+
+  it("leads from a shared order to the app event that blocks it", async (test) => {
+    const { client } = site;
+    await client.limits.set({ name: "mails", task: "mail", ordered: true, sharedAs: "users" });
+    await client.appEvents.subscribe({ event: "left", task: "mail", filter: "payload.age > 0" });
+    await client.emit("left", {}, { id: "ageless" });
+
+    const page = await site.visit(test, "limits", { tolerated: /status of 404/ });
+
+    const shared = row(page, /shared order/).filter({ hasText: "quarantined app event" });
+    await shared.waitFor();
+    assert.deepEqual(await shared.getByRole("button").allInnerTexts(), ["Skip"]);
+    await checkScreen(page, "shared-order");
+    await shared.getByRole("link").click();
+    await row(page, /ageless/).waitFor();
+  });
 });

@@ -80,7 +80,7 @@ const COLUMNS = {
   ),
   Source: ({ source, isUndeclared }: AppSubscription) => (
     <>
-      {source !== null && <div>{visibleText(source)}</div>}
+      {source !== null && <div className={table.words}>{visibleText(source)}</div>}
       {isUndeclared && (
         <>
           <StateMark state="undeclared" />

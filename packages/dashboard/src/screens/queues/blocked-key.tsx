@@ -1,6 +1,9 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 
-import { redriveJob, skipJob } from "../../api/queries.ts";
+import { Refusal } from "../../api/client.ts";
+import { job, redriveJob, skipJob } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
@@ -39,13 +42,29 @@ interface BlockedKeyProps {
 /** A key of an ordered limit that a dead job blocks, with both ways to unblock it. */
 export function BlockedKey({ name, jobId, waitingCount }: BlockedKeyProps) {
   const [repair, setRepair] = useState<(typeof REPAIRS)[number]>();
+  // A quarantined app event keeps the turn of a job that does not exist yet.
+  const { error } = useQuery(job(jobId));
+  const isMissing = error instanceof Refusal && error.code === "job_not_found";
+  const waiting = waitingCount > 0 && `, ${countText(waitingCount)} waiting`;
   const label = name === "" ? "Blocked" : `${visibleText(name)} is blocked`;
   return (
     <div role="group" aria-label={label} className={styles.blocked}>
       <strong className={table.bad}>{label}</strong>
-      <WorkLink jobId={jobId} runId={null} />
-      <span>is dead{waitingCount > 0 && `, ${countText(waitingCount)} waiting`}</span>
-      {REPAIRS.map((one) => (
+      {isMissing ? (
+        <span>
+          by a{" "}
+          <Link to="/app-events" search={{ only: "quarantined" }}>
+            quarantined app event
+          </Link>{" "}
+          or a deleted job{waiting}
+        </span>
+      ) : (
+        <>
+          <WorkLink jobId={jobId} runId={null} />
+          <span>is dead{waiting}</span>
+        </>
+      )}
+      {REPAIRS.filter(({ change }) => !isMissing || change === skipJob).map((one) => (
         <Button key={one.action} needs={one.needs} onClick={() => setRepair(one)}>
           {one.action}
         </Button>

@@ -20,6 +20,8 @@ import styles from "./limits.module.css";
 import { PauseButton } from "./pause-button.tsx";
 
 const SHOWN_KEYS = 3;
+/** The server derives a shared order from its limits, under this task, and refuses to change it. */
+const SHARED_ORDER_TASK = "*";
 const NEW: LimitWish = { name: "", count: 10 };
 
 /** How many jobs may run at the same time, and how many do. */
@@ -120,7 +122,7 @@ interface LimitRowProps {
 
 function LimitRow({ limit, onEdit }: LimitRowProps) {
   const { updatedAt, keys, ...wish } = limit;
-  const { name, count, rate, whenFull, ordered, whenDead, counts } = wish;
+  const { name, count, rate, whenFull, ordered, whenDead, counts, sharedAs } = wish;
   const used = keys.filter(({ blockedBy }) => blockedBy === null);
   const [isDeleting, setDeleting] = useState(false);
   const remove = useChange(() => deleteLimit(name));
@@ -132,6 +134,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
         {ordered === true && (
           <div className={table.small}>ordered; a dead job {WHEN_DEAD[whenDead ?? "block"]}</div>
         )}
+        {sharedAs && <div className={table.small}>shares the order {visibleText(sharedAs)}</div>}
         {counts === "batches" && <div className={table.small}>counts batches</div>}
       </td>
       <td data-label="in use">
@@ -139,7 +142,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
         {keys.map(
           ({ key, blockedBy: jobId, waitingCount }) =>
             jobId !== null && (
-              <BlockedKey key={jobId} name={key} jobId={jobId} waitingCount={waitingCount} />
+              <BlockedKey key={key} name={key} jobId={jobId} waitingCount={waitingCount} />
             ),
         )}
         {used.slice(0, SHOWN_KEYS).map(({ key, inUse, waitingCount }) => (
@@ -173,24 +176,28 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
         <RateText rate={rate} />
       </td>
       <td className={table.buttons}>
-        <Button
-          needs="queues:change"
-          look="quiet"
-          onClick={() => onEdit({ limit: wish, updatedAt: updatedAt ?? undefined })}
-          aria-label={`Edit ${visibleText(name)}`}
-        >
-          <Pencil size={14} aria-hidden="true" />
-          Edit
-        </Button>
-        <Button
-          needs="queues:change"
-          look="quiet"
-          onClick={() => setDeleting(true)}
-          disabled={remove.isPending}
-          aria-label={`Delete ${visibleText(name)}`}
-        >
-          <Trash2 size={14} aria-hidden="true" />
-        </Button>
+        {wish.task !== SHARED_ORDER_TASK && (
+          <>
+            <Button
+              needs="queues:change"
+              look="quiet"
+              onClick={() => onEdit({ limit: wish, updatedAt: updatedAt ?? undefined })}
+              aria-label={`Edit ${visibleText(name)}`}
+            >
+              <Pencil size={14} aria-hidden="true" />
+              Edit
+            </Button>
+            <Button
+              needs="queues:change"
+              look="quiet"
+              onClick={() => setDeleting(true)}
+              disabled={remove.isPending}
+              aria-label={`Delete ${visibleText(name)}`}
+            >
+              <Trash2 size={14} aria-hidden="true" />
+            </Button>
+          </>
+        )}
         {remove.error !== null && <Fault error={remove.error} title="That did not work" />}
         {isDeleting && (
           <ChangeDialog
@@ -213,6 +220,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
 
 /** "jobs of the task sync, for each ${input.shop}" */
 function scopeText({ queue = null, task = null, key = null, permits = null }: LimitWish): string {
+  if (task === SHARED_ORDER_TASK) return "jobs of the limits that share it";
   const parts = [
     task === null ? "all jobs" : `jobs of the task ${task}`,
     ...(queue === null ? [] : [`in the queue ${queue}`]),
