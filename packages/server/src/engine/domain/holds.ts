@@ -154,7 +154,15 @@ export function holdsOf(job: HeldJob, lane: LaneFacts): readonly Hold[] {
     const hold = pauseHold(pause);
     return { ...hold, since: later(hold.since, job.createdAt) };
   });
-  const holds = [...(lane.limits ?? []).map(limitHold), ...pauses, workerHold(job, lane)];
+  // A shared order and its limits name the same blocker.
+  const limits = (lane.limits ?? []).filter(
+    ({ blocker, pause }, index, all) =>
+      !blocker ||
+      pause !== undefined ||
+      index ===
+        all.findIndex((one) => one.pause === undefined && one.blocker?.jobId === blocker.jobId),
+  );
+  const holds = [...limits.map(limitHold), ...pauses, workerHold(job, lane)];
   return holds.filter((hold) => hold !== undefined);
 }
 
@@ -257,8 +265,12 @@ function repairOf({ jobId, state, runId, runState }: Blocker): {
   command?: string;
 } {
   if (state === null) return { outlook: "That job was deleted. To" };
-  if (runState === "running")
-    return { outlook: `Its run ${runId} goes on, and frees the key if it succeeds. To` };
+  // Its compensation may wait for a key that the asking run blocks, and then neither ends by itself.
+  if (runState === "running") {
+    const command = `baton explain ${runId}`;
+    const outlook = `Its run has not ended; "${command}" shows why. If two runs block each other, or to`;
+    return { outlook, command };
+  }
   if (runId && (runState ?? "succeeded") === "succeeded")
     return { outlook: `Its run ${runId} will not repeat it. To` };
   const command = runId ? `baton runs retry ${runId}` : `baton dlq redrive ${jobId}`;
