@@ -39,6 +39,18 @@ def test_a_subscriber_gives_options_to_its_jobs(baton, client):
     assert [events.get("booked", id).deliveries[0].state for id in ids] == ["delivered", "skipped"]
 
 
+def test_a_worker_serves_the_queue_of_its_subscription(baton, client):
+    @task(on={"event": "left", "queue": "slow"})
+    def mail(id: int) -> int:
+        return id
+
+    baton.worker([mail])
+    client.emit("left", {"id": 7}, id="7")
+
+    [delivery] = client.app_events.get("left", "7").deliveries
+    assert client.job(delivery.job_id).result(timeout="30s") == 7
+
+
 def test_an_event_starts_each_subscriber_once(baton, client):
     @task(on="placed")
     def whole(order: Order) -> str:

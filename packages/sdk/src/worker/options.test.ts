@@ -15,6 +15,16 @@ describe("resolveWorkerOptions", () => {
     assert.match(settings.name, new RegExp(`-${process.pid}$`));
   });
 
+  it("serves the queues that its tasks give to the jobs of events", () => {
+    const mail = task({
+      name: "mail",
+      on: ["paid", { event: "left", queue: "slow" }],
+      run: () => 1,
+    });
+
+    assert.deepEqual(resolveWorkerOptions({ tasks: [mail] }).queues, ["default", "slow"]);
+  });
+
   const bad: readonly [string, object, RegExp][] = [
     [
       "an option that does not exist",

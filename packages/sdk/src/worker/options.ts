@@ -14,7 +14,7 @@ import { checkSecretsInText } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
-import { isCollectingTasks, isTask, type Task } from "../jobs/task.ts";
+import { isCollectingTasks, isTask, stepsOf, type Task } from "../jobs/task.ts";
 import { checkFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
 import {
   layersOf,
@@ -278,7 +278,11 @@ function withFunctions({
 
 /** A task's jobs find its workers, wherever they go. */
 function queuesOf(tasks: ReadonlyMap<string, Task>): readonly string[] {
-  return [...new Set(["default", ...[...tasks.values()].map(({ queue }) => queue ?? "default")])];
+  const sources = [...tasks.values()].flatMap((one) => [
+    one,
+    ...(stepsOf(one).declared?.starts ?? []),
+  ]);
+  return [...new Set(["default", ...sources.map(({ queue }) => queue ?? "default")])];
 }
 
 /** @throws BatonError invalid_argument */

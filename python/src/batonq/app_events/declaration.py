@@ -74,6 +74,7 @@ class Declaration:
         self.name = name
         self._function = function
         self.starts = self._read("on", On, options)
+        self.queues: set[str] = {one["queue"] for one in self.starts if "queue" in one}
         of_runs = {
             "cancelOn": self._read("cancel_on", CancelOn, options),
             "signalOn": self._read("signal_on", SignalOn, options),

@@ -38,6 +38,7 @@ def queues_of(tasks: Sequence[Any]) -> list[str]:
     """Those of the tasks and workflows, and the `QUEUES` of Baton's backends."""
     definitions = [task.definition() for task in tasks]
     queues = {"default", *(one.get("function", one).get("queue", "default") for one in definitions)}
+    queues.update(*(task._events.queues for task in tasks))
     if has_backend():
         from .backend import backends
 

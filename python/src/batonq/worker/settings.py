@@ -175,12 +175,14 @@ class Settings:
     def _hello(self, plain: dict[str, Any]) -> wire.Hello:
         tasks = [task_message(name, one.definition()) for name, one in self.tasks.items()]
         tasks += [task_message(name, one.task_definition()) for name, one in self.functions.items()]
+        queues = {"default", *(one.queue for one in tasks)} - {""}
+        queues.update(*(one._events.queues for one in self.tasks.values()))
         version = {"version": plain["version"]} if plain.get("version") else {}
         host = socket.gethostname()[:100]
         return wire.Hello(
             name=plain.get("name", f"{host}-{os.getpid()}"),
             tasks=tasks,
-            queues=plain.get("queues", sorted({"default", *(one.queue for one in tasks)} - {""})),
+            queues=plain.get("queues", sorted(queues)),
             slots=plain.get("slots", 10),
             prefetch=plain.get("prefetch"),
             automatic_prefetch=None if "prefetch" in plain else wire.AutomaticPrefetch(),
