@@ -17,7 +17,7 @@ const Options = z.object({
   idempotencyKey: text,
   uniqueKey: text,
   whenFull: text,
-  limit: lenient(z.object({ key: z.string() })),
+  limit: lenient(z.object({ key: z.string(), count: z.number() })),
 });
 const EntryOptions = Options.extend({
   correlationId: text,

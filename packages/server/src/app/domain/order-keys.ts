@@ -18,7 +18,8 @@ import { fillInput, fillKey, passesFilter } from "../../base/expression/trigger.
 import { readJson } from "../../base/json/exact-json.ts";
 import type { PermitsOfJob } from "../../engine/domain/job-limit.ts";
 import { runKeyOf } from "../../workflows/domain/messages/event-rules.ts";
-import type { EventRule } from "../../workflows/domain/program.ts";
+import type { EventRule, Program } from "../../workflows/domain/program.ts";
+import { limitOfRun } from "../../workflows/domain/run-limit.ts";
 import { attempt, debounceIdOf, type Intent, type IntentOf } from "./order-intent.ts";
 
 export interface OrderRule {
@@ -43,6 +44,8 @@ export interface OrderFacts {
   readonly findsRun: (ruleId: string, key: string) => boolean;
   readonly subscriptions: readonly SubscriptionSpec[];
   readonly rules: readonly OrderRule[];
+  /** Of the latest versions of the workflows that have one. */
+  readonly runLimits: readonly (Pick<Program, "limit"> & { readonly workflow: string })[];
   /** Whether a plugin can change the keys of jobs. */
   readonly hasMiddleware: boolean;
   readonly payloadBytesMax: number;
@@ -99,12 +102,12 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
   }
 }
 
-function addStart(keys: Keys, run: IntentOf<"run">, { rules }: OrderFacts): void {
-  const { workflow, input, entryId, uniqueKey, idempotencyKey, limit } = run;
+function addStart(keys: Keys, run: IntentOf<"run">, { rules, runLimits }: OrderFacts): void {
+  const { workflow, input, entryId, uniqueKey, idempotencyKey } = run;
   keys.holds.add("~runs ").add(`~runs ${workflow}`);
   if (entryId !== undefined) keys.at(["id", entryId], ["start", "~start"], []);
   if (idempotencyKey) keys.takeTurns(`~run idempotent ${idempotencyKey}`);
-  if (limit && picksByArrival(run.whenFull)) keys.takeTurns(`~run limit ${limit.key}`);
+  addRunLimit(keys, run, runLimits.find((one) => one.workflow === workflow)?.limit);
   if (uniqueKey) {
     // A message that has found no run waits for this start.
     keys.at(keyAddress(workflow, uniqueKey), ["start", "~start"], ["start", "~message"]);
@@ -119,6 +122,17 @@ function addStart(keys: Keys, run: IntentOf<"run">, { rules }: OrderFacts): void
     if (key !== undefined || input === undefined)
       keys.at(ruleAddress(workflow, definition.runKey, key), ["start", "~start"], ["event"]);
   }
+}
+
+/** Runs that only wait for one of several permits overlap anyway, so their starts may share a commit. */
+function addRunLimit(keys: Keys, run: IntentOf<"run">, declared: Program["limit"]): void {
+  const { workflow, input, limit: given } = run;
+  const limit: Program["limit"] = given ?? declared;
+  if (limit === undefined) return;
+  if (limit.count > 1 && !picksByArrival(run.whenFull ?? limit.whenFull)) return;
+  const key =
+    given?.key ?? (input && attempt(() => limitOfRun({ limit }, workflow, input)?.limit.key));
+  if (key !== undefined || input === undefined) keys.at(["limit", key], ["~run"], ["~run"]);
 }
 
 /** Also a signal, or a cancel. */
@@ -216,7 +230,8 @@ function addSubscriber(
   addJob(keys, { ...own, kind: "job", task, queue, input, tags: startTags(event, own) }, facts);
 }
 
-function picksByArrival(whenFull: string | undefined): boolean {
+/** Whether the order of arrival decides which work is cancelled. */
+export function picksByArrival(whenFull: string | undefined): boolean {
   return whenFull === "drop" || whenFull === "replace";
 }
 

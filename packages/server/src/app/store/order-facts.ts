@@ -5,12 +5,12 @@ import { textArray, uuidArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db } from "../../db/sql.ts";
 import type { OrderFacts, ReachedRun } from "../domain/order-keys.ts";
 
-export interface EventFacts extends Pick<OrderFacts, "subscriptions" | "rules"> {
+export interface EventFacts extends Pick<OrderFacts, "subscriptions" | "rules" | "runLimits"> {
   /** Of all subscriptions and rules of the namespace. */
   readonly version: string;
 }
 
-/** The subscriptions of some events, and the rules of the workflows that are named or that the events concern. */
+/** The subscriptions of some events, and the rules and limits of the workflows that are named or that the events concern. */
 export async function eventFactsRead(
   db: Db,
   namespaceId: number,
@@ -18,6 +18,7 @@ export async function eventFactsRead(
   workflows: readonly string[],
 ): Promise<EventFacts> {
   const isNamed = sql`event = any(${textArray(events)}::text[])`;
+  const started = sql`${textArray(workflows)}::text[] || array(select definition ->> 'workflow' from subscription where ${isNamed})`;
   const [facts] = await db.query<EventFacts>(
     sql`
     with subscription as (select event, definition from baton.app_subscription where namespace_id = ${namespaceId}),
@@ -28,9 +29,14 @@ export async function eventFactsRead(
            to_json(array(
              select json_build_object('id', id, 'workflow', workflow, 'definition', definition)
                from rule
-              where workflow = any(${textArray(workflows)}::text[]
-                                   || array(select workflow from rule where ${isNamed})
-                                   || array(select definition ->> 'workflow' from subscription where ${isNamed})))) as rules`,
+              where workflow = any(${started} || array(select workflow from rule where ${isNamed})))) as rules,
+           to_json(array(
+             select json_build_object('workflow', started.name, 'limit', latest.own)
+               from unnest(${started}) as started(name)
+              cross join lateral (select definition -> 'limit' as own from baton.workflow
+                                   where namespace_id = ${namespaceId} and workflow.name = started.name
+                                   order by version desc limit 1) as latest
+              where json_typeof(latest.own) = 'object')) as "runLimits"`,
     "event_facts_read",
   );
   assert(facts !== undefined, "a select without a table gives a row");

@@ -1,11 +1,13 @@
 /** The calls that must not overtake the entries which were committed before them. */
 import { mayBeOrdered } from "../../app/dispatch/read-order.ts";
-import { messageTo, type Intent } from "../../app/domain/order-intent.ts";
+import { debounceIdOf, messageTo, type Intent } from "../../app/domain/order-intent.ts";
+import { picksByArrival } from "../../app/domain/order-keys.ts";
 import type { OperationName, Operations } from "../../app/operations.ts";
 import type { RequestId } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Lanes } from "../../engine/dispatch/lanes.ts";
 import type { JobSpec } from "../../engine/domain/job-spec.ts";
+import { queueOf } from "../../engine/domain/new-job.ts";
 import type { Call, Wrapped } from "../../engine/server-module.ts";
 import { isHeld } from "../../engine/store/jobs/receipt.ts";
 import type { Barrier } from "./barrier.ts";
@@ -66,15 +68,28 @@ function isRelayed(requestId: RequestId | undefined): boolean {
   return typeof requestId === "string" && isHeld(requestId);
 }
 
+/** Also those that an older entry would replace if it came after them. */
 function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readonly Intent[] {
   const { namespaceId, caller } = scope;
   // A batch that its stream sends ahead is refused if it has ordered jobs, and comes again.
-  if (!lanes.limits.has(namespaceId) || specs[0]?.isInOrder === false) return [];
+  if (specs[0]?.isInOrder === false) return [];
+  const hasLimits = lanes.limits.has(namespaceId);
+  const picking = lanes.limits.all(namespaceId).filter(({ whenFull }) => picksByArrival(whenFull));
+  const dependsOnOrder = (spec: JobSpec): boolean =>
+    spec.debounce !== undefined ||
+    picking.some(
+      ({ task = spec.task, queue }) =>
+        task === spec.task &&
+        (queue === undefined || queue === queueOf(spec, lanes.task(namespaceId, task))),
+    ) ||
+    (hasLimits && mayBeOrdered(lanes, namespaceId, spec));
   return specs
-    .filter(
-      (spec) => caller.tasks?.has(spec.task) !== false && mayBeOrdered(lanes, namespaceId, spec),
-    )
-    .map((spec) => ({ ...spec, kind: "job" }));
+    .filter((spec) => caller.tasks?.has(spec.task) !== false && dependsOnOrder(spec))
+    .map((spec) => ({
+      ...spec,
+      kind: "job",
+      debounceId: spec.debounce && debounceIdOf("job", spec.task, spec.debounce.key),
+    }));
 }
 
 function eventOf({ name, id = "", payload, tags }: First<"appEventEmit">): Intent {

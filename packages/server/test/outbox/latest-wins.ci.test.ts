@@ -1,0 +1,66 @@
+/** Where the order of arrival decides which work survives, the outbox does not change the winner. */
+import assert from "node:assert/strict";
+import { before, describe, it } from "node:test";
+
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+import { aSharedOutbox } from "./a-shared-outbox.ts";
+
+describe("competing entries of one transaction", () => {
+  const cleanup = suiteCleanup();
+  let site: Awaited<ReturnType<typeof aSharedOutbox>>;
+  before(async () => {
+    site = await aSharedOutbox(cleanup);
+  });
+  const taken = () =>
+    until(async () => (await site.pool.query("select from baton_outbox.entry")).rowCount === 0);
+
+  for (const whenFull of ["replace", "drop", "wait"] as const)
+    it(`meet the limit of their workflow in their order, with ${whenFull}`, async () => {
+      const { client } = site;
+      const name = whenFull;
+      await client.workflows.put({
+        name,
+        limit: { key: "${input.key}", count: 1, whenFull },
+        steps: { a: { wait: { signal: "go" } } },
+      });
+      await client.appEvents.subscribe({ event: name, workflow: name });
+
+      await site.inTransaction(async (tx) => {
+        for (const key of "abc") {
+          await client.emit(name, { key, number: 1 }, { tx });
+          for (const number of [2, 3]) await client.runs.start(name, { key, number }, { tx });
+        }
+      });
+
+      await taken();
+      const running = async () =>
+        (await Array.fromAsync(client.runs.list({ workflow: name }))).filter(
+          ({ state, isWaiting }) => state === "running" && !isWaiting,
+        );
+      await until(async () => (await running()).length === 3);
+      for (const { id } of await running())
+        assert.partialDeepStrictEqual((await client.runs.get(id)).input, {
+          number: whenFull === "replace" ? 3 : 1,
+        });
+    });
+
+  for (const [way, options] of Object.entries({
+    debounce: { debounce: { key: "a", delay: "1h" } },
+    replace: { queue: "previews" },
+  } as const))
+    it(`do not ${way} a job that is submitted after the commit`, async () => {
+      const { client } = site;
+      if (way === "replace")
+        await client.limits.set({ name: way, queue: "previews", count: 1, whenFull: way });
+      await site.inTransaction(async (tx) => {
+        for (const input of "abcdef") await client.enqueue("echo", input, { ...options, tx });
+      });
+
+      const job = await client.enqueue("echo", "latest", options);
+
+      await taken();
+      const { input, state } = await job.get();
+      assert.deepEqual([input, state === "cancelled"], ["latest", false]);
+    });
+});
