@@ -33,7 +33,7 @@ export async function eventFactsRead(
            to_json(array(
              select json_build_object('workflow', started.name, 'limit', latest.own)
                from unnest(${started}) as started(name)
-              cross join lateral (select definition -> 'limit' as own from baton.workflow
+              cross join lateral (select ${readableJson(sql`definition`)} -> 'limit' as own from baton.workflow
                                    where namespace_id = ${namespaceId} and workflow.name = started.name
                                    order by version desc limit 1) as latest
               where json_typeof(latest.own) = 'object')) as "runLimits"`,

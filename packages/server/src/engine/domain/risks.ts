@@ -84,7 +84,7 @@ export const RISKS = {
   key_blocked: {
     what: "Dead jobs block the later jobs of their ordered keys",
     remedy:
-      "Fix the cause and run `baton dlq redrive <job>`, or `baton runs retry` for the job of a run. Or go on without the job: `baton dlq skip <job>`.",
+      "Fix the cause and run `baton dlq redrive <job>`, or `baton runs retry` for the job of a run. Or go on without the job: `baton dlq skip <job>`. For a quarantined app event, use `baton app-events retry` or `dismiss`.",
   },
   order_list_key: {
     what: "Jobs of these tasks have a list as their ordered key, so only those with equal lists keep their order",
