@@ -29,7 +29,7 @@ describe("a key that is blocked by a run whose compensation waits", () => {
     const run = await client.runs.start(transfer, null);
     await until(async () => (await Array.fromAsync(client.jobs({ task: "refund" }))).length > 0);
 
-    const { holds = [] } = await (await client.enqueue(credit, null)).get();
+    const { holds } = await (await client.enqueue(credit, null)).get();
 
     assert.deepEqual(
       holds.map(({ command }) => command),
