@@ -18,6 +18,7 @@ import { dashboardMount, publicMount } from "./embed/application/mounts.ts";
 import { holdServer, type Hold } from "./embed/application/hold-server.ts";
 import { startGeneration, type Generation } from "./embed/application/reloads.ts";
 import { upstreamOf } from "./embed/application/upstream.ts";
+import { schemaOf } from "./embed/application/database-schema.ts";
 
 /** Besides these, all options of `createWorker` and `createClient`. */
 export interface EmbedOptions extends Omit<WorkerOptions, "tasks">, ClientOptions {
@@ -99,6 +100,7 @@ const READERS = {
   ...{ tasks: WORKER, workflows: WORKER, queues: WORKER, slots: WORKER, prefetch: WORKER },
   ...{ name: WORKER, labels: WORKER, leaseMs: WORKER, source: WORKER, version: WORKER },
   ...{ codeVersion: WORKER, onError: WORKER, loader: WORKER, fatal: WORKER },
+  ...{ prune: WORKER, databaseSchema: WORKER },
   ...{ address: BOTH, namespace: BOTH, apiKey: BOTH, token: BOTH, tls: BOTH, credentials: BOTH },
   ...{ codec: BOTH, logger: BOTH, middleware: BOTH, secretsInText: BOTH },
 };
@@ -146,7 +148,13 @@ async function connect(
     const client = createClient(partOf(options, "client"));
     stops.push(client.close.bind(client));
     const hasHandlers = tasks.length !== 0 || workflows.length !== 0;
-    const worker = hasHandlers ? createWorker({ ...partOf(options, "worker"), tasks }) : undefined;
+    const worker = hasHandlers
+      ? createWorker({
+          ...partOf(options, "worker"),
+          tasks,
+          databaseSchema: databaseUrl && schemaOf(databaseUrl),
+        })
+      : undefined;
     if (worker !== undefined) {
       const replaced: Generation[] = [];
       stops.push(() => Promise.all([worker.drain(), ...replaced.map((one) => one.stop())]));

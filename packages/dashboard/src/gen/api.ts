@@ -1606,7 +1606,7 @@ export type Task = {
     /** With `ordered`: limits with the same name here keep one order for equal keys. */
     readonly sharedAs?: string | null;
   })[];
-  /** As the worker that connected last has declared it. */
+  /** As the manifest in force declares it. */
   readonly batch: {
     /** The most items in a batch. */
     readonly size: number;

@@ -1,4 +1,4 @@
-/** Tells the server of the subscriptions that a worker's tasks and workflows declare. */
+/** Tells a server that knows no manifests of the subscriptions that a worker's tasks and workflows declare. */
 import { BatonError } from "../base/errors.ts";
 import { openServices } from "../transport/services.ts";
 import { callUnary, REPEATED, type UnaryOptions } from "../transport/unary.ts";
@@ -13,7 +13,7 @@ const BRIEF: UnaryOptions = { timeoutMs: 2_000, connectTimeoutMs: 0, repeat: "on
 
 /** Never rejects. @returns why its subscriptions are not in force */
 export async function sendSubscriptions(settings: WorkerSettings): Promise<Error | undefined> {
-  const { connection, source, version, tasks, workflows, logger, onError } = settings;
+  const { connection, source, version, tasks, workflows, logger } = settings;
   const own = subscriptionsOf(tasks.values(), workflows);
   const services = openServices(connection);
   try {
@@ -34,27 +34,36 @@ export async function sendSubscriptions(settings: WorkerSettings): Promise<Error
     for (const warning of warnings) logger.warn(warning);
     return undefined;
   } catch (cause) {
-    if (own.length === 0) return undefined;
-    const { code, message, details } =
-      cause instanceof BatonError ? cause : new BatonError("invalid_argument", String(cause));
-    const bad = own[Number(details["index"])];
-    const reason =
-      code === "route_not_found"
-        ? "the server has no app events; upgrade it"
-        : // What a server says that does not know the field `target`.
-          message.replace(
-            /^task or workflow is required.*/,
-            "the server takes no options in subscriptions; upgrade it",
-          );
-    const error = bad
-      ? badDeclaration(bad.subject, "on", `on "${bad.spec.event}": ${reason}`)
-      : new BatonError(code, `cannot subscribe ${own[0]?.subject}: ${reason}`, details, { cause });
-    logger.error(error.message);
-    onError(error, undefined);
-    return error;
+    return subscriptionsRefused(settings, cause);
   } finally {
     services.close();
   }
+}
+
+/** Reports it. @returns an error unless the worker has none */
+export function subscriptionsRefused(
+  { tasks, workflows, logger, onError }: WorkerSettings,
+  cause: unknown,
+): Error | undefined {
+  const own = subscriptionsOf(tasks.values(), workflows);
+  if (own.length === 0) return undefined;
+  const { code, message, details } =
+    cause instanceof BatonError ? cause : new BatonError("invalid_argument", String(cause));
+  const bad = own[Number(details["index"])];
+  const reason =
+    code === "route_not_found"
+      ? "the server has no app events; upgrade it"
+      : // What a server says that does not know the field `target`.
+        message.replace(
+          /^task or workflow is required.*/,
+          "the server takes no options in subscriptions; upgrade it",
+        );
+  const error = bad
+    ? badDeclaration(bad.subject, "on", `on "${bad.spec.event}": ${reason}`)
+    : new BatonError(code, `cannot subscribe ${own[0]?.subject}: ${reason}`, details, { cause });
+  logger.error(error.message);
+  onError(error, undefined);
+  return error;
 }
 
 /** The refusal of a workflow, if it declares app events: its worker must then not start. */

@@ -7,14 +7,19 @@ import { SDK } from "../base/version.ts";
 import { codeOf } from "../functions/function-task.ts";
 import type { Hello } from "../gen/baton/v1/worker.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
-import { isServiceError } from "../transport/rpc-error.ts";
+import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
 import type { Attempts } from "./attempts.ts";
 import type { WorkerSettings } from "./options.ts";
 
 export function helloOf(
   settings: WorkerSettings,
   attempts: Attempts,
-  { workerId, connection, leaseMs }: Pick<Hello, "workerId" | "connection" | "leaseMs">,
+  {
+    workerId,
+    connection,
+    leaseMs,
+    manifest,
+  }: Pick<Hello, "manifest" | "workerId" | "connection" | "leaseMs">,
 ): Hello {
   return {
     workerId,
@@ -33,6 +38,7 @@ export function helloOf(
     leaseMs,
     held: attempts.held(),
     connection,
+    manifest,
   };
 }
 
@@ -60,7 +66,8 @@ export function isRefusal(error: unknown): boolean {
       error.code === Rpc.FAILED_PRECONDITION ||
       error.code === Rpc.UNIMPLEMENTED ||
       error.code === Rpc.UNAUTHENTICATED ||
-      error.code === Rpc.PERMISSION_DENIED)
+      error.code === Rpc.PERMISSION_DENIED ||
+      toBatonError(error, "").code === "invalid_config")
   );
 }
 

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 
-import { BatonError } from "../base/errors.ts";
+import { BatonError, refuse } from "../base/errors.ts";
 import {
   WORKER_LEASE_MS_MAX,
   WORKER_LEASE_MS_MIN,
@@ -31,15 +31,14 @@ import {
   type ConnectionOptions,
 } from "../transport/connection.ts";
 import { extrasOf, isWorkflow, type Workflow } from "../workflows/workflow-builder.ts";
-import { codeVersions } from "../workflows/code-version.ts";
+import { codeVersions, projectVersion } from "../workflows/code-version.ts";
 import { isolatedFile } from "./isolate/run-isolated.ts";
 
 export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   /** Up to 500 with different names, including one for each durable function. A worker needs at least one. */
   readonly tasks: readonly Task[];
   /**
-   * Made by `workflow()`. The server is told of them when the worker connects: a definition that it never had becomes the
-   * latest version. The worker runs those that are durable functions.
+   * Made by `workflow()`. The server is told of them when the worker connects. The worker runs those that are durable functions.
    */
   readonly workflows?: readonly Workflow[] | undefined;
   /** 1 to 100 queues to take jobs from. @default "default" and those of the tasks */
@@ -68,18 +67,24 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
    */
   readonly leaseMs?: number | undefined;
   /**
-   * Name of the program that keeps the schedules of `tasks` and `workflows`: what another source or a person has made stays as it is.
+   * Name of the application. Schedules and subscriptions that another one or a person has made stay as they are.
    *
    * @default "worker"
    */
   readonly source?: string | undefined;
   /**
-   * Version of that program. An older one never overwrites the schedules of a newer one, so that a rollout does not set
-   * them back. Numbers in it are compared by value.
+   * Version of that application. The declarations of the newest running version are in force. Numbers in it are compared by value.
    *
    * @default "" (older than all others)
    */
   readonly version?: string | undefined;
+  /**
+   * Declares that this worker has all tasks and workflows of its application. The server then removes the tasks, subscriptions and
+   * schedules that have left the code. Needs `source`. @default false
+   */
+  readonly prune?: boolean | undefined;
+  /** See `Manifest.databaseSchema`. @internal */
+  readonly databaseSchema?: string | undefined;
   /**
    * Identifies the code of the functions, such as by its commit; at most 128 characters. It must change with that code.
    *
@@ -144,6 +149,9 @@ export interface WorkerSettings {
   readonly leaseMs: number | undefined;
   readonly source: string;
   readonly version: string;
+  readonly codeVersion: string;
+  readonly prune: boolean;
+  readonly databaseSchema: string | undefined;
   readonly onError: (error: unknown, job: HandlerJobInfo | undefined) => void;
   readonly logger: WorkerLogger;
 }
@@ -159,6 +167,8 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   leaseMs: true,
   source: true,
   version: true,
+  prune: true,
+  databaseSchema: true,
   codeVersion: true,
   onError: true,
   logger: true,
@@ -200,6 +210,8 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     labels = {},
     source = "worker",
     version = "",
+    prune = false,
+    databaseSchema,
     codeVersion,
     leaseMs: _leaseMs,
     onError,
@@ -219,6 +231,10 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   checkMessage({ queues, name });
   checkText("source", source);
   checkText("version", version);
+  if (typeof prune !== "boolean") refuse(`prune must be true or false, got ${shown(prune)}`);
+  if (prune && source === "worker")
+    refuse("prune needs a source, or it would remove what other programs declare");
+  const hasFunctions = workflows.some((one) => extrasOf(one).function !== undefined);
   checkLabels(labels);
   checkFatal(fatal);
   if (fatal !== undefined) tasks.forEach(requireOwnFatal);
@@ -243,7 +259,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     prefetch,
     isPrefetchAutomatic: typeof options.prefetch !== "number",
     lendsSlots: lendingOf(options),
-    codeVersionOf: workflows.some((one) => extrasOf(one).function !== undefined)
+    codeVersionOf: hasFunctions
       ? codeVersions(codeVersion, (message) => (logger ?? stderrLogger).warn(message))
       : undefined,
     name,
@@ -251,6 +267,9 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     leaseMs,
     source,
     version,
+    codeVersion: projectVersion(codeVersion, hasFunctions),
+    prune,
+    databaseSchema,
     onError: onError ?? (() => undefined),
     logger: logger ?? stderrLogger,
   };

@@ -1,7 +1,6 @@
-/** Tells the server of the schedules that a worker's tasks and workflows have. */
+/** Tells a server that knows no manifests of the schedules that a worker's tasks and workflows have. */
 import { BatonError } from "../base/errors.ts";
-import { schedulesOf } from "../schedules/schedule-message.ts";
-import { applySchedules } from "../schedules/schedules.ts";
+import type { ScheduleSpec } from "../gen/baton/v1/schedule.ts";
 import { openServices } from "../transport/services.ts";
 import { callUnary, REPEATED } from "../transport/unary.ts";
 import type { WorkerSettings } from "./options.ts";
@@ -17,18 +16,18 @@ const REFUSALS: readonly string[] = [
 /** Never rejects: a refused schedule is reported, and the worker goes on with the others and with its jobs. */
 export async function sendSchedules(
   settings: WorkerSettings,
-  schedules = [...settings.tasks.values(), ...settings.workflows].flatMap(schedulesOf),
+  schedules: ScheduleSpec[],
 ): Promise<void> {
-  const { connection, source, version, logger, onError } = settings;
+  const { connection, source, version, logger } = settings;
   if (schedules.length === 0) return;
   const services = openServices(connection);
   try {
-    const applied = await applySchedules(
-      (request) => callUnary(services, services.schedules.apply, request, REPEATED),
-      schedules,
-      { source, version },
-      // They are part of the code, like the steps of a workflow.
-      true,
+    const request = { source, version, schedules, isPruning: false };
+    const { schedules: applied } = await callUnary(
+      services,
+      services.schedules.apply,
+      request,
+      REPEATED,
     );
     for (const { name, result } of applied) {
       if (result === "foreign") {
@@ -41,10 +40,17 @@ export async function sendSchedules(
       for (const one of schedules) await sendSchedules(settings, [one]);
       return;
     }
-    const reason = error instanceof Error ? error.message : String(error);
-    logger.error(`the schedules were refused: ${reason}`, { source });
-    onError(error, undefined);
+    schedulesRefused(settings, error);
   } finally {
     services.close();
   }
+}
+
+export function schedulesRefused(
+  { logger, onError, source }: WorkerSettings,
+  error: unknown,
+): undefined {
+  const reason = error instanceof Error ? error.message : String(error);
+  logger.error(`the schedules were refused: ${reason}`, { source });
+  onError(error, undefined);
 }

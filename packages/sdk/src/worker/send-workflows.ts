@@ -1,9 +1,9 @@
-/** Tells the server of the workflows that a worker brings along. */
+/** Tells a server that knows no manifests of the workflows that a worker brings along. */
 import { refusalOfDeclared } from "../app-events/register.ts";
 import { jsonText } from "../base/json-text.ts";
 import { openServices } from "../transport/services.ts";
 import { callUnary, REPEATED } from "../transport/unary.ts";
-import { WORKFLOW } from "../workflows/typed-workflow.ts";
+import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
 import type { WorkerSettings } from "./options.ts";
 
 /**
@@ -13,7 +13,7 @@ import type { WorkerSettings } from "./options.ts";
  * @returns the first refusal of a workflow that declares app events
  */
 export async function sendWorkflows(settings: WorkerSettings): Promise<Error | undefined> {
-  const { connection, workflows, logger, onError } = settings;
+  const { connection, workflows, logger } = settings;
   if (workflows.length === 0) return undefined;
   let refusal: Error | undefined;
   const services = openServices(connection);
@@ -32,14 +32,24 @@ export async function sendWorkflows(settings: WorkerSettings): Promise<Error | u
           logger.info("workflow updated", { workflow: one.name, version: workflow?.version });
         }
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
-        logger.error(`the workflow was refused: ${reason}`, { workflow: one.name });
-        onError(error, undefined);
-        refusal ??= refusalOfDeclared(one, error);
+        const own = workflowRefused(settings, one, error);
+        refusal ??= own;
       }
     }
   } finally {
     services.close();
   }
   return refusal;
+}
+
+/** Reports it. @returns an error if the worker must not start */
+export function workflowRefused(
+  { logger, onError }: WorkerSettings,
+  workflow: Workflow,
+  error: unknown,
+): Error | undefined {
+  const reason = error instanceof Error ? error.message : String(error);
+  logger.error(`the workflow was refused: ${reason}`, { workflow: workflow.name });
+  onError(error, undefined);
+  return refusalOfDeclared(workflow, error);
 }

@@ -19,7 +19,13 @@ import {
   WORKER_LEASE_MS_DEFAULT,
 } from "../base/limits.ts";
 import { BatonClient } from "../create-client.ts";
-import type { LeasedJob, OutcomesAck, Welcome } from "../gen/baton/v1/worker.ts";
+import type {
+  LeasedJob,
+  OutcomesAck,
+  Welcome,
+  Manifest,
+  Registration,
+} from "../gen/baton/v1/worker.ts";
 import { AppendOutbox } from "../streams/append-outbox.ts";
 import { toBatonError } from "../transport/rpc-error.ts";
 import { openServices, type Services } from "../transport/services.ts";
@@ -49,8 +55,8 @@ import { Session, type SessionEnd, type SessionEvents } from "./session.ts";
 import { WorkerFigures, workerMetricsText } from "./worker-figures.ts";
 import type { Worker, WorkerState } from "./worker.ts";
 import { isTransient, sendSubscriptions } from "../app-events/register.ts";
-import { subscriptionsOf } from "../app-events/subscriptions-of.ts";
 import { pause } from "../base/timeout.ts";
+import { manifestOf, readRegistration } from "./manifest.ts";
 
 const REGISTER_RETRY_MS = 1_000;
 
@@ -97,6 +103,7 @@ class StreamWorker implements Worker {
   #isWelcomed = false;
   #wasEverWelcomed = false;
   #hasStarted = false;
+  #manifest: Manifest | undefined;
   #registered: Promise<void> | undefined;
   #failures = 0;
   #connectionCount = 0;
@@ -169,7 +176,20 @@ class StreamWorker implements Worker {
     }
     this.#phase = "running";
     this.#contactAt = this.#environment.clock.now();
-    this.#connect();
+    let manifest;
+    try {
+      manifest = manifestOf(this.#settings);
+    } catch (error) {
+      this.#refuse(error);
+      return this.#started.promise;
+    }
+    const connect = (encoded: Manifest): void => {
+      this.#manifest = encoded;
+      if (this.#phase === "running") this.#connect();
+    };
+    if (manifest instanceof Promise)
+      manifest.then(connect).catch((error: unknown) => this.#refuse(error));
+    else connect(manifest);
     return this.#started.promise;
   }
 
@@ -301,6 +321,7 @@ class StreamWorker implements Worker {
       workerId: this.#id,
       connection: this.#connectionCount,
       leaseMs: this.#leaseMs,
+      manifest: this.#manifest,
     });
     this.#session = new Session(connection, hello, clock, events, this.#leftServer);
   }
@@ -334,30 +355,41 @@ class StreamWorker implements Worker {
       this.#settings.logger.warn(
         "each batch has one item: the server is too old for batches; upgrade it",
       );
-    void this.#register();
+    void this.#register(welcome.registration);
     if (this.#phase !== "running") this.#session?.drain();
     this.#attempts.pump();
     this.#planFlush();
   }
 
-  /** The start waits for workflows and subscriptions: its caller may start a run by name, or emit, next. */
-  async #register(): Promise<void> {
-    const [settings, connection] = [this.#settings, this.#connectionCount];
-    const subscribes = subscriptionsOf(settings.tasks.values(), settings.workflows).length > 0;
-    if (!subscribes && settings.workflows.length === 0) this.#started.resolve();
+  /** For a server that knows no manifests. */
+  async #sendParts(): Promise<Error | undefined> {
+    const settings = this.#settings;
+    const { subscriptions = [], schedules = [] } = this.#manifest ?? {};
+    if (subscriptions.length === 0 && settings.workflows.length === 0) this.#started.resolve();
     // Workflows first: a schedule or an event may start one at once.
     const sent = sendWorkflows(settings);
     this.#registered ??= sent.then(() => undefined);
-    let refusal = await sent;
-    void sendSchedules(settings);
-    if (subscribes) refusal ??= await sendSubscriptions(settings);
-    else if (this.#features.includes("app-events")) void sendSubscriptions(settings);
+    const refusal = await sent;
+    void sendSchedules(settings, schedules);
+    if (subscriptions.length > 0) return refusal ?? sendSubscriptions(settings);
+    if (this.#features.includes("app-events")) void sendSubscriptions(settings);
+    return refusal;
+  }
+
+  /** The start waits for workflows and subscriptions: its caller may start a run by name, or emit, next. */
+  async #register(registration?: Registration): Promise<void> {
+    const connection = this.#connectionCount;
+    const refusal = registration
+      ? readRegistration(this.#settings, registration)
+      : await this.#sendParts();
     if (refusal === undefined) {
       this.#hasStarted = true;
       this.#started.resolve();
     } else if (isTransient(refusal)) {
       await pause(REGISTER_RETRY_MS, undefined);
-      if (this.#phase === "running" && connection === this.#connectionCount) void this.#register();
+      if (this.#phase !== "running" || connection !== this.#connectionCount) return;
+      if (registration) this.#session?.leave();
+      else void this.#register();
     } else if (!this.#hasStarted) {
       this.#started.reject(refusal);
       void this.drain();

@@ -37,10 +37,8 @@ export function codeVersions(
   given: unknown,
   warn: (message: string) => void,
 ): (run: object) => string {
-  const version = given ?? (environmentVariable("BATON_CODE_VERSION") || undefined);
-  if (typeof version === "string" && VERSION.test(version)) return () => version;
-  if (version !== undefined)
-    refuse(`codeVersion must be 1 to 128 printable characters, got ${shown(version)}`);
+  const version = declaredVersion(given);
+  if (version !== undefined) return () => version;
   const sources = sourceDigest(entryFiles, warn);
   const versions = new WeakMap<object, string>();
   return (run) => {
@@ -48,6 +46,21 @@ export function codeVersions(
     versions.set(run, own);
     return own;
   };
+}
+
+/** Of all the code. Without functions it is only what was declared, which saves reading the sources. */
+export function projectVersion(given: unknown, hasFunctions: boolean): string {
+  // `codeVersions` has warned.
+  if (hasFunctions) return declaredVersion(given) ?? sourceDigest(entryFiles, () => undefined);
+  const version = given ?? environmentVariable("BATON_CODE_VERSION");
+  return typeof version === "string" && VERSION.test(version) ? version : "";
+}
+
+function declaredVersion(given: unknown): string | undefined {
+  const version = given ?? (environmentVariable("BATON_CODE_VERSION") || undefined);
+  if (version === undefined || (typeof version === "string" && VERSION.test(version)))
+    return version;
+  return refuse(`codeVersion must be 1 to 128 printable characters, got ${shown(version)}`);
 }
 
 /** The files from which the application starts. A launcher such as `baton worker` replaces them. */

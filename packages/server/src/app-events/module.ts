@@ -13,6 +13,7 @@ import { APP_SUBSCRIPTIONS } from "./operations/subscriptions.ts";
 import { eventPrune } from "./store/app-event.ts";
 import { deliveryNextRuns } from "./store/delivery.ts";
 import { DELIVERED_MAX, deliverPending } from "./transactions/deliver.ts";
+import { subscriptionPart } from "./operations/subscription-part.ts";
 
 export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS };
 
@@ -50,6 +51,7 @@ export function appEventModule(
   );
   return {
     operations: provide(APP_EVENT_OPERATIONS, { ...parts, emits }),
+    declares: { subscription: subscriptionPart(engine) },
     stop: () => emits.idle(),
     // Not among the passes that every write of a delayed job wakes.
     loops: {

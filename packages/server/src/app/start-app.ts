@@ -75,7 +75,10 @@ export function startApp(
     Object.keys(DECLARATIONS).sort(),
   );
 
-  for (const { owners, due = {} } of modules) {
+  dispatch.manifests.audit = ({ caller, namespace }, call) =>
+    access.audit?.add(caller, { namespace, ...call });
+  for (const { owners, declares, due = {} } of modules) {
+    Object.assign(dispatch.manifests.handlers, declares);
     Object.assign(core.owners, owners);
     for (const [name, pass] of Object.entries(due)) {
       dispatch.dueService.add(name, tally.measured(name, idleness.restingDue(pass)));

@@ -94,6 +94,10 @@ export const ERRORS = {
 
 export type ErrorCode = keyof typeof ERRORS;
 
+export function isErrorCode(code: string | undefined): code is ErrorCode {
+  return code !== undefined && Object.hasOwn(ERRORS, code);
+}
+
 /**
  * An error that is the caller's or the environment's fault, with a code of {@link ERRORS}.
  * The message says what was expected and what was received; `details` hold ids and indexes.

@@ -35,6 +35,7 @@ import type { LeaseSettings } from "./store/server.ts";
 import type { JobOwners } from "./transactions/job-owner.ts";
 import { incidentNoteTasks } from "./store/risk.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
+import { Manifests } from "./dispatch/manifests/manifests.ts";
 
 export interface EngineOptions {
   readonly db: Database;
@@ -193,8 +194,10 @@ export function wireDispatch(core: Core) {
     otherServers: notifier,
     idleness: core.idleness,
   });
+  const manifests = new Manifests({ ...core, serverId });
   const parts = {
     lanes,
+    manifests,
     announcer,
     announce,
     workers,

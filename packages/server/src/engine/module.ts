@@ -33,10 +33,13 @@ import { every, unlessIdle, provide, type Module } from "./server-module.ts";
 import { eventLatest } from "./store/event.ts";
 import { queueList } from "./store/lane.ts";
 import { drainServer } from "./transactions/change-cluster.ts";
+import { taskPart } from "./dispatch/manifests/task-part.ts";
 
 /** How long shutdown waits for an unreachable database. Workers report their outcomes to the next server. */
 const DATABASE_STOP_WAIT_MS = 15_000;
 
+/** How long declarations can outlast the lease of their last worker. */
+const MANIFEST_POLL_MS = 1_000;
 const QUOTA_REFRESH_MS = 2_000;
 
 export const ENGINE_OPERATIONS = {
@@ -85,6 +88,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   const parts: EngineParts = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
     ...{ lanes, submissions, watchers, holds, workerDoor, announce },
+    manifests: dispatch.manifests,
     aroundSubmit: options.aroundSubmit,
     databaseConnections: core.databaseConnections,
     connectionCount: core.connectionCount,
@@ -100,10 +104,12 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     dispatch,
     parts,
     operations: provide(ENGINE_OPERATIONS, parts),
+    declares: { task: taskPart(parts) },
     loops: {
       ...engineLoops(core, dispatch),
       listen: { ...every(0, () => listen(core, dispatch)), isEndless: true },
       report_loops: every(LOOP_REPORT_MS, () => parts.loopReports.reportOnce()),
+      apply_manifests: unlessIdle(MANIFEST_POLL_MS, () => parts.manifests.settleOnce()),
       refresh_quotas: unlessIdle(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
     },
     due: enginePasses(core, dispatch),
@@ -135,6 +141,7 @@ function summariesOf({ reads }: Core): Summaries {
 
 async function stopDispatch(dispatch: Dispatch): Promise<void> {
   const { leaser, watchers, submissions, outcomes, reports, stops, notifier } = dispatch;
+  await dispatch.manifests.idle();
   await leaser.stop();
   await watchers.stop();
   await Promise.all([submissions.idle(), outcomes.idle(), reports.idle()]);

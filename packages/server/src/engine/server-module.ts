@@ -5,6 +5,7 @@ import type { Declarations } from "../base/operation.ts";
 import type { Scope } from "../base/scope.ts";
 import type { Prune } from "./dispatch/loops/pruner.ts";
 import type { JobOwners } from "./transactions/job-owner.ts";
+import type { ManifestParts } from "./dispatch/manifests/part.ts";
 
 export interface Module {
   readonly operations: Provided;
@@ -14,6 +15,8 @@ export interface Module {
   readonly due?: Readonly<Record<string, DuePass>>;
   /** What reacts to the ends of the module's jobs. */
   readonly owners?: JobOwners;
+  /** Its resources that the code of workers can declare. */
+  readonly declares?: ManifestParts;
   /** Deletes the module's history when its retention is over. */
   readonly prune?: Prune;
   /** Wraps each operation of a caller, outside its pipeline. One module at most has it. */

@@ -13,6 +13,7 @@ import { SCHEDULE_CHANGES } from "./operations/schedule-changes.ts";
 import { SCHEDULE_READS } from "./operations/schedule-reads.ts";
 import type { ScheduleParts } from "./transactions/advance-schedules.ts";
 import { scheduleOwner } from "./transactions/schedule-owner.ts";
+import { schedulePart } from "./operations/schedule-part.ts";
 
 export const SCHEDULE_OPERATIONS = { ...SCHEDULE_READS, ...SCHEDULE_CHANGES };
 
@@ -64,6 +65,7 @@ export function scheduleModule(
   return {
     parts: { schedules, tickGate },
     operations: provide(SCHEDULE_OPERATIONS, { ...engine, schedules, tickGate }),
+    declares: { schedule: schedulePart({ ...engine, schedules, tickGate }) },
     due: {
       ticks: tickPass({ ...core, announce }, schedules),
       backfills: backfillPass({ ...core, announce }, schedules),

@@ -60,6 +60,7 @@ import { rolloutNextEnded } from "./store/function-rollout.ts";
 import { outgoingNextDue } from "./store/run-outgoing.ts";
 import { relayDue } from "./transactions/messages/relay-outgoing.ts";
 import type { Db } from "../db/sql.ts";
+import { workflowPart } from "./operations/workflow-part.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -170,6 +171,7 @@ export async function workflowModule(
     deliveryHint,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
+    declares: { workflow: workflowPart({ ...engine, ...parts }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
     },

@@ -11,6 +11,8 @@ import type { WorkerHello } from "../../src/engine/domain/worker-hello.ts";
 import { serverStart } from "../../src/engine/store/server.ts";
 import { NO_OWNERS } from "../../src/engine/transactions/job-owner.ts";
 import { aDispatch, type Dispatch } from "./a-dispatch.ts";
+import { Manifests } from "../../src/engine/dispatch/manifests/manifests.ts";
+import { taskPart } from "../../src/engine/dispatch/manifests/task-part.ts";
 
 export interface PlayedDoor {
   readonly door: WorkerDoor;
@@ -49,7 +51,12 @@ export async function aWorkerDoor(
     announce: () => undefined,
     onError: (error) => assert.fail(String(error)),
   });
+  const onError = (error: unknown) => assert.fail(String(error));
+  const manifests = new Manifests({ db, serverId: () => serverId, onError });
+  manifests.handlers.task = taskPart({ db, lanes: dispatch.lanes, announce: () => undefined });
   const door = new WorkerDoor({
+    manifests,
+    onError,
     leases: db,
     ...dispatch,
     db,

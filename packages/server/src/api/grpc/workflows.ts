@@ -233,7 +233,7 @@ function changeMany(
 }
 
 /** @throws AppError malformed_json, payload_too_large */
-function definitionOf(given: string): unknown {
+export function definitionOf(given: string): unknown {
   // Its constants become parts of payloads.
   return readJson(asData(checkedJson("definition", given, MESSAGE_BYTES_MAX).text));
 }

@@ -9,6 +9,7 @@ import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
 import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
 import type { SubscriptionSpec } from "./app-event.ts";
 import { checkStartOptions } from "./start-options.ts";
+import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
 
 export interface Subscription {
   readonly id: string;
@@ -88,7 +89,30 @@ export function maybeRenamed(
   );
 }
 
-/** The subscriptions that a worker's start writes. It deletes none. */
+export function renamedWarning(id: string, spec: SubscriptionSpec): string {
+  return `${subscriptionText(spec)} stays in force beside the new one of this worker. If its target was renamed, each event starts both: run \`baton app-events unsubscribe ${id}\`.`;
+}
+
+export function withDeclared(
+  old: Subscription | undefined,
+  id: string,
+  definition: SubscriptionSpec,
+  { source, version }: Pick<Declarations, "source" | "version">,
+): Subscription {
+  const hash = hashOf(definition);
+  const hashes = [...(old?.hashes ?? []).filter((one) => one !== hash), hash].slice(-HASHES_MAX);
+  // Unnamed code must still own it after a rollback.
+  return {
+    id,
+    definition,
+    source: old?.source === UNNAMED ? UNNAMED : source,
+    version,
+    hashes,
+    isUndeclared: false,
+  };
+}
+
+/** What the call of a released SDK writes for targets that no manifest has had. It deletes none. */
 export function applyDeclarations(
   namespaceId: number,
   stored: readonly Subscription[],
@@ -111,21 +135,10 @@ export function applyDeclarations(
     // Old code that restarts cannot be told from a rollback.
     if (order === 0 && old.hashes.includes(hash) && hash !== hashOf(old.definition))
       return { ...old, isUndeclared: true };
-    return {
-      ...old,
-      definition,
-      version,
-      hashes: [...old.hashes, hash].slice(-HASHES_MAX),
-      isUndeclared: false,
-    };
+    return withDeclared(old, old.id, definition, code);
   });
-  const added = [...declared].map(([id, definition]) => ({
-    id,
-    definition,
-    source,
-    version,
-    hashes: [hashOf(definition)],
-    isUndeclared: false,
-  }));
+  const added = [...declared].map(([id, definition]) =>
+    withDeclared(undefined, id, definition, code),
+  );
   return [...changed, ...added];
 }

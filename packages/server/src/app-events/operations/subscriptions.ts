@@ -24,6 +24,7 @@ import {
   hashOf,
   hasTarget,
   maybeRenamed,
+  renamedWarning,
   subscriptionId,
   subscriptionText,
   type Declarations,
@@ -35,6 +36,7 @@ import {
   deleteSubscription,
   SUBSCRIPTIONS_MAX,
 } from "../transactions/change-subscriptions.ts";
+import { targetOf } from "../../engine/domain/manifests/manifest.ts";
 
 export interface Applied {
   /** For the worker's log. */
@@ -62,24 +64,29 @@ export const APP_SUBSCRIPTIONS = {
       const { db, namespaceId } = context;
       refuse(await problemOf(context, definition));
       const id = subscriptionId(namespaceId, definition);
-      const [saved] = await withRetry(db, () =>
-        changeSubscriptions(db, namespaceId, (stored) => [
-          {
-            id,
-            version: "",
-            hashes: [],
-            ...stored.find((one) => one.id === id),
-            definition,
-            isUndeclared: false,
-          },
-        ]),
+      const {
+        put: [saved],
+      } = await withRetry(db, () =>
+        changeSubscriptions(db, namespaceId, (stored) => ({
+          put: [
+            {
+              id,
+              version: "",
+              hashes: [],
+              ...stored.find((one) => one.id === id),
+              definition,
+              isUndeclared: false,
+            },
+          ],
+        })),
       );
       assert(saved !== undefined);
+      await context.manifests.noteChange(context, { kind: "subscription", name: id }, definition);
       return startView(saved);
     },
   }),
   /**
-   * Registers what a worker declares. One that declares nothing calls it too, which finds left-over subscriptions. It
+   * Registers what the worker of a released SDK declares. One that declares nothing calls it too, which finds left-over subscriptions. It
    * marks them only if it could also unsubscribe: the mark outranks all lower versions.
    *
    * @throws AppError invalid_argument with `details.index`, resource_exhausted
@@ -108,7 +115,10 @@ export const APP_SUBSCRIPTIONS = {
     object: itself,
     payloads: "none",
     run: async (context: EngineContext, id: string) => {
-      const { db } = context;
+      const { db, namespaceId, manifests } = context;
+      const rule = (await withRetry(db, () => ruleList(db, namespaceId))).find(
+        (one) => one.id === id,
+      );
       const isDeleted =
         isUuid(id) &&
         (await withRetry(
@@ -117,17 +127,26 @@ export const APP_SUBSCRIPTIONS = {
         ));
       if (!isDeleted)
         throw new AppError("subscription_not_found", `Subscription ${show(id)} not found.`);
+      if (rule)
+        await manifests.noteChange(
+          context,
+          { kind: "workflow", name: rule.workflow },
+          { without: id },
+        );
+      else await manifests.noteChange(context, { kind: "subscription", name: id });
     },
   }),
 };
 
-function needsOf({ task }: SubscriptionSpec): readonly Permission[] {
+export function needsOf({ task }: SubscriptionSpec): readonly Permission[] {
   return ["app_events:change", task === undefined ? "runs:start" : "jobs:submit"];
 }
 
-async function problemOf(
+/** @param declaresOrder whether the manifest of its task does: the stored limits of that task are about to be replaced */
+export async function problemOf(
   context: EngineContext,
   spec: SubscriptionSpec,
+  declaresOrder?: boolean,
 ): Promise<SpecProblem | undefined> {
   const { db, lanes, namespaceId } = context;
   const { task, options } = spec;
@@ -138,11 +157,10 @@ async function problemOf(
   const { queue } = fillStartOptions({ queue: JOB_OPTIONS.queue }, options, {});
   if ((await systemJobNeeds(context, [{ task, queue }])).length > 0)
     return problemAt("task", `must not be one that servers run, got ${show(task)}`);
-  const isOrdered = lanes.limits.isOrdered(
-    namespaceId,
-    queueOf({ queue }, lanes.task(namespaceId, task)),
-    task,
-  );
+  const lane = queueOf({ queue }, lanes.task(namespaceId, task));
+  const isOrdered =
+    declaresOrder === true ||
+    lanes.limits.isOrdered(namespaceId, lane, task, declaresOrder === false);
   return isOrdered && isDebounced(spec)
     ? problemAt(
         "debounce",
@@ -175,16 +193,27 @@ async function apply(context: EngineContext, code: Declarations): Promise<Applie
   }
   if (!isPermittedForAll(context.caller, "app_events:change"))
     return { warnings: await leftOverWarnings(context, code), hasWritten: false };
-  let renamed: readonly Subscription[] = [];
-  const written = await withRetry(db, () =>
-    changeSubscriptions(db, namespaceId, (stored) => {
-      renamed = maybeRenamed(namespaceId, stored, code);
-      return applyDeclarations(namespaceId, stored, code);
-    }),
+  const governed = await context.manifests.noteCall(context, {
+    ...{ part: "subscription", source, version, tasks: code.tasks },
+    targets: [...code.tasks, ...code.workflows.map((workflow) => targetOf({ workflow }))],
+    declarations: subscriptions.map((spec) => ({
+      kind: "subscription",
+      name: spec.event,
+      target: targetOf(spec),
+      read: () => spec,
+    })),
+  });
+  const { put: written, renamed } = await withRetry(db, () =>
+    changeSubscriptions(db, namespaceId, (stored) => ({
+      renamed: maybeRenamed(namespaceId, stored, code),
+      put: applyDeclarations(namespaceId, stored, code).filter(
+        ({ definition }) => governed?.has(targetOf(definition)) !== true,
+      ),
+    })),
   );
   const warnings = (await listAll(context)).flatMap((one) => {
-    if (renamed.some(({ id }) => id === one.id))
-      return `${subscriptionText(one)} stays in force beside the new one of this worker. If its target was renamed, each event starts both: run \`baton app-events unsubscribe ${one.id}\`.`;
+    if (renamed.some(({ id }) => id === one.id)) return renamedWarning(one.id, one);
+    if (governed?.has(targetOf(one)) === true) return [];
     const differs = hashes.has(one.id)
       ? hashes.get(one.id) !== hashOf(one)
       : one.isUndeclared && hasTarget(code, one);

@@ -56,7 +56,7 @@ export async function subscriptionPut(
       from json_to_recordset(${JSON.stringify(rows)}::json)
            as given(id uuid, definition json, source text, version text, hashes text[], "isUndeclared" boolean)
         on conflict (id) do update
-       set definition = excluded.definition, source_version = excluded.source_version, source_hashes = excluded.source_hashes,
+       set definition = excluded.definition, source = excluded.source, source_version = excluded.source_version, source_hashes = excluded.source_hashes,
            is_undeclared = excluded.is_undeclared`);
 }
 

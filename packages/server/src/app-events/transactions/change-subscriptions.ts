@@ -21,21 +21,32 @@ const STARTS_MAX = 100;
 /** No event has this name. */
 const LOCK = ["*"];
 
-/** @param decide gives those to write @throws AppError resource_exhausted */
-export function changeSubscriptions(
+export interface SubscriptionChanges {
+  readonly put: readonly Subscription[];
+  /** Ids. */
+  readonly deleted?: readonly string[];
+}
+
+/** In one commit, so an event meets either the old subscriptions or the new ones. @throws AppError resource_exhausted */
+export function changeSubscriptions<Changes extends SubscriptionChanges>(
   db: Database,
   namespaceId: number,
-  decide: (stored: readonly Subscription[]) => readonly Subscription[],
-): Promise<readonly Subscription[]> {
+  decide: (stored: readonly Subscription[]) => Changes,
+): Promise<Changes> {
   return db.transaction(async (tx) => {
     const [, stored] = await Promise.all([
       nameLock(tx, namespaceId, LOCK),
       subscriptionList(tx, namespaceId),
     ]);
-    const changed = decide(stored);
+    const changes = decide(stored);
+    const { put: changed, deleted = [] } = changes;
     const events = new Map(
       [...stored, ...changed].map(({ id, definition }) => [id, definition.event]),
     );
+    for (const id of deleted) {
+      events.delete(id);
+      await subscriptionDelete(tx, namespaceId, id);
+    }
     if (
       events.size > SUBSCRIPTIONS_MAX ||
       Map.groupBy(events.values(), String)
@@ -47,7 +58,7 @@ export function changeSubscriptions(
         `Cannot subscribe: the limit is ${STARTS_MAX} subscriptions to an event, and ${SUBSCRIPTIONS_MAX} in a namespace.`,
       );
     if (changed.length > 0) await subscriptionPut(tx, namespaceId, changed);
-    return changed;
+    return changes;
   });
 }
 

@@ -5,6 +5,7 @@ import { LOOK_AHEAD_MS, type Activity } from "../../base/time/idleness.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import { detachedWorker } from "../../engine/store/worker.ts";
+import { isStateDue } from "../../engine/store/manifests/state.ts";
 
 export async function activityRead(db: Db): Promise<Activity> {
   const [row] = await db.query<Activity>(
@@ -16,6 +17,7 @@ export async function activityRead(db: Db): Promise<Activity> {
              or exists (select from baton.worker where ${detachedWorker})
              or exists (select from baton.bulk_change where state = 'running')
              or exists (select from baton.limit_change)
+             or exists (select from baton.manifest_state as state where ${isStateDue})
              or exists (select from baton.set_aside where retry_at is not null)
              or exists (select from baton.schedule_backfill)
              or exists (select from baton.pending_tick)

@@ -17,7 +17,9 @@ import type { JobLimit } from "../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import {
   definitionOf,
+  limitDelete,
   limitList,
+  limitRename,
   limitPausedList,
   taskLimitPut,
 } from "../store/limits/job-limit.ts";
@@ -26,11 +28,19 @@ import { incidentNote } from "../store/risk.ts";
 import { changeLimits } from "../transactions/change-limits.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
+import { renamedOrders } from "../domain/orders/renamed-order.ts";
 
 /** Pairs of queue and task whose limits are kept at hand. */
 const LANES_KEPT_MAX = 10_000;
 
 const UNLIMITED = new LimitedJobs([]);
+
+export interface Defining {
+  /** Names of limits to leave as they are, present or absent. */
+  readonly kept?: ReadonlySet<string>;
+  /** The definitions are of code that could have declared an order, so omitting one ends it. */
+  readonly isComplete?: boolean;
+}
 
 export class JobLimits {
   readonly #db: Database;
@@ -75,7 +85,7 @@ export class JobLimits {
   }
 
   /**
-   * Makes the limits that definitions of tasks bring what they are now. Costs nothing when they are so already.
+   * Makes the limits that definitions of tasks bring what they are now.
    *
    * @returns what to announce
    * @throws AppError invalid_argument, resource_exhausted
@@ -83,25 +93,27 @@ export class JobLimits {
   async define(
     { namespaceId, caller }: Omit<Scope, "namespace">,
     tasks: readonly TaskDefinition[],
+    { kept = new Set(), isComplete = false }: Defining = {},
   ): Promise<Effects> {
-    const given = tasks.flatMap(limitsOfTask);
+    const given = tasks.flatMap(limitsOfTask).filter(({ name }) => !kept.has(name));
     const names = new Set(tasks.map(({ name }) => name));
-    const known = (this.#limits.get(namespaceId) ?? []).filter(
-      ({ ofTask }) => ofTask !== undefined && names.has(ofTask),
-    );
-    if (signOf(known) === signOf(given)) return NO_EFFECTS;
+    // Not from the cache: another server may have applied another manifest a moment ago.
     const stored = await limitList(this.#db, namespaceId);
+    const known = stored.filter(({ name, ofTask = "" }) => names.has(ofTask) && !kept.has(name));
+    if (signOf(known) === signOf(given)) return NO_EFFECTS;
     const paused = await this.#pausedFor(namespaceId, caller, stored);
     const declared = given.map((limit) =>
-      besidePaused(besideForeign(caller, keepingShare(limit, stored), stored), paused),
-    );
-    const ordered = await this.#keepingOrder(
-      namespaceId,
-      declared,
-      stored.filter(
-        ({ name, ofTask = "" }) => names.has(ofTask) || declared.some((one) => one.name === name),
+      besidePaused(
+        besideForeign(caller, isComplete ? limit : keepingShare(limit, stored), stored),
+        paused,
       ),
     );
+    const replaced = stored.filter(
+      (one) => known.includes(one) || declared.some(({ name }) => name === one.name),
+    );
+    const ordered = isComplete
+      ? declared
+      : await this.#keepingOrder(namespaceId, declared, replaced);
     // Deleting a limit resumes its paused keys.
     const omitted = paused.filter(
       ({ name, ofTask = "" }) => names.has(ofTask) && !ordered.some((one) => one.name === name),
@@ -114,9 +126,17 @@ export class JobLimits {
     requireRoom(stored, names, wanted);
     await requireOrderKept(this.#db, wanted);
     const ids = await this.inTurn(namespaceId, () =>
-      changeLimits(this.#db, namespaceId, (tx) =>
-        taskLimitPut(tx, namespaceId, [...names], wanted),
-      ),
+      changeLimits(this.#db, namespaceId, async (tx) => {
+        const displaced: (number | undefined)[] = [];
+        for (const pair of renamedOrders(replaced, wanted)) {
+          displaced.push(
+            await limitDelete(tx, namespaceId, pair.to),
+            await limitRename(tx, namespaceId, pair),
+          );
+        }
+        const changed = await taskLimitPut(tx, namespaceId, [...names], wanted, [...kept]);
+        return new Set([...displaced.filter((id) => id !== undefined), ...changed]);
+      }),
     );
     const effects: Effects[] = [];
     for (const id of ids) effects.push(await this.changed(id, JOB_LIMIT_MAX));
@@ -135,15 +155,17 @@ export class JobLimits {
     return stored.filter(({ name }) => paused.includes(name));
   }
 
-  /** A worker with older code can connect at any time, so an order ends only where a definition says so. */
+  /** Older SDKs and clients know no orders, so for them one ends only where a definition says so. */
   async #keepingOrder(
     namespaceId: number,
     declared: readonly TaskLimit[],
     replaced: readonly StoredLimit[],
   ): Promise<readonly TaskLimit[]> {
     const byName = new Map(declared.map((limit) => [limit.name, limit]));
+    const moved = renamedOrders(replaced, declared).map(({ from }) => from);
     const kept = replaced.filter(
-      ({ name, ordered }) => ordered && byName.get(name)?.ordered === undefined,
+      ({ name, ordered }) =>
+        ordered && byName.get(name)?.ordered === undefined && !moved.includes(name),
     );
     const subjects = kept.map(({ name }) => name);
     await incidentNote(this.#db, { kind: "order_undeclared", namespaceId, subjects });
@@ -201,9 +223,19 @@ export class JobLimits {
   }
 
   /** Caches nothing, so the names may be unchecked. */
-  isOrdered(namespaceId: number, queue: string, task: string): boolean {
+  isOrdered(
+    namespaceId: number,
+    queue: string,
+    task: string,
+    ignoresDeclared: boolean = false,
+  ): boolean {
     const limits = this.#limits.get(namespaceId) ?? [];
-    return limits.some((limit) => limit.ordered === true && covers(limit, queue, task));
+    return limits.some(
+      (limit) =>
+        limit.ordered === true &&
+        covers(limit, queue, task) &&
+        !(ignoresDeclared && limit.ofTask === task),
+    );
   }
 }
 
@@ -243,7 +275,7 @@ function requireOwnOrders(
 type TaskLimit = JobLimit & { readonly task: string };
 
 /** The limits that a definition brings, under names that differ in their namespace. */
-function limitsOfTask({ name: task, limits = [] }: TaskDefinition) {
+export function limitsOfTask({ name: task, limits = [] }: TaskDefinition): readonly TaskLimit[] {
   const problem = checkTaskLimits(limits);
   if (problem !== undefined) {
     throw new AppError(

@@ -219,8 +219,11 @@ export class Lanes {
 
   /** Reads these definitions anew. */
   async refreshTasks(namespaceId: number, names: readonly string[]): Promise<void> {
-    const rows = await store.taskList(this.#db, namespaceId, TASKS_MAX, names);
     const { tasks } = this.#names(namespaceId);
+    const before = names.flatMap((name) => tasks.get(name) ?? []);
+    const rows = await store.taskList(this.#db, namespaceId, TASKS_MAX, names);
+    // Only these: a later read may have found a task that this one has missed.
+    for (const known of before) if (tasks.get(known.name) === known) tasks.delete(known.name);
     for (const row of rows) tasks.set(row.name, row);
   }
 

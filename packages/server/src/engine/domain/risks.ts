@@ -38,9 +38,8 @@ export const RISKS = {
       "Fix the cause that `baton app-events get` shows, and run `baton app-events retry` or `dismiss`.",
   },
   subscription_undeclared: {
-    what: "Subscriptions to app events are in force although the last worker to start declares them differently, or not at all",
-    remedy:
-      "If that worker has the current code, remove or replace them: see `baton app-events subscriptions`.",
+    what: "Subscriptions to app events are in force although the running code declares them differently, or not at all",
+    remedy: "Remove or replace them: see `baton deployments` and `baton app-events subscriptions`.",
   },
   run_unsubscribed: {
     what: "App events cannot cancel or signal runs whose keys could not be computed",
@@ -79,7 +78,20 @@ export const RISKS = {
   },
   schedule_undeclared: {
     what: "Schedules still fire although their source no longer declares them",
-    remedy: "Delete them, or run `baton schedules apply` with --source and --prune.",
+    remedy: "Delete them with `baton schedules delete`, or give the worker a `source` and `prune`.",
+  },
+  task_undeclared: {
+    what: "Tasks have left the running code, and still accept jobs",
+    remedy: "Delete them with `baton tasks delete`, or give the worker a `source` and `prune`.",
+  },
+  declaration_refused: {
+    what: "Declarations of the running code are not in force",
+    remedy: "Read the reasons in `baton deployments`.",
+  },
+  applications_overlap: {
+    what: "Several applications declare the same tasks or workflows, and can run each other's jobs",
+    remedy:
+      "Give each application a namespace of its own. If they are one application, give them the same `source`.",
   },
   key_blocked: {
     what: "Dead jobs block the later jobs of their ordered keys",

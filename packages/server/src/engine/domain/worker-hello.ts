@@ -16,6 +16,7 @@ import { checkCodeVersion } from "./workers/code-versions.ts";
 import { SOURCE_CHARACTERS_MAX } from "./workers/namesakes.ts";
 import type { AttemptRef } from "./job.ts";
 import type { TaskDefinition } from "./views/task-view.ts";
+import type { SentManifest } from "./manifests/manifest.ts";
 
 /** An attempt that a worker has when it connects. */
 export interface PresentedAttempt extends AttemptRef {
@@ -65,6 +66,8 @@ export interface WorkerHello {
   readonly isPinned?: boolean | undefined;
   /** It leaves definitions of tasks that exist as they are. */
   readonly keepsDefinitions?: boolean | undefined;
+  /** Without its tasks. Absent: its SDK sends the other declarations in separate calls. */
+  readonly manifest?: SentManifest | undefined;
 }
 
 /** The first problem of a hello, or undefined. */

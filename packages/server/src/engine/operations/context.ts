@@ -18,6 +18,7 @@ import type { JobView } from "../domain/views/job-view.ts";
 import type { Effects } from "../transactions/effects.ts";
 import type { JobOwners } from "../transactions/job-owner.ts";
 import type { SecretKeys } from "../transactions/secrets.ts";
+import type { Manifests } from "../dispatch/manifests/manifests.ts";
 
 /** What the engine offers to the operations of all modules. */
 export interface EngineParts {
@@ -25,6 +26,7 @@ export interface EngineParts {
   /** For callers' queries, with a bound on how long a statement takes. */
   readonly reads: Database;
   readonly lanes: Lanes;
+  readonly manifests: Manifests;
   readonly submissions: Submissions;
   readonly aroundSubmit: AroundSubmit | undefined;
   readonly quotas: Quotas;

@@ -62,7 +62,13 @@ export const LIMITS = {
       precondition?: Precondition,
     ): Promise<JobLimitView> => {
       refuse(checkJobLimit(limit));
-      return { ...(await put(context, withImpliedCount(limit), precondition)), keys: [] };
+      const stored = await put(context, withImpliedCount(limit), precondition);
+      await context.manifests.noteChange(
+        context,
+        { kind: "limit", name: limit.name },
+        withImpliedCount(limit),
+      );
+      return { ...stored, keys: [] };
     },
   }),
   /** Lets all jobs go on that wait for it. @throws AppError limit_not_found */
@@ -73,6 +79,7 @@ export const LIMITS = {
     payloads: "none",
     run: async (context: EngineContext, name: string): Promise<void> => {
       if (name === RUNNING_QUOTA || !(await remove(context, name))) throw limitNotFound(name);
+      await context.manifests.noteChange(context, { kind: "limit", name });
     },
   }),
   /** Lets the keys of ordered limits go on that a dead job blocks. @throws AppError job_not_found, job_not_dead */

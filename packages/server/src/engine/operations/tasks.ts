@@ -42,10 +42,11 @@ export const TASKS = {
     object: itsName,
     payloads: "none",
     run: async (
-      { db, lanes, namespaceId, caller, announce }: EngineContext,
+      context: EngineContext,
       given: TaskDefinition,
       options?: { readonly keepsLimits?: boolean; readonly isNewOnly?: boolean },
     ): Promise<TaskDefinition> => {
+      const { db, lanes, namespaceId, caller, announce, manifests } = context;
       const { name } = given;
       const known = await withRetry(db, () => checkTask(db, namespaceId, given));
       if (isAtMostOnce(given)) await lanes.requireAtMostOnce();
@@ -62,6 +63,7 @@ export const TASKS = {
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });
+      if (!isNewOnly) await manifests.noteChange(context, { kind: "task", name }, definition);
       return lanes.task(namespaceId, name) ?? definition;
     },
   }),

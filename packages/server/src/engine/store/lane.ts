@@ -241,6 +241,22 @@ export async function taskPut(
      where not ${isNewOnly}::boolean and task.definition::text <> excluded.definition::text`);
 }
 
+/** @returns false if it has a worker or an unfinished job */
+export async function taskDeleteUnused(
+  db: Db,
+  namespaceId: number,
+  name: string,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    with unused as materialized (
+      select
+       where not exists (select from baton.worker where namespace_id = ${namespaceId} and gone_at is null and ${name} = any(tasks))
+         and not exists (select from baton.job where lane_id in (select id from baton.lane where namespace_id = ${namespaceId} and task = ${name}))
+    ), deleted as (delete from baton.task using unused where namespace_id = ${namespaceId} and name = ${name})
+    select from unused`);
+  return rows.length > 0;
+}
+
 /** Definitions by name; all when no names are given. */
 export async function taskList(
   db: Db,

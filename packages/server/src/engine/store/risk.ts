@@ -159,6 +159,11 @@ export function riskList(db: Db): Promise<readonly Risk[]> {
        union all
       select risk, 0, subject, at from baton.outbox_risks(${COUNTED_MAX})
        union all
+      (select note ->> 'risk', namespace_id, note ->> 'subject', null::timestamptz
+         from baton.manifest_state cross join json_array_elements(notes) as note
+        where note ->> 'risk' is not null
+        limit ${COUNTED_MAX})
+       union all
       (${appEventRisks})
        union all
       (${deadlockedRuns})

@@ -1,8 +1,15 @@
 import type { Database, Db } from "../../db/db.ts";
 import { isSharedOrder, looksShared, sharedOrdersOf } from "../domain/orders/shared-order.ts";
-import { definitionOf, limitDelete, limitList, limitPut } from "../store/limits/job-limit.ts";
+import {
+  definitionOf,
+  limitDelete,
+  limitList,
+  limitPut,
+  limitRename,
+} from "../store/limits/job-limit.ts";
 import { resourceLock } from "../store/namespace.ts";
 import { incidentNote } from "../store/risk.ts";
+import { renamedShares } from "../domain/orders/renamed-order.ts";
 
 /** Changes limits of a namespace together with the orders that they share, so that no server reads a member without its order. */
 export function changeLimits<Result>(
@@ -13,7 +20,10 @@ export function changeLimits<Result>(
   return database.transaction(async (tx) => {
     // Or one server would delete an order with its last member, while another adds the next.
     await resourceLock(tx, namespaceId, "limit", "*");
+    const before = await limitList(tx, namespaceId);
     const result = await change(tx);
+    for (const pair of renamedShares(before, await limitList(tx, namespaceId)))
+      await limitRename(tx, namespaceId, pair);
     const limits = await limitList(tx, namespaceId);
     const stored = new Map(
       limits.filter(isSharedOrder).map((one) => [one.name, definitionOf(one)]),

@@ -14,6 +14,7 @@ import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts
 import * as change from "../transactions/change-schedules.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
+import { targetOf } from "../../engine/domain/manifests/manifest.ts";
 
 export interface ApplyOptions {
   /** The program that keeps these schedules. */
@@ -71,6 +72,8 @@ export const SCHEDULE_CHANGES = {
             }
           : change.addSchedule(scope, request, otherName),
       );
+      if (otherName === undefined)
+        await context.manifests.noteChange(context, { kind: "schedule", name }, request);
       return { ...(await scheduleOf(context, name)), isNew };
     },
   }),
@@ -89,16 +92,36 @@ export const SCHEDULE_CHANGES = {
       { source, version, schedules: requests, isPruning }: ApplyOptions,
     ) => {
       refuse(checkName("source", source));
+      const { manifests } = context;
+      const governed = await manifests.noteCall(context, {
+        ...{ part: "schedule", source, version },
+        tasks: requests.flatMap(({ job }) => (workflowOf(job) === undefined ? job.task : [])),
+        declarations: requests.map((one) => ({
+          kind: "schedule",
+          name: one.name,
+          target: targetOf(one.job),
+          read: () => one,
+        })),
+      });
+      const isElected = (task: string): boolean => governed?.has(targetOf({ task })) === true;
       const { applied } = await apply(context, withRetry, (scope) =>
-        change.applySchedules(scope, { name: source, version }, requests, isPruning),
+        change.applySchedules(scope, { name: source, version }, requests, isPruning, isElected),
       );
+      for (const [index, { name, result }] of applied.entries())
+        if (result === "updated" || result === "removed")
+          await manifests.noteChange(context, { kind: "schedule", name }, requests[index]);
       return applied;
     },
   }),
   scheduleDelete: operation({
     ...CHANGES,
-    run: ({ db, schedules, namespaceId }: ScheduleContext, name: string) =>
-      withConflictRetry(db, () => change.deleteSchedule({ ...schedules, db, namespaceId }, name)),
+    run: async (context: ScheduleContext, name: string) => {
+      const { db, schedules, namespaceId, manifests } = context;
+      await withConflictRetry(db, () =>
+        change.deleteSchedule({ ...schedules, db, namespaceId }, name),
+      );
+      await manifests.noteChange(context, { kind: "schedule", name });
+    },
   }),
   schedulePause: operation({
     ...CHANGES,
@@ -177,7 +200,7 @@ async function apply<Result extends { readonly effects: Effects }>(
 }
 
 /** A schedule starts only what its caller could start directly. */
-async function needsOf(
+export async function needsOf(
   context: ScheduleContext,
   jobs: readonly JobTarget[],
 ): Promise<readonly Permission[]> {

@@ -1,5 +1,4 @@
 /** What people and programs do to schedules. Each is one transaction that holds the schedule's lock. */
-import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 
 import { compareVersions } from "../../base/compare-versions.ts";
@@ -30,6 +29,8 @@ import {
 } from "./advance-schedules.ts";
 import { rulesInForce } from "./backfill.ts";
 import { checkAll, checkIn, type CheckedSpec, type ScheduleScope } from "./check-requests.ts";
+import { hashText } from "../../base/hash-text.ts";
+import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
 
 type Locked = LockedSchedule<store.ScheduleRow>;
 
@@ -112,6 +113,7 @@ export interface ScheduleProgram {
  * until the program says something new. Pauses stay. May be repeated.
  *
  * @param isPruning whether schedules of this program that are not among the given ones are deleted
+ * @param isElected whether manifests decide about the schedules of a task, so this call must leave them
  * @throws AppError invalid_argument: then nothing was changed
  */
 export async function applySchedules(
@@ -119,11 +121,9 @@ export async function applySchedules(
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
   isPruning: boolean,
+  isElected: (task: string) => boolean = () => false,
 ): Promise<{ readonly applied: readonly AppliedSchedule[]; readonly effects: Effects }> {
-  const sent = requests.map((request) => {
-    const hash = createHash("sha256").update(JSON.stringify(request)).digest("base64url");
-    return { request, source: { ...program, hash } };
-  });
+  const sent = requests.map((request) => ({ request, source: sourceOf(program, request) }));
   // Most programs say the same as the last time they started: that takes two statements, and no lock.
   const found = await store.scheduleFind(
     scope.db,
@@ -143,7 +143,7 @@ export async function applySchedules(
       row.source_version === source.version
     );
   };
-  const news = sent.filter((one) => !isKnown(one));
+  const news = sent.filter((one) => !isKnown(one) && !isElected(one.request.job.task));
   const checked = await checkAll(
     scope.db,
     scope,
@@ -168,9 +168,56 @@ export async function applySchedules(
     name,
     result: results.get(name) ?? "unchanged",
   }));
-  if (isPruning) applied.push(...(await prune(scope, program, requests)));
-  if (program.name !== SHARED_SOURCE) await noteUndeclared(scope, program, requests);
+  if (isPruning) applied.push(...(await prune(scope, program, requests, isElected)));
+  if (program.name !== UNNAMED) await noteUndeclared(scope, program, requests);
   return { applied, effects: mergeEffects(effects) };
+}
+
+/** Writes a schedule of the manifest in force, whatever its version is. @throws AppError invalid_argument */
+export function declareSchedule(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  request: ScheduleRequest,
+  {
+    isOwn,
+    isForced,
+  }: {
+    readonly isOwn: (source: string | undefined, task: string) => boolean;
+    readonly isForced: boolean;
+  },
+): Promise<{ readonly result: ApplyResult; readonly effects: Effects }> {
+  return scope.db.transaction(async (tx) => {
+    const checked = await checkIn(tx, scope, request);
+    const written = await applyOne(
+      tx,
+      scope,
+      { ...checked, source: sourceOf(program, request) },
+      (row, source) => {
+        if (isForced) return "updated";
+        return isOwn(row.source ?? undefined, row.target.job.task)
+          ? byHash(row, source)
+          : "foreign";
+      },
+    );
+    await keepCalendars(tx, scope, request, checked);
+    return written;
+  });
+}
+
+function sourceOf(program: ScheduleProgram, request: ScheduleRequest): store.ScheduleSource {
+  return { ...program, hash: hashText(JSON.stringify(request)) };
+}
+
+function byVersion(row: store.ScheduleRow, source: store.ScheduleSource): ApplyResult {
+  if (row.source !== source.name) return "foreign";
+  return compareVersions(source.version, row.source_version ?? "") < 0
+    ? "newer"
+    : byHash(row, source);
+}
+
+/** A manual edit stays while the program says the same. */
+function byHash(row: store.ScheduleRow, { hash }: store.ScheduleSource): ApplyResult {
+  return row.source_hash === hash ? "unchanged" : "updated";
 }
 
 /**
@@ -194,20 +241,23 @@ async function applyOne(
   tx: Transaction,
   scope: ScheduleScope,
   written: SpecToWrite & { readonly source: store.ScheduleSource },
+  decide: typeof byVersion = byVersion,
 ): Promise<{ readonly result: ApplyResult; readonly effects: Effects }> {
   const { spec, source } = written;
   const made = await insert(tx, scope, written);
   if (made !== undefined) return { result: "created", effects: made.effects };
   const locked = await requireLocked(tx, scope, spec.name);
   const { row } = locked;
-  if (row.source !== source.name) return { result: "foreign", effects: NO_EFFECTS };
-  if (compareVersions(source.version, row.source_version ?? "") < 0) {
-    return { result: "newer", effects: NO_EFFECTS };
-  }
-  const isSame = row.source_hash === source.hash;
-  const kept = isSame ? { ...written, spec: specOf(row) } : written;
-  const { effects } = await replace(tx, scope, locked, kept);
-  return { result: isSame ? "unchanged" : "updated", effects };
+  const result = decide(row, source);
+  const isKnown = result === "unchanged" && row.source_version === source.version;
+  if (isKnown || result === "foreign" || result === "newer") return { result, effects: NO_EFFECTS };
+  const { effects } = await replace(tx, scope, locked, {
+    ...written,
+    spec: result === "unchanged" ? specOf(row) : spec,
+    // Unnamed code must still own it after a rollback.
+    source: row.source === UNNAMED ? { ...source, name: UNNAMED } : source,
+  });
+  return { result, effects };
 }
 
 /** Deletes what a program does not say any more, unless a newer version of it did. */
@@ -215,6 +265,7 @@ function prune(
   scope: ScheduleScope,
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
+  isElected: (task: string) => boolean,
 ): Promise<readonly AppliedSchedule[]> {
   return scope.db.transaction(async (tx) => {
     const names = new Set(requests.map(({ name }) => name));
@@ -224,7 +275,11 @@ function prune(
     const locked = await lockSchedules(tx, scope, left);
     const older = locked
       .map(({ row }) => row)
-      .filter((row) => compareVersions(row.source_version ?? "", program.version) <= 0);
+      .filter(
+        (row) =>
+          !isElected(row.target.job.task) &&
+          compareVersions(row.source_version ?? "", program.version) <= 0,
+      );
     await store.scheduleDelete(
       tx,
       older.map((row) => row.id),
@@ -232,9 +287,6 @@ function prune(
     return older.map(({ name }) => ({ name, result: "removed" }));
   });
 }
-
-/** The default of workers. Unrelated programs share it, so none of them declares all its schedules. */
-const SHARED_SOURCE = "worker";
 
 /** Reports what pruning would delete. */
 async function noteUndeclared(

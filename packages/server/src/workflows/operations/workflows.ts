@@ -26,6 +26,8 @@ import { wakeForNewCode } from "../transactions/wake-for-code.ts";
 import type { WorkflowContext } from "./context.ts";
 import { refuseWorkflow } from "../dispatch/keyed-run.ts";
 import { readDefinition } from "./run-starts.ts";
+import type { Permission } from "../../base/scope.ts";
+import { targetOf } from "../../engine/domain/manifests/manifest.ts";
 
 export interface PutOptions extends Precondition {
   /** A definition that any version had changes nothing, for programs that send it each time they start. */
@@ -52,8 +54,7 @@ export const WORKFLOWS = {
   workflowPut: operation({
     ...DEFINES,
     permission: "workflows:change",
-    alsoNeeds: (_context, given) =>
-      isJsonObject(given) && (given["cancelOn"] ?? given["signalOn"]) ? ["app_events:change"] : [],
+    alsoNeeds: (_context, given) => ruleNeedsOf(given),
     object: itsName,
     payloads: "none",
     run: async (
@@ -62,19 +63,18 @@ export const WORKFLOWS = {
       options: PutOptions = {},
     ): Promise<WorkflowView & { readonly isNew: boolean }> => {
       const { db, namespaceId } = context;
-      let definition: WorkflowDefinition;
-      try {
-        definition = readDefinition(context, given);
-        await context.runInputs.requireUsable(namespaceId, definition.inputSchema);
-      } catch (error) {
-        // Workers send their definitions whenever they connect, also those that an earlier version accepted.
-        const stored = await withRetry(db, () => storedBefore(db, namespaceId, given));
-        if (stored === undefined) throw error;
-        return { ...workflowView(stored), isNew: false };
-      }
-      const { workflow, isNew } = await withRetry(db, () =>
-        putWorkflow(db, context, definition, options),
-      );
+      const { definition, stored } = await readUsable(context, given);
+      if (definition === undefined) return { ...workflowView(stored), isNew: false };
+      const elected = await followManifests(context, definition, given, options);
+      const { workflow, isNew } = elected
+        ? { workflow: elected, isNew: false }
+        : await withRetry(db, () => putWorkflow(db, context, definition, options));
+      if (isNew)
+        await context.manifests.noteChange(
+          context,
+          { kind: "workflow", name: definition.name },
+          given,
+        );
       if (definition.function !== undefined)
         context.announce(
           await withRetry(db, () =>
@@ -172,9 +172,69 @@ export const WORKFLOWS = {
         changeVersions(db, context, name, (tx) => workflowDelete(tx, namespaceId, name, version)),
       );
       if (!isGone) refuseWorkflow(name, version);
+      const latest = await withRetry(db, () => workflowFind(db, namespaceId, name));
+      if (latest !== undefined && latest.version < version)
+        await context.manifests.noteChange(context, { kind: "workflow", name }, latest.definition);
     },
   }),
 };
+
+/** A workflow in a manifest. */
+export interface DeclaredWorkflow extends Pick<PutOptions, "removedSteps"> {
+  readonly definition: unknown;
+}
+
+export function ruleNeedsOf(given: unknown): readonly Permission[] {
+  return isJsonObject(given) && (given["cancelOn"] ?? given["signalOn"])
+    ? ["app_events:change"]
+    : [];
+}
+
+/**
+ * Workers send their definitions whenever they connect, also those that only an earlier release accepted.
+ *
+ * @returns for such a one, the latest version as `stored`
+ * @throws AppError invalid_workflow
+ */
+export async function readUsable(
+  context: WorkflowContext,
+  given: unknown,
+): Promise<
+  { definition: WorkflowDefinition; stored?: never } | { definition?: never; stored: WorkflowRow }
+> {
+  const { db, namespaceId } = context;
+  try {
+    const definition = readDefinition(context, given);
+    await context.runInputs.requireUsable(namespaceId, definition.inputSchema);
+    return { definition };
+  } catch (error) {
+    const stored = await withRetry(db, () => storedBefore(db, namespaceId, given));
+    if (stored === undefined) throw error;
+    return { stored };
+  }
+}
+
+/** For the call of a released SDK's worker, which alone sends `removedSteps`. @returns the latest version, if manifests decide about it */
+async function followManifests(
+  context: WorkflowContext,
+  { name, function: code }: WorkflowDefinition,
+  definition: unknown,
+  { isNewOnly, removedSteps }: PutOptions,
+): Promise<WorkflowRow | undefined> {
+  if (isNewOnly !== true || removedSteps === undefined) return undefined;
+  const { db, namespaceId, manifests } = context;
+  const target = targetOf({ workflow: name });
+  const governed = await manifests.noteCall(context, {
+    part: "workflow",
+    tasks: code === undefined ? [] : [target],
+    declarations: [
+      { kind: "workflow", name, target, read: (): DeclaredWorkflow => ({ definition }) },
+    ],
+  });
+  return governed?.has(target)
+    ? withRetry(db, () => workflowFind(db, namespaceId, name))
+    : undefined;
+}
 
 function workflowView(row: WorkflowRow): WorkflowView {
   return {

@@ -21,9 +21,11 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { AppSubscriptionSpec } from "./app_event.ts";
 import { CheckpointAcks, Checkpoints } from "./function.ts";
 import { JobError, RetryPolicy, Wants } from "./job.ts";
 import { JobLimit } from "./limit.ts";
+import { ScheduleSpec } from "./schedule.ts";
 import { StreamAcks, StreamAppends } from "./stream.ts";
 
 export interface WorkerMessage {
@@ -113,7 +115,11 @@ export interface Hello {
     | TaskSources
     | undefined;
   /** Tasks that the server knows keep their definitions, as when a worker only resumes. */
-  keepsDefinitions?: boolean | undefined;
+  keepsDefinitions?:
+    | boolean
+    | undefined;
+  /** The same in each Hello. With it, keeps_definitions has no effect. */
+  manifest?: Manifest | undefined;
 }
 
 export interface Hello_LabelsEntry {
@@ -124,6 +130,48 @@ export interface Hello_LabelsEntry {
 export interface Hello_CodeVersionsEntry {
   key: string;
   value: string;
+}
+
+/** All that the code of a worker declares besides Hello.tasks. See docs/deployments.md. */
+export interface Manifest {
+  /** The application. "worker" means unnamed. */
+  source: string;
+  version: string;
+  /** Identifies the code, such as by its commit. "" when it is not known. */
+  codeVersion: string;
+  workflows: ManifestWorkflow[];
+  subscriptions: AppSubscriptionSpec[];
+  schedules: ScheduleSpec[];
+  /** task, subscription, schedule: the kinds of which it has all that its application declares. The server removes the others. */
+  prunes: string[];
+  /** Of an embedding application: the schema that its database URL selects, or "public". */
+  databaseSchema?: string | undefined;
+}
+
+export interface ManifestWorkflow {
+  name: string;
+  /** JSON, with the name. */
+  definition: string;
+  /** The `removed` of a function. */
+  removedSteps: string[];
+}
+
+export interface Registration {
+  /** If one is of a subscription, or of a workflow that has one, the worker must not start. After `unavailable` it connects again. */
+  refusals: DeclarationRefusal[];
+  /** For the worker's log. */
+  warnings: string[];
+}
+
+export interface DeclarationRefusal {
+  /** workflow, subscription or schedule. */
+  kind: string;
+  /** Of a subscription: its id. */
+  name: string;
+  /** Its place in its list of the manifest, if it is the cause itself. */
+  index?: number | undefined;
+  code: string;
+  message: string;
 }
 
 export interface TaskSources {
@@ -213,7 +261,11 @@ export interface Welcome {
     | undefined;
   /** The default of the cluster, if Hello.lease_ms was 0. The worker must ask for it in every later Hello. Absent: 7,000. */
   defaultLeaseMs?: number | undefined;
-  namesakes?: Namesakes | undefined;
+  namesakes?:
+    | Namesakes
+    | undefined;
+  /** Absent: the server knows no manifests, and needs the parts in separate calls. */
+  registration?: Registration | undefined;
 }
 
 export interface Namesakes {
@@ -1023,6 +1075,7 @@ function createBaseHello(): Hello {
     knowsRules: undefined,
     sources: undefined,
     keepsDefinitions: undefined,
+    manifest: undefined,
   };
 }
 
@@ -1081,6 +1134,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.keepsDefinitions !== undefined) {
       writer.uint32(144).bool(message.keepsDefinitions);
+    }
+    if (message.manifest !== undefined) {
+      Manifest.encode(message.manifest, writer.uint32(154).fork()).join();
     }
     return writer;
   },
@@ -1248,6 +1304,14 @@ export const Hello: MessageFns<Hello> = {
             message.keepsDefinitions = reader.bool();
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.manifest = Manifest.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1303,6 +1367,9 @@ export const Hello: MessageFns<Hello> = {
       ? TaskSources.fromPartial(object.sources)
       : undefined;
     message.keepsDefinitions = object.keepsDefinitions ?? undefined;
+    message.manifest = (object.manifest !== undefined && object.manifest !== null)
+      ? Manifest.fromPartial(object.manifest)
+      : undefined;
     return message;
   },
 };
@@ -1437,6 +1504,403 @@ export const Hello_CodeVersionsEntry: MessageFns<Hello_CodeVersionsEntry> = {
     const message = createBaseHello_CodeVersionsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseManifest(): Manifest {
+  return {
+    source: "",
+    version: "",
+    codeVersion: "",
+    workflows: [],
+    subscriptions: [],
+    schedules: [],
+    prunes: [],
+    databaseSchema: undefined,
+  };
+}
+
+export const Manifest: MessageFns<Manifest> = {
+  encode(message: Manifest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    if (message.codeVersion !== "") {
+      writer.uint32(26).string(message.codeVersion);
+    }
+    for (const v of message.workflows ?? []) {
+      ManifestWorkflow.encode(v!, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.subscriptions ?? []) {
+      AppSubscriptionSpec.encode(v!, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.schedules ?? []) {
+      ScheduleSpec.encode(v!, writer.uint32(50).fork()).join();
+    }
+    for (const v of message.prunes ?? []) {
+      writer.uint32(58).string(v!);
+    }
+    if (message.databaseSchema !== undefined) {
+      writer.uint32(66).string(message.databaseSchema);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Manifest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseManifest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.codeVersion = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.workflows.push(ManifestWorkflow.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.subscriptions.push(AppSubscriptionSpec.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.schedules.push(ScheduleSpec.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.prunes.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.databaseSchema = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Manifest>, I>>(base?: I): Manifest {
+    return Manifest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Manifest>, I>>(object: I): Manifest {
+    const message = createBaseManifest();
+    message.source = object.source ?? "";
+    message.version = object.version ?? "";
+    message.codeVersion = object.codeVersion ?? "";
+    message.workflows = object.workflows?.map((e) => ManifestWorkflow.fromPartial(e)) || [];
+    message.subscriptions = object.subscriptions?.map((e) => AppSubscriptionSpec.fromPartial(e)) || [];
+    message.schedules = object.schedules?.map((e) => ScheduleSpec.fromPartial(e)) || [];
+    message.prunes = object.prunes?.map((e) => e) || [];
+    message.databaseSchema = object.databaseSchema ?? undefined;
+    return message;
+  },
+};
+
+function createBaseManifestWorkflow(): ManifestWorkflow {
+  return { name: "", definition: "", removedSteps: [] };
+}
+
+export const ManifestWorkflow: MessageFns<ManifestWorkflow> = {
+  encode(message: ManifestWorkflow, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.definition !== "") {
+      writer.uint32(18).string(message.definition);
+    }
+    for (const v of message.removedSteps ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ManifestWorkflow {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseManifestWorkflow();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.definition = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.removedSteps.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ManifestWorkflow>, I>>(base?: I): ManifestWorkflow {
+    return ManifestWorkflow.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ManifestWorkflow>, I>>(object: I): ManifestWorkflow {
+    const message = createBaseManifestWorkflow();
+    message.name = object.name ?? "";
+    message.definition = object.definition ?? "";
+    message.removedSteps = object.removedSteps?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseRegistration(): Registration {
+  return { refusals: [], warnings: [] };
+}
+
+export const Registration: MessageFns<Registration> = {
+  encode(message: Registration, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.refusals ?? []) {
+      DeclarationRefusal.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.warnings ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Registration {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRegistration();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.refusals.push(DeclarationRefusal.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Registration>, I>>(base?: I): Registration {
+    return Registration.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Registration>, I>>(object: I): Registration {
+    const message = createBaseRegistration();
+    message.refusals = object.refusals?.map((e) => DeclarationRefusal.fromPartial(e)) || [];
+    message.warnings = object.warnings?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseDeclarationRefusal(): DeclarationRefusal {
+  return { kind: "", name: "", index: undefined, code: "", message: "" };
+}
+
+export const DeclarationRefusal: MessageFns<DeclarationRefusal> = {
+  encode(message: DeclarationRefusal, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.index !== undefined) {
+      writer.uint32(24).int32(message.index);
+    }
+    if (message.code !== "") {
+      writer.uint32(34).string(message.code);
+    }
+    if (message.message !== "") {
+      writer.uint32(42).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeclarationRefusal {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeclarationRefusal();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.index = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.code = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeclarationRefusal>, I>>(base?: I): DeclarationRefusal {
+    return DeclarationRefusal.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeclarationRefusal>, I>>(object: I): DeclarationRefusal {
+    const message = createBaseDeclarationRefusal();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? "";
+    message.index = object.index ?? undefined;
+    message.code = object.code ?? "";
+    message.message = object.message ?? "";
     return message;
   },
 };
@@ -2002,6 +2466,7 @@ function createBaseWelcome(): Welcome {
     valueBytesMax: undefined,
     defaultLeaseMs: undefined,
     namesakes: undefined,
+    registration: undefined,
   };
 }
 
@@ -2039,6 +2504,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.namesakes !== undefined) {
       Namesakes.encode(message.namesakes, writer.uint32(114).fork()).join();
+    }
+    if (message.registration !== undefined) {
+      Registration.encode(message.registration, writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -2144,6 +2612,14 @@ export const Welcome: MessageFns<Welcome> = {
             message.namesakes = Namesakes.decode(reader, reader.uint32());
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.registration = Registration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2173,6 +2649,9 @@ export const Welcome: MessageFns<Welcome> = {
     message.defaultLeaseMs = object.defaultLeaseMs ?? undefined;
     message.namesakes = (object.namesakes !== undefined && object.namesakes !== null)
       ? Namesakes.fromPartial(object.namesakes)
+      : undefined;
+    message.registration = (object.registration !== undefined && object.registration !== null)
+      ? Registration.fromPartial(object.registration)
       : undefined;
     return message;
   },

@@ -103,7 +103,7 @@ export function eventOf(
   };
 }
 
-function specOf({ input, target, ...spec }: AppSubscriptionSpec): SubscriptionSpec {
+export function specOf({ input, target, ...spec }: AppSubscriptionSpec): SubscriptionSpec {
   return {
     ...spec,
     input: input && requireJson(parseJsonText(input), "input").text,

@@ -103,7 +103,10 @@ function ownEntrance(entrance: Entrance): Entrance {
       return {
         ...operations,
         workerConnect: (hello, ...rest) =>
-          operations.workerConnect({ ...hello, keepsDefinitions: true }, ...rest),
+          operations.workerConnect(
+            { ...hello, keepsDefinitions: true, manifest: undefined },
+            ...rest,
+          ),
       };
     },
   };

@@ -26,6 +26,7 @@ import {
 } from "./worker-message.ts";
 import { WorkerStreamSink } from "./worker-sink.ts";
 import type { WorkerConnect } from "./workers.ts";
+import { manifestFromMessage } from "./manifest-message.ts";
 
 export interface WorkerStreamOptions {
   readonly entrance: Entrance;
@@ -74,9 +75,15 @@ async function serve(
   let connection: WorkerConnection | undefined = undefined;
   const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello, isPlainPeer(call));
   connection = await operations.workerConnect(
-    { ...helloFromMessage(hello), ...(!sink.isPlain && { knowsValues: true }) },
+    {
+      ...helloFromMessage(hello),
+      ...(hello.manifest && {
+        manifest: manifestFromMessage(hello.manifest, options.payloadBytesMax),
+      }),
+      ...(!sink.isPlain && { knowsValues: true }),
+    },
     sink,
-    ({ stale, namesakes, ...rhythm }) =>
+    ({ stale, namesakes, registration, ...rhythm }) =>
       sink.send(
         {
           $case: "welcome",
@@ -85,6 +92,10 @@ async function serve(
             ...rhythm,
             stale: [...stale],
             namesakes: namesakes && { namesakes: [...namesakes] },
+            registration: registration && {
+              warnings: [...registration.warnings],
+              refusals: registration.refusals.map((one) => ({ ...one, code: one.code ?? "" })),
+            },
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
             features:

@@ -18,6 +18,7 @@ import { undeliveredPrune } from "../../store/undelivered.ts";
 import { workerPrune } from "../../store/worker.ts";
 import { forgetUnusedKeys } from "../../transactions/wake-keys.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "./pruner.ts";
+import { manifestPrune } from "../../store/manifests/manifest.ts";
 
 /** Also creates the coming partitions of all modules. */
 export const pruneJobs: Prune = (db, retention) => {
@@ -37,6 +38,7 @@ export const pruneJobs: Prune = (db, retention) => {
     debounce: () => untilDone((limit) => debouncePrune(db, limit)),
     receipt: () => untilDone((limit) => receiptPrune(db, limit)),
     worker: () => untilDone((limit) => workerPrune(db, days, limit)),
+    manifest: () => manifestPrune(db),
     pause: () => workerPausePrune(db),
     server: () => untilDone((limit) => serverPrune(db, days, limit)),
     job_minute: () => untilDone((limit) => jobMinutePrune(db, days, limit)),

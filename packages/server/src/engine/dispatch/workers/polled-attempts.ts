@@ -74,7 +74,8 @@ export class PolledAttempts {
       isPolling: true,
     };
     const connected = Promise.withResolvers<WorkerConnection>();
-    const scope = { namespaceId, caller: LOCAL_ADMINISTRATOR };
+    // Only a manifest needs the name, and a polling worker has none.
+    const scope = { namespaceId, namespace: "", caller: LOCAL_ADMINISTRATOR };
     const connection = await workerDoor.connect(
       scope,
       hello,

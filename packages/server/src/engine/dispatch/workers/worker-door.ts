@@ -3,7 +3,6 @@ import { AppError, connectionReplaced } from "../../../base/errors.ts";
 import {
   REBALANCE_REST_TIMES,
   REBALANCE_TRIES,
-  TASKS_MAX,
   WORKERS_PER_SERVER_MAX,
 } from "../../../base/limits.ts";
 import { LOCAL_ADMINISTRATOR, type Caller, type Scope } from "../../../base/scope.ts";
@@ -24,7 +23,6 @@ import {
   type LeaseTerms,
   type WorkerHello,
 } from "../../domain/worker-hello.ts";
-import { nameCounts, taskPut } from "../../store/lane.ts";
 import { namesakesOf } from "../../store/namesake.ts";
 import { secretInputs } from "../../store/secret.ts";
 import { serverLoads } from "../../store/server.ts";
@@ -36,14 +34,17 @@ import {
   workerEndPolling,
   workerIsOfOther,
   workerReplaced,
+  type WorkerKey,
 } from "../../store/worker.ts";
-import type { Effects } from "../../transactions/effects.ts";
 import type { JobOwners } from "../../transactions/job-owner.ts";
 import { takeJob } from "../../transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../transactions/secrets.ts";
 import { releaseWorker } from "../../transactions/sweep.ts";
-import { applyLimitsOf } from "../apply-limits.ts";
-import type { Lanes } from "../lanes.ts";
+import {
+  registerWorker,
+  type RegisterParts,
+  type Registration,
+} from "../manifests/register-worker.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";
@@ -54,11 +55,9 @@ import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "./worker-session.ts";
 import type { Workers } from "./workers.ts";
 
-export interface WorkerDoorOptions {
-  readonly db: Database;
+export interface WorkerDoorOptions extends RegisterParts {
   /** For what runs between two renewals of the server's lease, and must not wait for a connection. */
   readonly leases: Database;
-  readonly lanes: Lanes;
   readonly workers: Workers;
   readonly prefetcher: Prefetcher;
   readonly outcomes: Outcomes;
@@ -68,7 +67,6 @@ export interface WorkerDoorOptions {
   /** Of the database's lineage. @default 0 */
   readonly epoch?: number;
   readonly owners: JobOwners;
-  readonly announce: (effects: Effects) => void;
   readonly now: () => number;
   /** @default none */
   readonly secretKeys?: SecretKeys | undefined;
@@ -89,6 +87,7 @@ export interface WorkerWelcome {
   readonly epoch?: number;
   /** Absent for a worker that names no sources. */
   readonly namesakes?: readonly Namesake[];
+  readonly registration?: Registration;
 }
 
 export class WorkerDoor {
@@ -127,7 +126,7 @@ export class WorkerDoor {
    * @throws AppError invalid_argument, permission_denied, resource_exhausted, connection_replaced, unavailable
    */
   async connect(
-    scope: Omit<Scope, "namespace">,
+    scope: Scope,
     hello: WorkerHello,
     sink: WorkerSink,
     onWelcome: (welcome: WorkerWelcome) => void,
@@ -141,11 +140,12 @@ export class WorkerDoor {
   }
 
   async #takeIn(
-    { namespaceId, caller }: Omit<Scope, "namespace">,
+    scope: Scope,
     hello: WorkerHello,
     sink: WorkerSink,
     onWelcome: (welcome: WorkerWelcome) => void,
   ): Promise<WorkerConnection> {
+    const { namespaceId, caller } = scope;
     const problem = checkHello(hello);
     if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
     const { db, lanes, workers, now } = this.#options;
@@ -163,35 +163,32 @@ export class WorkerDoor {
     if (atMostOnceTasks.length > 0 && hello.held.length === 0) await lanes.requireAtMostOnce();
     const findNamesakes = () => withRetry(db, () => namesakesOf(db, namespaceId, hello));
     const disputed = hello.isTentative === true ? await findNamesakes() : [];
-    await this.#registerTasks(
-      { namespaceId, caller },
-      hello,
-      new Set(disputed.map(({ task }) => task)),
-    );
     const queues = hello.queues.length > 0 ? [...new Set(hello.queues)] : [DEFAULT_QUEUE];
     const tasks = [...new Set(hello.tasks.map((task) => task.name))];
-    // Made now, so that the hot path finds them; lanes of many queues and tasks are made when they are first used.
-    if (tasks.length * queues.length <= EAGER_LANES_MAX) {
-      const names = queues.flatMap((queue) => tasks.map((task) => ({ queue, task })));
-      const wantsOf = (task: string): string => wantsText({}, lanes.task(namespaceId, task));
-      await Promise.all(
-        names.map(({ queue, task }) =>
-          lanes.ensure(namespaceId, queue, task, false, wantsOf(task)),
-        ),
-      );
-    }
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
     const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
     const labels = hello.knowsValues === true ? { ...own, [VALUES_LABEL]: "true" } : own;
     const { serverId } = this.#options;
     const bookedAt = serverId();
-    refuseOver(sink);
     const worker = {
       ...hello,
       ...{ labels, namespaceId, tasks, queues, serverId: bookedAt, leaseMs, atMostOnceTasks },
       caller: caller === LOCAL_ADMINISTRATOR ? undefined : caller,
     };
-    const key = await withRetry(db, (isRepeat) => workerAttach(db, worker, isRepeat));
+    const arrival = await registerWorker(
+      this.#options,
+      scope,
+      hello,
+      new Set(disputed.map(({ task }) => task)),
+    );
+    let key: WorkerKey | undefined;
+    try {
+      await this.#makeLanes(namespaceId, queues, tasks);
+      refuseOver(sink);
+      key = await withRetry(db, (isRepeat) => workerAttach(db, worker, isRepeat));
+    } finally {
+      await arrival.end(key?.id);
+    }
     if (key === undefined) {
       const isOfOther = await withRetry(db, () => workerIsOfOther(db, worker));
       throw isOfOther ? workerIdTaken(hello.instance) : connectionReplaced();
@@ -256,6 +253,7 @@ export class WorkerDoor {
           idleHeartbeatIntervalMs: idleHeartbeatIntervalMs(leaseMs),
           stale,
           ...(namesakes && { namesakes }),
+          ...(arrival.registration && { registration: arrival.registration }),
           ...(this.#options.epoch && { epoch: this.#options.epoch }),
         }),
       );
@@ -264,10 +262,28 @@ export class WorkerDoor {
       if (bookedAt !== serverId() || !this.isOpen) throw leaseLost();
     } catch (error) {
       workers.leave(session);
-      await withRetry(db, () => workerDetach(db, key, 0));
+      await withRetry(db, () => workerDetach(db, session.key, 0));
       throw error;
     }
     return this.#connection(session, secrets, caller);
+  }
+
+  async #makeLanes(
+    namespaceId: number,
+    queues: readonly string[],
+    tasks: readonly string[],
+  ): Promise<void> {
+    const { lanes } = this.#options;
+    // Made now, so that the hot path finds them; lanes of many queues and tasks are made when they are first used.
+    if (tasks.length * queues.length <= EAGER_LANES_MAX) {
+      const names = queues.flatMap((queue) => tasks.map((task) => ({ queue, task })));
+      const wantsOf = (task: string): string => wantsText({}, lanes.task(namespaceId, task));
+      await Promise.all(
+        names.map(({ queue, task }) =>
+          lanes.ensure(namespaceId, queue, task, false, wantsOf(task)),
+        ),
+      );
+    }
   }
 
   /** Tells all workers to go elsewhere, and lets no more in. */
@@ -409,46 +425,17 @@ export class WorkerDoor {
           await this.#options.prefetcher.emptied(session);
           const released = await withPatientRetry(db, () => releaseWorker(db, owners, session.key));
           announce(released.effects);
+          // If it was the last of its manifest, the rollout has ended when its `drain` returns.
+          if (this.isOpen)
+            await this.#options.manifests
+              .settle(session.namespaceId, 0)
+              .catch(this.#options.onError);
         } else {
           await withPatientRetry(db, () => workerDetach(db, session.key, 0));
           this.#onDetached();
         }
       },
     });
-  }
-
-  async #registerTasks(
-    { namespaceId, caller }: Omit<Scope, "namespace">,
-    hello: WorkerHello,
-    disputed: ReadonlySet<string>,
-  ): Promise<void> {
-    const { db, lanes, announce } = this.#options;
-    const isKeeping = hello.isPolling === true || hello.keepsDefinitions === true;
-    if (isKeeping) {
-      await lanes.requireTasks(namespaceId, new Set(hello.tasks.map((task) => task.name)));
-    }
-    const news = hello.tasks.filter((task) => lanes.task(namespaceId, task.name) === undefined);
-    if (news.length > 0) {
-      const { tasks } = await withRetry(db, () => nameCounts(db, namespaceId));
-      if (tasks + news.length > TASKS_MAX) {
-        throw new AppError(
-          "resource_exhausted",
-          `Cannot create ${news.length} tasks beside the existing ${tasks}: the limit is ${TASKS_MAX} tasks.`,
-        );
-      }
-    }
-    const names = hello.tasks.map((task) => task.name);
-    const defined = (isKeeping ? news : hello.tasks).filter(({ name }) => !disputed.has(name));
-    const byName = new Map(defined.map((task) => [task.name, task]));
-    announce(
-      await withRetry(db, () => lanes.limits.define({ namespaceId, caller }, [...byName.values()])),
-    );
-    // Or it would get the backlog in any order. One that holds jobs must not wait: its lease runs.
-    if (hello.held.length === 0 && defined.some(({ limits }) => limits?.some((one) => one.ordered)))
-      await withRetry(db, () => applyLimitsOf(namespaceId, db, lanes, announce, true));
-    await withRetry(db, () => taskPut(db, namespaceId, [...byName.values()]));
-    await withRetry(db, () => lanes.refreshTasks(namespaceId, names));
-    announce({ changedTasks: [{ namespaceId, names }] });
   }
 }
 

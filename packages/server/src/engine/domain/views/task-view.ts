@@ -34,7 +34,7 @@ const Batch = resource(
     waitMs: Type.Integer({ description: "How long a job may wait for its batch to fill." }),
     key: optional(Type.String({ description: "Only jobs with the same value share a batch." })),
   },
-  { description: "As the worker that connected last has declared it." },
+  { description: "As the manifest in force declares it." },
 );
 export type TaskBatch = View<typeof Batch>;
 

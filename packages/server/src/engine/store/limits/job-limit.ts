@@ -8,6 +8,7 @@ import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
 import type { JobLimit, JobLimitView, JobRate } from "../../domain/views/limit-view.ts";
 import { noteLimitChange } from "./limit-change.ts";
 import { firstOf } from "./turn.ts";
+import type { Renamed } from "../../domain/orders/renamed-order.ts";
 
 interface LimitRow {
   readonly id: number;
@@ -113,6 +114,7 @@ export async function limitPut(
  *
  * @param tasks whose definitions were written
  * @param limits of them all, with distinct names
+ * @param kept names of others that stay
  * @returns the ids of those that changed or went
  */
 export async function taskLimitPut(
@@ -120,6 +122,7 @@ export async function taskLimitPut(
   namespaceId: number,
   tasks: readonly string[],
   limits: readonly (JobLimit & { readonly task: string })[],
+  kept: readonly string[] = [],
 ): Promise<readonly number[]> {
   const rows = await db.query<{ id: number }>(sql`
     with wanted as (
@@ -135,7 +138,7 @@ export async function taskLimitPut(
       delete from baton.job_limit
        where namespace_id = ${namespaceId}
          and of_task = any(${tasks}::text[])
-         and name not in (select name from wanted)
+         and name not in (select name from wanted) and name <> all(${kept}::text[])
       returning id, name
     ),
     resumed as (${resumeKeys(namespaceId)}
@@ -146,13 +149,28 @@ export async function taskLimitPut(
       on conflict (namespace_id, name) do update
          set count = excluded.count, rate = excluded.rate, definition = excluded.definition, of_task = excluded.of_task, updated_at = baton.clock()
        where job_limit.count is distinct from excluded.count or job_limit.rate::text is distinct from excluded.rate::text
-          or job_limit.definition::text <> excluded.definition::text
+          or job_limit.definition::text <> excluded.definition::text or job_limit.of_task is distinct from excluded.of_task
       returning id
     ),
     changed as (${noteLimitChange(namespaceId, sql`exists (select from written)`)}
     )
     select id from gone union all select id from written`);
   return rows.map(({ id }) => id);
+}
+
+/** With its paused keys. @returns its id */
+export async function limitRename(
+  db: Db,
+  namespaceId: number,
+  { from, to }: Renamed,
+): Promise<number | undefined> {
+  const rows = await db.query<{ id: number }>(sql`
+    with paused as (
+      update baton.pause set name = ${to}::text || substr(name, length(${from}::text) + 1)
+       where namespace_id = ${namespaceId} and kind = 'key' and split_part(name, '=', 1) = ${from}
+    )
+    update baton.job_limit set name = ${to}, updated_at = baton.clock() where namespace_id = ${namespaceId} and name = ${from} returning id`);
+  return rows[0]?.id;
 }
 
 /** @returns the id of the limit that there was */

@@ -1,0 +1,60 @@
+/** From a worker's manifest to the engine's words. */
+import type { Manifest } from "@baton/sdk/contract";
+
+import { AppError } from "../../../base/errors.ts";
+import { show } from "../../../base/names.ts";
+import { itsName } from "../../../base/operation.ts";
+import {
+  targetOf,
+  type SentDeclaration,
+  type SentManifest,
+} from "../../../engine/domain/manifests/manifest.ts";
+import { specOf } from "../app-events/app-events.ts";
+import { scheduleFromMessage } from "../schedules/schedule-message.ts";
+import { definitionOf } from "../workflows.ts";
+
+/** Each election reads the outlines of all manifests that have workers. */
+const DECLARATIONS_MAX = 50_000;
+
+/** @throws AppError invalid_argument */
+export function manifestFromMessage(message: Manifest, payloadBytesMax: number): SentManifest {
+  const { source, version, codeVersion, databaseSchema, workflows, subscriptions, schedules } =
+    message;
+  const count = workflows.length + subscriptions.length + schedules.length;
+  if (count > DECLARATIONS_MAX)
+    throw new AppError(
+      "invalid_argument",
+      `A manifest can have at most ${DECLARATIONS_MAX} workflows, subscriptions and schedules, got ${count}.`,
+    );
+  const declarations = [
+    ...workflows.map(({ name, definition, removedSteps }): SentDeclaration => ({
+      ...{ kind: "workflow", name, target: targetOf({ workflow: name }) },
+      read: () => ({ definition: namedDefinition(name, definition), removedSteps }),
+    })),
+    ...subscriptions.map((spec): SentDeclaration => ({
+      kind: "subscription",
+      name: spec.event,
+      target: targetOf(spec.target ?? spec),
+      read: () => specOf(spec),
+    })),
+    ...schedules.map((spec): SentDeclaration => ({
+      kind: "schedule",
+      name: spec.name,
+      target: targetOf({ task: spec.job?.task }),
+      read: () => scheduleFromMessage(spec, payloadBytesMax),
+    })),
+  ];
+  const prunes = (["task", "subscription", "schedule"] as const).filter((part) =>
+    message.prunes.includes(part),
+  );
+  return { source, version, codeVersion, origin: "whole", prunes, databaseSchema, declarations };
+}
+
+function namedDefinition(name: string, text: string): unknown {
+  const definition = definitionOf(text);
+  if (itsName(definition) === name) return definition;
+  throw new AppError(
+    "invalid_argument",
+    `The definition of the workflow ${show(name)} must have that name.`,
+  );
+}

@@ -1,0 +1,130 @@
+/** The subscriptions of manifests. */
+import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
+import { checkName, checkText, show } from "../../base/names.ts";
+import { refuse } from "../../base/pages.ts";
+import { withRetry } from "../../db/retry.ts";
+import {
+  mayReplace,
+  type Change,
+  type ManifestPart,
+  type Written,
+} from "../../engine/dispatch/manifests/part.ts";
+import {
+  targetOf,
+  workflowOfTarget,
+  type Manifest,
+} from "../../engine/domain/manifests/manifest.ts";
+import type { EngineParts } from "../../engine/operations/context.ts";
+import type { SubscriptionSpec } from "../domain/app-event.ts";
+import {
+  hashOf,
+  maybeRenamed,
+  renamedWarning,
+  subscriptionId,
+  subscriptionText,
+  withDeclared,
+  type Subscription,
+} from "../domain/subscription.ts";
+import { subscriptionList } from "../store/subscription.ts";
+import {
+  changeSubscriptions,
+  type SubscriptionChanges,
+} from "../transactions/change-subscriptions.ts";
+import { needsOf, problemOf } from "./subscriptions.ts";
+
+export function subscriptionPart(parts: EngineParts): ManifestPart<SubscriptionSpec> {
+  const { db } = parts;
+  return {
+    operation: "appSubscriptionApply",
+    permission: "app_events:change",
+    alsoNeeds: (_scope, spec) => Promise.resolve(needsOf(spec)),
+    identify: ({ namespaceId }, { name: event, target }) => {
+      const workflow = workflowOfTarget(target);
+      return {
+        event,
+        name: subscriptionId(
+          namespaceId,
+          workflow === undefined ? { event, task: target } : { event, workflow },
+        ),
+      };
+    },
+    check: async (scope, spec, { source, version }, declared) => {
+      refuse(checkName("source", source) ?? checkText("version", version, KEY_CHARACTERS_MAX));
+      const limits = declared.filter(
+        ({ kind, target }) => kind === "limit" && target === spec.task,
+      );
+      refuse(
+        await problemOf(
+          { ...parts, ...scope },
+          spec,
+          limits.some(({ ordered }) => ordered),
+        ),
+      );
+    },
+    owned: async (namespaceId) =>
+      (await subscriptionList(db, namespaceId)).flatMap(({ id, source, definition }) =>
+        source === undefined
+          ? []
+          : {
+              kind: "subscription",
+              name: id,
+              target: targetOf(definition),
+              source,
+              event: definition.event,
+            },
+      ),
+    write: ({ namespaceId }, manifest, changes) =>
+      withRetry(db, () =>
+        changeSubscriptions(db, namespaceId, (stored) =>
+          decide(namespaceId, stored, manifest, changes),
+        ),
+      ),
+  };
+}
+
+function decide(
+  namespaceId: number,
+  stored: readonly Subscription[],
+  manifest: Manifest,
+  changes: readonly Change<SubscriptionSpec>[],
+): SubscriptionChanges & Written {
+  const byTarget = Map.groupBy(stored, ({ definition }) => targetOf(definition));
+  const each = changes.flatMap(({ wanted, target }) =>
+    wanted.map((one) => ({ ...one, old: byTarget.get(target)?.find(({ id }) => id === one.name) })),
+  );
+  const {
+    put = [],
+    edited = [],
+    foreign = [],
+  } = Object.groupBy(each, ({ old, definition, isForced }) => {
+    if (old === undefined || isForced) return "put";
+    const hash = hashOf(definition);
+    const isSame = hash === hashOf(old.definition);
+    if (!mayReplace(manifest, old.source)) return isSame ? "same" : "foreign";
+    return !isSame && hash === old.hashes.at(-1) ? "edited" : "put";
+  });
+  const deleted = changes.flatMap(({ target, wanted, kept }) =>
+    (byTarget.get(target) ?? []).filter(
+      ({ id, source }) =>
+        mayReplace(manifest, source) && ![...wanted, ...kept].some(({ name }) => name === id),
+    ),
+  );
+  const code = {
+    ...manifest,
+    subscriptions: put.map(({ definition }) => definition),
+    tasks: manifest.targets,
+    workflows: manifest.targets.flatMap((target) => workflowOfTarget(target) ?? []),
+  };
+  return {
+    put: put.map(({ name, old, definition }) => withDeclared(old, name, definition, manifest)),
+    deleted: deleted.map(({ id }) => id),
+    edited,
+    problems: foreign.map(({ kind, name, target, definition, old }) => ({
+      ...{ kind, name, target },
+      message: `${subscriptionText(definition)} differs from this code, and stays as it is: it ${old?.source === undefined ? "was made by hand" : `belongs to ${show(old.source)}`}. Run \`baton deployments reset subscription ${name}\` to replace it.`,
+    })),
+    warnings: maybeRenamed(namespaceId, stored, code)
+      .filter((one) => !deleted.includes(one))
+      .map((one) => renamedWarning(one.id, one.definition)),
+  };
+}

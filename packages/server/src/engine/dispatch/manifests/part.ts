@@ -1,0 +1,70 @@
+/** What a module hands over so that code can declare its resources. */
+import type { Permission, Scope } from "../../../base/scope.ts";
+import type { Election } from "../../domain/manifests/elect.ts";
+import {
+  UNNAMED,
+  type Declaration,
+  type Manifest,
+  type ManifestHead,
+  type Named,
+  type Owned,
+  type Part,
+  type Problem,
+  type SentDeclaration,
+} from "../../domain/manifests/manifest.ts";
+
+export interface Wanted<Definition> extends Declaration {
+  readonly definition: Definition;
+  /** Its override has ended, so what is stored is no manual edit to keep. */
+  readonly isForced: boolean;
+}
+
+export interface Change<Definition> extends Omit<Election, "wanted"> {
+  readonly wanted: readonly Wanted<Definition>[];
+}
+
+export interface Written {
+  readonly problems?: readonly (Problem & { readonly target: string })[];
+  /** Manual edits that were made without a record, and stay. */
+  readonly edited?: readonly Named[];
+  /** For the log of a worker that is arriving. */
+  readonly warnings?: readonly string[];
+  /** The targets for which a later pass must try again. */
+  readonly unfinished?: readonly string[];
+}
+
+/** `scope.caller` is the sender of the manifest, also when its worker has connected long before. */
+export interface ManifestPart<Definition = unknown> {
+  /** For the audit log. Absent: the record of the worker's connection stands for it. */
+  readonly operation?: string;
+  /** Without it, a manifest says nothing about this part. */
+  readonly permission?: Permission;
+  alsoNeeds?(scope: Scope, definition: Definition): Promise<readonly Permission[]>;
+  /** Where it differs from what was sent. */
+  identify?(scope: Scope, sent: SentDeclaration): Pick<Declaration, "name" | "event">;
+  /** Stores nothing. @throws AppError */
+  check(
+    scope: Scope,
+    definition: Definition,
+    manifest: ManifestHead,
+    declared: readonly Declaration[],
+  ): Promise<void>;
+  owned?(namespaceId: number): Promise<readonly Owned[]>;
+  /** Must be safe to repeat. @throws AppError: then each change is tried alone */
+  write(scope: Scope, manifest: Manifest, changes: readonly Change<Definition>[]): Promise<Written>;
+  /** Called at each connection, once the worker has its row. */
+  connected?(scope: Scope, definition: Definition): Promise<void>;
+}
+
+export type ManifestParts = Partial<Record<Part, ManifestPart>>;
+
+/** Records what a manifest's sender has changed, or was denied. */
+export type AuditPart = (
+  scope: Scope,
+  call: { readonly operation: string; readonly object: string; readonly result: string },
+) => void;
+
+/** An application that gets a name keeps what it has declared without one. @param source of what is stored; absent: it was made by hand */
+export function mayReplace(manifest: Manifest, source: string | undefined): boolean {
+  return source === manifest.source || source === UNNAMED;
+}

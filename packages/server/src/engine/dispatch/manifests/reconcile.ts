@@ -1,0 +1,198 @@
+/** Writes what the elections of a namespace ask for. */
+import { storableText } from "../../../base/cut-text.ts";
+import { AppError } from "../../../base/errors.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import type { Scope } from "../../../base/scope.ts";
+import type { Db } from "../../../db/db.ts";
+import { isDatabaseTrouble } from "../../../db/errors.ts";
+import { elect, type Election } from "../../domain/manifests/elect.ts";
+import {
+  callerOf,
+  keyOf,
+  PARTS,
+  workflowOfTarget,
+  type InForce,
+  type Manifest,
+  type Rollout,
+} from "../../domain/manifests/manifest.ts";
+import { manifestDefinitions, manifestList } from "../../store/manifests/manifest.ts";
+import { overrideDelete, overrideList, overridePut } from "../../store/manifests/override.ts";
+import { inForceList, inForcePut, inForceVoid } from "../../store/manifests/state.ts";
+import type { AuditPart, Change, ManifestPart, ManifestParts, Written } from "./part.ts";
+
+export interface ReconcileParts {
+  readonly db: Db;
+  readonly handlers: ManifestParts;
+  readonly audit: AuditPart;
+  readonly onError: (error: unknown) => void;
+}
+
+export interface Reconciled {
+  /** Afterwards. */
+  readonly rollout: Rollout;
+  /** By the id of the manifest whose writes have caused them. */
+  readonly warnings: ReadonlyMap<number, readonly string[]>;
+}
+
+export async function readRollout(
+  { db, handlers }: Pick<ReconcileParts, "db" | "handlers">,
+  namespaceId: number,
+  epoch = "",
+): Promise<Rollout> {
+  return {
+    manifests: await manifestList(db, namespaceId),
+    epoch,
+    ...(await readStored(db, handlers, namespaceId)),
+  };
+}
+
+async function readStored(
+  db: Db,
+  handlers: ManifestParts,
+  namespaceId: number,
+): Promise<Omit<Rollout, "manifests" | "epoch">> {
+  const owned = [];
+  for (const part of PARTS) owned.push((await handlers[part]?.owned?.(namespaceId)) ?? []);
+  return {
+    inForce: await inForceList(db, namespaceId),
+    overrides: await overrideList(db, namespaceId),
+    owned: owned.flat(),
+  };
+}
+
+/** The caller must have the namespace's turn. */
+export async function reconcile(
+  parts: ReconcileParts,
+  place: Omit<Scope, "caller">,
+  epoch: string,
+): Promise<Reconciled> {
+  const { db, handlers } = parts;
+  const { namespaceId } = place;
+  const rollout = await readRollout(parts, namespaceId, epoch);
+  const warnings = new Map<number, readonly string[]>();
+  /** A template must not meet the workflow or the limits of another manifest. */
+  const failed = new Set<string>();
+  for (const part of PARTS) {
+    const handler = handlers[part];
+    if (handler === undefined) continue;
+    const elections = elect(rollout, part).filter(({ target }) => !failed.has(target));
+    const due = elections.filter(
+      ({ before, signature, ended }) => before?.signature !== signature || ended.length > 0,
+    );
+    const settled = new Set(
+      new Set(elections)
+        .difference(new Set(due))
+        .values()
+        .map(({ target }) => target),
+    );
+    // First, because this server can die between a write and its record. A target without workers is written when they return.
+    const stale = rollout.inForce.filter(
+      (one) => one.part === part && one.signature !== undefined && !settled.has(one.target),
+    );
+    await inForceVoid(
+      db,
+      namespaceId,
+      part,
+      stale.map(({ target }) => target),
+    );
+    for (const [manifest, own] of Map.groupBy(due, (one) => one.manifest)) {
+      const scope = { ...place, caller: callerOf(manifest.sender) };
+      const written = await writeEach(parts, handler, scope, await changesOf(db, manifest, own));
+      for (const target of await record(parts, scope, own, written))
+        if (part !== "subscription") failed.add(target);
+      warnings.set(manifest.id, [
+        ...(warnings.get(manifest.id) ?? []),
+        ...written.flatMap((one) => one.warnings ?? []),
+      ]);
+    }
+  }
+  return {
+    rollout:
+      warnings.size === 0
+        ? rollout
+        : { ...rollout, ...(await readStored(db, handlers, namespaceId)) },
+    warnings,
+  };
+}
+
+async function changesOf(
+  db: Db,
+  manifest: Manifest,
+  elections: readonly Election[],
+): Promise<readonly Change<unknown>[]> {
+  const texts = elections.some(({ wanted }) => wanted.length > 0)
+    ? await manifestDefinitions(db, manifest.id)
+    : [];
+  const textOf = new Map(manifest.declarations.map((one, index) => [one, texts[index] ?? "null"]));
+  return elections.map((election) => ({
+    ...election,
+    wanted: election.wanted.map((one) => ({
+      ...one,
+      definition: readJson(textOf.get(one) ?? "null"),
+      isForced: election.ended.some((override) => keyOf(override) === keyOf(one)),
+    })),
+  }));
+}
+
+/** Together first, so that a subscription that moves between tasks does so in one commit. */
+async function writeEach(
+  parts: ReconcileParts,
+  handler: ManifestPart,
+  scope: Scope,
+  changes: readonly Change<unknown>[],
+): Promise<readonly Written[]> {
+  const [first] = changes;
+  if (first === undefined) return [];
+  try {
+    return [await handler.write(scope, first.manifest, changes)];
+  } catch (error) {
+    if (!(error instanceof AppError) && isDatabaseTrouble(error)) throw error;
+    if (changes.length === 1) {
+      if (!(error instanceof AppError)) parts.onError(error);
+      const { code, message } =
+        error instanceof AppError
+          ? error
+          : { code: "internal", message: "The server could not store it. See its log." };
+      const { part, target, wanted } = first;
+      const name = wanted.find(({ kind }) => kind === part)?.name ?? target;
+      return [{ problems: [{ kind: part, name, target, code, message: storableText(message) }] }];
+    }
+  }
+  const written: Written[] = [];
+  for (const change of changes) written.push(...(await writeEach(parts, handler, scope, [change])));
+  return written;
+}
+
+/** @returns the targets that could not be written */
+async function record(
+  { db, handlers, audit }: ReconcileParts,
+  scope: Scope,
+  elections: readonly Election[],
+  written: readonly Written[],
+): Promise<ReadonlySet<string>> {
+  const problems = written.flatMap((one) => one.problems ?? []);
+  const failed = new Set(
+    problems.filter(({ code }) => code !== undefined).map(({ target }) => target),
+  );
+  const unfinished = failed.union(new Set(written.flatMap((one) => one.unfinished ?? [])));
+  const rows = elections.map(({ part, target, manifest, signature, hashes, before }): InForce => ({
+    ...{ part, target, manifestId: manifest.id },
+    ...(unfinished.has(target) ? { hashes: before?.hashes ?? {} } : { signature, hashes }),
+    problems: problems.filter((one) => one.target === target),
+  }));
+  const done = elections.filter(({ target }) => !unfinished.has(target));
+  await overrideDelete(
+    db,
+    scope.namespaceId,
+    done.flatMap(({ ended }) => ended),
+  );
+  await inForcePut(db, scope.namespaceId, rows);
+  for (const { kind, name } of written.flatMap((one) => one.edited ?? []))
+    await overridePut(db, scope, { kind, name, hash: "" });
+  for (const { part, target, hashes, before } of done) {
+    const operation = handlers[part]?.operation;
+    if (operation !== undefined && Object.keys({ ...before?.hashes, ...hashes }).length > 0)
+      audit(scope, { operation, object: workflowOfTarget(target) ?? target, result: "ok" });
+  }
+  return failed;
+}

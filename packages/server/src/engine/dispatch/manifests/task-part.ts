@@ -1,0 +1,137 @@
+/** The tasks of manifests, with their limits. */
+import { AppError } from "../../../base/errors.ts";
+import { TASKS_MAX } from "../../../base/limits.ts";
+import type { Scope } from "../../../base/scope.ts";
+import type { Database } from "../../../db/db.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { workflowOfTarget, type SentDeclaration } from "../../domain/manifests/manifest.ts";
+import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import { nameCounts, taskDeleteUnused, taskPut } from "../../store/lane.ts";
+import type { Effects } from "../../transactions/effects.ts";
+import { applyLimitsOf } from "../apply-limits.ts";
+import { limitsOfTask, type Defining } from "../job-limits.ts";
+import type { Lanes } from "../lanes.ts";
+import type { ManifestPart } from "./part.ts";
+
+export interface TaskParts {
+  readonly db: Database;
+  readonly lanes: Lanes;
+  readonly announce: (effects: Effects) => void;
+}
+
+/** @throws AppError invalid_argument */
+export function taskDeclarations(task: TaskDefinition): readonly SentDeclaration[] {
+  const { name: target } = task;
+  const limits = limitsOfTask(task).map((limit): SentDeclaration => ({
+    kind: "limit",
+    name: limit.name,
+    target,
+    read: () => limit,
+  }));
+  return [{ kind: "task", name: target, target, read: () => task }, ...limits];
+}
+
+export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
+  return {
+    // A hello with a bad task is refused whole.
+    check: () => Promise.resolve(),
+    write: async (scope, { origin, targets }, changes) => {
+      // The override of a task covers its limits, which are part of its definition.
+      const tasks = changes.flatMap(({ wanted }) =>
+        wanted.filter(({ kind }) => kind === "task").map(({ definition }) => definition),
+      );
+      const kept = new Set(
+        changes.flatMap((change) =>
+          change.kept.filter(({ kind }) => kind === "limit").map(({ name }) => name),
+        ),
+      );
+      await defineTasks(parts, scope, tasks, { kept, isComplete: origin === "whole" });
+      const unfinished: string[] = [];
+      for (const { target, before } of changes) {
+        // Runs that sleep still need the task of their function.
+        if (
+          targets.includes(target) ||
+          workflowOfTarget(target) !== undefined ||
+          Object.keys(before?.hashes ?? {}).length === 0
+        )
+          continue;
+        if (!(await deleteTask(parts, scope, target))) unfinished.push(target);
+      }
+      return { unfinished };
+    },
+  };
+}
+
+/** @throws AppError resource_exhausted */
+export async function requireTaskRoom(
+  { db, lanes }: TaskParts,
+  namespaceId: number,
+  tasks: readonly TaskDefinition[],
+): Promise<void> {
+  const news = tasks.filter(({ name }) => lanes.task(namespaceId, name) === undefined);
+  if (news.length === 0) return;
+  const { tasks: count } = await withRetry(db, () => nameCounts(db, namespaceId));
+  if (count + news.length <= TASKS_MAX) return;
+  throw new AppError(
+    "resource_exhausted",
+    `Cannot create ${news.length} tasks beside the existing ${count}: the limit is ${TASKS_MAX} tasks.`,
+  );
+}
+
+/** Also reads the others and their limits, which another server may have written just now. */
+export async function createMissingTasks(
+  parts: TaskParts,
+  scope: Scope,
+  tasks: readonly TaskDefinition[],
+): Promise<void> {
+  const { db, lanes } = parts;
+  await withRetry(db, () =>
+    lanes.refreshTasks(
+      scope.namespaceId,
+      tasks.map(({ name }) => name),
+    ),
+  );
+  if (tasks.some(({ limits = [] }) => limits.length > 0))
+    await withRetry(db, () => lanes.limits.load());
+  await defineTasks(
+    parts,
+    scope,
+    tasks.filter(({ name }) => lanes.task(scope.namespaceId, name) === undefined),
+  );
+}
+
+/** With its limits. @returns false if it has a worker or an unfinished job */
+export async function deleteTask(
+  { db, lanes, announce }: TaskParts,
+  scope: Scope,
+  name: string,
+): Promise<boolean> {
+  const { namespaceId, caller } = scope;
+  if (
+    caller.tasks?.has(name) === false ||
+    !(await withRetry(db, () => taskDeleteUnused(db, namespaceId, name)))
+  )
+    return false;
+  announce(await withRetry(db, () => lanes.limits.define(scope, [{ name }], { isComplete: true })));
+  await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
+  announce({ changedTasks: [{ namespaceId, names: [name] }] });
+  return true;
+}
+
+async function defineTasks(
+  { db, lanes, announce }: TaskParts,
+  scope: Scope,
+  tasks: readonly TaskDefinition[],
+  defining?: Defining,
+): Promise<void> {
+  if (tasks.length === 0) return;
+  const { namespaceId } = scope;
+  const names = tasks.map(({ name }) => name);
+  announce(await withRetry(db, () => lanes.limits.define(scope, tasks, defining)));
+  // Or a worker would get the backlog in any order.
+  if (tasks.some(({ limits }) => limits?.some((one) => one.ordered)))
+    await withRetry(db, () => applyLimitsOf(namespaceId, db, lanes, announce, true));
+  await withRetry(db, () => taskPut(db, namespaceId, tasks));
+  await withRetry(db, () => lanes.refreshTasks(namespaceId, names));
+  announce({ changedTasks: [{ namespaceId, names }] });
+}

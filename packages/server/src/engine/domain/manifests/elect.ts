@@ -1,0 +1,215 @@
+/** Decides whose declarations each task and workflow follows. No module has a rule of its own for that. */
+import { compareVersions } from "../../../base/compare-versions.ts";
+import { hashText } from "../../../base/hash-text.ts";
+import {
+  isNamed,
+  keyOf,
+  partOf,
+  type Declaration,
+  type InForce,
+  type Manifest,
+  type Named,
+  type Override,
+  type Part,
+  type Rollout,
+} from "./manifest.ts";
+
+/** One part of one target, as it must be. */
+export interface Election {
+  readonly part: Part;
+  readonly target: string;
+  readonly manifest: Manifest;
+  readonly before: InForce | undefined;
+  /** To be written. What the target has besides these and `kept` has left its code. */
+  readonly wanted: readonly Declaration[];
+  /** To be left as they are, present or absent. */
+  readonly kept: readonly Named[];
+  readonly ended: readonly Override[];
+  readonly hashes: InForce["hashes"];
+  /** If it is that of `before`, there is nothing to write. */
+  readonly signature: string;
+}
+
+export function newestFirst(one: Manifest, other: Manifest): number {
+  return (
+    compareVersions(other.version, one.version) ||
+    // The database can meet a released SDK later, when its worker comes over from a server of that release.
+    Number(other.origin === "whole") - Number(one.origin === "whole") ||
+    other.codeRank - one.codeRank ||
+    other.contentRank - one.contentRank ||
+    other.id - one.id
+  );
+}
+
+/** The manifests that have workers, by target, the newest first. */
+export function liveByTarget(
+  manifests: readonly Manifest[],
+): ReadonlyMap<string, readonly Manifest[]> {
+  const found = new Map<string, Manifest[]>();
+  for (const manifest of manifests.filter(({ presence }) => presence !== "gone").sort(newestFirst))
+    for (const target of manifest.targets)
+      found.set(target, [...(found.get(target) ?? []), manifest]);
+  return found;
+}
+
+/** A target that no manifest with a worker speaks for has no election. */
+export function elect(rollout: Rollout, part: Part): readonly Election[] {
+  const stating = rollout.manifests.filter(({ parts }) => parts.includes(part));
+  const live = liveByTarget(stating);
+  const inForce = new Map(
+    rollout.inForce.filter((one) => one.part === part).map((one) => [one.target, one]),
+  );
+  const winners = new Map<string, Manifest>();
+  for (const [target, rivals] of live) {
+    const before = inForce.get(target);
+    if (before === undefined && rivals.every(({ origin }) => origin === "call")) continue;
+    const winner = winnerAmong(
+      rivals,
+      stating.find(({ id }) => id === before?.manifestId),
+    );
+    if (winner !== undefined) winners.set(target, winner);
+  }
+  for (const [target, pruner] of prunedTargets(rollout, part, winners)) winners.set(target, pruner);
+
+  const byTarget = new Map(
+    stating.map((one) => [
+      one,
+      Map.groupBy(
+        one.declarations.filter(({ kind }) => partOf(kind) === part),
+        ({ target }) => target,
+      ),
+    ]),
+  );
+  const declaredBy = (manifest: Manifest, target: string): readonly Declaration[] =>
+    byTarget.get(manifest)?.get(target) ?? [];
+  const overrides = rollout.overrides.filter(({ kind }) => partOf(kind) === part);
+  // A schedule can move to another task, while older workers still have it on the former one.
+  const claimed = new Set<string>();
+  return [...winners]
+    .sort(([, one], [, other]) => newestFirst(one, other))
+    .map(([target, manifest]) => {
+      const declared = declaredBy(manifest, target);
+      const claimOf = (one: Named): string => `${manifest.source} ${keyOf(one)}`;
+      const withheld = declared.filter(
+        (one) => one.isRefused === true || claimed.has(claimOf(one)),
+      );
+      for (const one of declared) claimed.add(claimOf(one));
+      const others = manifest.targets.includes(target) ? (live.get(target) ?? []) : [];
+      const lingering = others
+        .filter((other) => other.source === manifest.source || !isNamed(other))
+        .flatMap((other) => onlyRemoved(declaredBy(other, target), declared));
+      const own = overrides.filter(
+        (one) => one.target === target || declared.some((it) => keyOf(it) === keyOf(one)),
+      );
+      const ended = own.filter((one) => hasEnded(one, manifest, declared));
+      const kept = [...withheld, ...lingering, ...own.filter((one) => !ended.includes(one))];
+      const keptKeys = new Set(kept.map(keyOf));
+      return {
+        ...{ part, target, manifest, kept, ended },
+        before: inForce.get(target),
+        wanted: declared.filter((one) => !keptKeys.has(keyOf(one))),
+        hashes: Object.fromEntries(declared.map((one) => [keyOf(one), one.hash])),
+        signature: hashText(
+          JSON.stringify([
+            manifest.id,
+            rollout.epoch,
+            [...new Set([...withheld, ...lingering].map(keyOf))].sort(),
+          ]),
+        ),
+      };
+    });
+}
+
+/** @param rivals the newest first */
+function winnerAmong(
+  rivals: readonly Manifest[],
+  incumbent: Manifest | undefined,
+): Manifest | undefined {
+  // Or stopping all workers would leave the declarations of the one that happens to end last.
+  const eligible = rivals.filter((one) => one.presence === "open" || one === incumbent);
+  // The versions of two applications cannot be compared, so the one that has the target keeps it.
+  const named = eligible.filter(isNamed).sort((one, other) => one.id - other.id);
+  const owner = named.find(({ source }) => source === incumbent?.source) ?? named[0];
+  return eligible.find(
+    ({ source }) => owner === undefined || source === owner.source || source === "",
+  );
+}
+
+/** The targets of an application that its newest manifest lacks, if that one prunes. */
+function prunedTargets(
+  { manifests, inForce, owned }: Rollout,
+  part: Part,
+  winners: ReadonlyMap<string, Manifest>,
+): readonly (readonly [string, Manifest])[] {
+  const rows = inForce.filter((one) => one.part === part);
+  const eligible = manifests.filter(
+    ({ id, presence, prunes, parts }) =>
+      prunes.includes(part) &&
+      parts.includes(part) &&
+      (presence === "open" ||
+        (presence === "leaving" && rows.some(({ manifestId }) => manifestId === id))),
+  );
+  return [...Map.groupBy(eligible.sort(newestFirst), ({ source }) => source)].flatMap(
+    ([source, [pruner]]) => {
+      if (pruner === undefined) return [];
+      const ownIds = new Set(manifests.filter((one) => one.source === source).map(({ id }) => id));
+      const targets = new Set([
+        ...rows.filter(({ manifestId }) => ownIds.has(manifestId)).map(({ target }) => target),
+        ...owned
+          .filter((one) => one.kind === part && one.source === source)
+          .map(({ target }) => target),
+        ...[...winners].filter(([, one]) => one.source === source).map(([target]) => target),
+      ]);
+      const isLeft = (target: string): boolean => {
+        const winner = winners.get(target);
+        if (winner === undefined) return true;
+        // Old workers still need the task. Its triggers go at once, or a renamed task would run under both names.
+        return (
+          part !== "task" &&
+          winner.source === source &&
+          newestFirst(pruner, winner) < 0 &&
+          !isSibling(pruner, winner)
+        );
+      };
+      return [...targets]
+        .filter((target) => !pruner.targets.includes(target) && isLeft(target))
+        .map((target) => [target, pruner] as const);
+    },
+  );
+}
+
+/** Whether both are known to be of one deployment, whose workers have different tasks. */
+export function isSibling(one: Manifest, other: Manifest): boolean {
+  return (
+    one.version !== "" && one.version === other.version && one.codeVersion === other.codeVersion
+  );
+}
+
+/** Those of other workers that the winner lacks, and has nothing in place of. */
+function onlyRemoved(
+  theirs: readonly Declaration[],
+  declared: readonly Declaration[],
+): readonly Declaration[] {
+  const namesake = (one: Named, among: readonly Declaration[]): Declaration | undefined =>
+    among.find((other) => keyOf(other) === keyOf(one));
+  return theirs.filter((one) =>
+    one.ordered === true
+      ? namesake(one, declared)?.ordered === undefined &&
+        !declared.some((own) => own.ordered === true && namesake(own, theirs)?.ordered !== true)
+      : namesake(one, declared) === undefined && declared.every((own) => namesake(own, theirs)),
+  );
+}
+
+/** Older code must not end it: that comes into force whenever the only new worker restarts. */
+function hasEnded(
+  override: Override,
+  manifest: Manifest,
+  declared: readonly Declaration[],
+): boolean {
+  const now = declared.find((one) => keyOf(one) === keyOf(override));
+  if (now?.isRefused === true) return false;
+  return (
+    override.isReset ||
+    (manifest.contentRank > override.lastManifestId && now?.hash !== override.declaredHash)
+  );
+}

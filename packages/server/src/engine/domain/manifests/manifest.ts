@@ -1,0 +1,191 @@
+/** What the code of a worker declares (ADR 26). */
+import { hashText } from "../../../base/hash-text.ts";
+import { contentOf } from "../../../base/json/fingerprints.ts";
+import { show } from "../../../base/names.ts";
+import type { Caller, Permission } from "../../../base/scope.ts";
+import { workflowOf } from "../job-target.ts";
+import { FUNCTION_TASK_PREFIX } from "../job.ts";
+
+/** In the order in which they are written: an event or a tick can start its target at once. */
+export const PARTS = ["task", "workflow", "subscription", "schedule"] as const;
+export type Part = (typeof PARTS)[number];
+
+export const DECLARED_KINDS = [...PARTS, "limit"] as const;
+export type DeclaredKind = (typeof DECLARED_KINDS)[number];
+
+/** The default `source`, which unrelated programs share. */
+export const UNNAMED = "worker";
+
+export interface Named {
+  readonly kind: DeclaredKind;
+  /** Of a subscription: its id. */
+  readonly name: string;
+}
+
+export interface Declaration extends Named {
+  /** The task or workflow whose code declares it, see {@link targetOf}. */
+  readonly target: string;
+  readonly hash: string;
+  /** Of a subscription. */
+  readonly event?: string | undefined;
+  /** Of a limit. */
+  readonly ordered?: boolean | undefined;
+  /** The server has refused it, so what is stored under its name stays. */
+  readonly isRefused?: true;
+}
+
+export interface ManifestHead {
+  /** The application. Empty where a released SDK does not say it. */
+  readonly source: string;
+  readonly version: string;
+  readonly codeVersion: string;
+  /** A released SDK sends its tasks in its `hello`, and each other part in a `call`. */
+  readonly origin: "whole" | "hello" | "call";
+  /** The parts of which it has all that its application declares. */
+  readonly prunes: readonly Part[];
+  /** Of an embedding application: where its own tables are. */
+  readonly databaseSchema?: string | undefined;
+}
+
+/** A manifest as it arrives. Each definition is read by itself, so that a bad one stops no other. */
+export interface SentManifest extends ManifestHead {
+  readonly declarations: readonly SentDeclaration[];
+}
+
+export interface SentDeclaration {
+  readonly kind: DeclaredKind;
+  /** Of a subscription: its event. */
+  readonly name: string;
+  readonly target: string;
+  /** @throws AppError */
+  readonly read: () => unknown;
+}
+
+/** A manifest without its definitions. */
+export interface Outline extends ManifestHead {
+  /** It says nothing about the others. */
+  readonly parts: readonly Part[];
+  readonly targets: readonly string[];
+  readonly declarations: readonly Declaration[];
+  readonly sender: Sender;
+}
+
+export interface Manifest extends Outline {
+  readonly id: number;
+  readonly codeRank: number;
+  readonly contentRank: number;
+  readonly createdAt: Date;
+  /** `leaving`: each of its workers drains or has no connection. */
+  readonly presence: "open" | "leaving" | "gone";
+}
+
+/** Why a declaration is not in force. */
+export interface Problem extends Named {
+  readonly message: string;
+  /** Of an error. Absent: it is a warning. */
+  readonly code?: string | undefined;
+  /** Among the declarations of its kind in the manifest. */
+  readonly index?: number | undefined;
+}
+
+/** What was last written for one part of a target. */
+export interface InForce {
+  readonly part: Part;
+  readonly target: string;
+  readonly manifestId: number;
+  readonly signature?: string | undefined;
+  /** By {@link keyOf}. */
+  readonly hashes: Readonly<Record<string, string>>;
+  readonly problems: readonly Problem[];
+}
+
+export interface Override extends Named {
+  readonly target: string;
+  readonly declaredHash: string;
+  readonly lastManifestId: number;
+  readonly isReset: boolean;
+  readonly isDeleted: boolean;
+  /** Absent: it is older than the manifests. */
+  readonly by?: string | undefined;
+  readonly at: Date;
+}
+
+/** A subscription or schedule that some program has registered, with a manifest or without. */
+export interface Owned extends Named {
+  readonly target: string;
+  readonly source: string;
+  readonly event?: string | undefined;
+  readonly isPaused?: boolean | undefined;
+}
+
+/** All that decides about the declarations of a namespace. */
+export interface Rollout {
+  /** Those that have a worker or are in force. */
+  readonly manifests: readonly Manifest[];
+  readonly inForce: readonly InForce[];
+  readonly overrides: readonly Override[];
+  readonly owned: readonly Owned[];
+  /** Changes when a server of an earlier release starts or stops: those write declarations by their own rules. */
+  readonly epoch: string;
+}
+
+interface Sender {
+  readonly name: string;
+  readonly permissions: "all" | readonly Permission[];
+  readonly tasks?: readonly string[] | undefined;
+}
+
+export function senderOf({ name, permissions, tasks }: Caller): Sender {
+  return {
+    name,
+    permissions: permissions === "all" ? permissions : [...permissions].sort(),
+    tasks: tasks && [...tasks].sort(),
+  };
+}
+
+export function callerOf({ name, permissions, tasks }: Sender): Caller {
+  return {
+    name,
+    permissions: permissions === "all" ? permissions : new Set(permissions),
+    tasks: tasks && new Set(tasks),
+  };
+}
+
+export function partOf(kind: DeclaredKind): Part {
+  return kind === "limit" ? "task" : kind;
+}
+
+export function keyOf({ kind, name }: Named): string {
+  return `${kind} ${name}`;
+}
+
+export function isNamed({ source }: Pick<ManifestHead, "source">): boolean {
+  return source !== UNNAMED && source !== "";
+}
+
+/** A workflow has the name of its function's task, so that both follow one manifest. */
+export function targetOf({
+  task = "",
+  workflow = workflowOf({ task }),
+}: {
+  readonly task?: string | undefined;
+  readonly workflow?: string | undefined;
+}): string {
+  return workflow === undefined ? task : FUNCTION_TASK_PREFIX + workflow;
+}
+
+export function workflowOfTarget(target: string): string | undefined {
+  return target.startsWith(FUNCTION_TASK_PREFIX)
+    ? target.slice(FUNCTION_TASK_PREFIX.length)
+    : undefined;
+}
+
+export function targetText(target: string): string {
+  const workflow = workflowOfTarget(target);
+  return workflow === undefined ? `task ${show(target)}` : `workflow ${show(workflow)}`;
+}
+
+/** The same whatever the order of the fields. */
+export function definitionHash(definition: unknown): string {
+  return hashText(contentOf(JSON.stringify(definition)));
+}

@@ -1,0 +1,180 @@
+/** Where the declarations in force differ from the running code. Workers log these notes, and `baton doctor` lists them. */
+import { show } from "../../../base/names.ts";
+import { DEFAULT_NAMESPACE } from "../../../base/scope.ts";
+import type { RiskKind } from "../risks.ts";
+import { isSibling, liveByTarget } from "./elect.ts";
+import {
+  isNamed,
+  keyOf,
+  targetText,
+  workflowOfTarget,
+  type Manifest,
+  type Override,
+  type Rollout,
+} from "./manifest.ts";
+
+const NOTES_MAX = 1_000;
+
+export interface Note {
+  /** Absent for an override, which is intended. */
+  readonly risk?: RiskKind;
+  readonly subject: string;
+  readonly target: string;
+  /** The application whose code it has left. */
+  readonly source?: string;
+  readonly message: string;
+  /** Ends it. */
+  readonly command?: string;
+}
+
+export function notesOf(rollout: Rollout, namespace: string): readonly Note[] {
+  const place =
+    namespace === DEFAULT_NAMESPACE.namespace ? "" : ` --namespace ${quoted(namespace)}`;
+  const live = liveByTarget(rollout.manifests);
+  return [
+    ...overlaps(live),
+    ...problems(rollout).filter(({ target }) => live.has(target)),
+    ...leftOver(rollout, live),
+    ...rollout.overrides.filter(({ isReset }) => !isReset).map(overrideNote),
+  ]
+    .slice(0, NOTES_MAX)
+    .map((note) =>
+      note.command === undefined ? note : { ...note, command: note.command + place },
+    );
+}
+
+export function noteText({ message, command }: Note): string {
+  return command === undefined ? message : `${message} To end that, run \`${command}\`.`;
+}
+
+type Live = ReturnType<typeof liveByTarget>;
+
+function overlaps(live: Live): readonly Note[] {
+  return [...live].flatMap(([target, manifests]): Note[] => {
+    const sources = [...new Set(manifests.filter(isNamed).map(({ source }) => source))].sort();
+    if (sources.length < 2) return [];
+    const message = `The applications ${sources.map((one) => show(one)).join(" and ")} declare the same ${targetText(target)}. Each runs the other's jobs on the queues that they share, under the declarations of the first to have it. Give each application a namespace of its own.`;
+    return [
+      {
+        risk: "applications_overlap",
+        subject: `${target} (${sources.join(", ")})`,
+        target,
+        message,
+      },
+    ];
+  });
+}
+
+function problems({ inForce }: Rollout): readonly Note[] {
+  return inForce.flatMap(({ target, problems: own }) =>
+    own.map((one): Note => ({
+      risk: "declaration_refused",
+      subject: keyOf(one),
+      target,
+      message: one.message,
+    })),
+  );
+}
+
+function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly Note[] {
+  const running = manifests.filter(
+    ({ presence, origin }) => presence !== "gone" && origin === "whole",
+  );
+  const lastOf = new Map(
+    inForce
+      .filter(({ hashes }) => Object.keys(hashes).length > 0)
+      .map(({ target, manifestId }) => [target, manifests.find(({ id }) => id === manifestId)]),
+  );
+  const ownedOf = Map.groupBy(owned, ({ target }) => target);
+  /** Running code of the application that had this target. Unnamed ones are related only by what they share. */
+  const successorOf = (target: string, source: string): Manifest | undefined => {
+    const last = lastOf.get(target);
+    const events = new Set(ownedOf.get(target)?.flatMap(({ event }) => event ?? []));
+    return running.find((one) => {
+      if (source !== "" && one.source !== source) return false;
+      if (live.has(target)) return one.targets.includes(target);
+      if (last !== undefined && isSibling(last, one)) return false;
+      return (
+        isNamed({ source }) ||
+        last?.targets.some((other) => live.get(other)?.includes(one)) === true ||
+        one.declarations.some(({ event }) => event !== undefined && events.has(event))
+      );
+    });
+  };
+  const tasks = [...lastOf].flatMap(([target, last]): Note[] => {
+    const successor =
+      last &&
+      !live.has(target) &&
+      workflowOfTarget(target) === undefined &&
+      successorOf(target, last.source);
+    if (!successor) return [];
+    const message = `The ${targetText(target)} is in no running code, but still accepts jobs.`;
+    return [
+      {
+        risk: "task_undeclared",
+        subject: target,
+        target,
+        source: successor.source,
+        message,
+        command: `baton tasks delete ${quoted(target)}`,
+      },
+    ];
+  });
+  const declared = new Set(
+    manifests.flatMap((one) => (one.presence === "gone" ? [] : one.declarations.map(keyOf))),
+  );
+  const triggers = owned.flatMap((one): Note[] => {
+    const { name, target, event } = one;
+    const source = isNamed(one) ? one.source : lastOf.get(target)?.source || one.source;
+    if (
+      one.isPaused === true ||
+      declared.has(keyOf(one)) ||
+      successorOf(target, source) === undefined
+    )
+      return [];
+    if (event === undefined) {
+      const message = `The schedule ${show(name)} is in no running code, but still fires.`;
+      return [
+        {
+          risk: "schedule_undeclared",
+          subject: name,
+          target,
+          source,
+          message,
+          command: `baton schedules delete ${quoted(name)}`,
+        },
+      ];
+    }
+    const message = `The subscription of the ${targetText(target)} to ${show(event)} is in no running code, but still applies.`;
+    return [
+      {
+        risk: "subscription_undeclared",
+        subject: `${workflowOfTarget(target) ?? target} on ${event}`,
+        target,
+        source,
+        message,
+        command: `baton app-events unsubscribe ${name}`,
+      },
+    ];
+  });
+  return [...tasks, ...triggers];
+}
+
+function overrideNote(override: Override): Note {
+  const { kind, name, target, isDeleted } = override;
+  const what =
+    kind === "subscription"
+      ? `A subscription of the ${targetText(target)}`
+      : `The ${kind} ${show(name)}`;
+  return {
+    subject: keyOf(override),
+    target,
+    message: `${what} was ${isDeleted ? "deleted" : "changed"} by an operator, which overrides its code.`,
+    command: `baton deployments reset ${kind} ${quoted(name)}`,
+  };
+}
+
+/** The name of a task can be any text. */
+function quoted(word: string): string {
+  return /^[\w./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

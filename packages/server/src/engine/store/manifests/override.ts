@@ -1,0 +1,98 @@
+/** Statements about operators' changes of what code declares. */
+import type { Scope } from "../../../base/scope.ts";
+import { textArray } from "../../../db/array-parameter.ts";
+import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
+import { keyOf, partOf, type Named, type Override } from "../../domain/manifests/manifest.ts";
+
+type Place = Pick<Scope, "namespaceId">;
+
+function revise(namespaceId: number): Statement {
+  return sql`update baton.manifest_state set revision = revision + 1 where namespace_id = ${namespaceId}`;
+}
+
+/**
+ * Records a change, if code declares that name. A change back to what it declares ends the override.
+ *
+ * @param change `hash` is absent for a deletion
+ */
+export async function overridePut(
+  db: Db,
+  { namespaceId }: Place,
+  change: Named & { readonly hash?: string | undefined; readonly by?: string },
+): Promise<void> {
+  const { kind, name, hash = null, by = null } = change;
+  const key = keyOf(change);
+  // Applications put schedules of their own at any rate, and those must not each cause an election.
+  await db.query(sql`
+    with declared as (
+      select target, hashes ->> ${key}::text as hash
+        from baton.manifest_target
+       where namespace_id = ${namespaceId} and part = ${partOf(kind)} and hashes ? ${key}::text
+       order by signature is null, target
+       limit 1
+    ), restored as (
+      delete from baton.manifest_override
+       where namespace_id = ${namespaceId} and kind = ${kind} and name = ${name} and (select hash from declared) is not distinct from ${hash}::text
+    ), changed as (
+      insert into baton.manifest_override (namespace_id, kind, name, target, declared_hash, is_deleted, changed_by, last_manifest_id)
+      select ${namespaceId}, ${kind}, ${name}, target, hash, ${hash === null}, ${by}, (select max(id) from baton.manifest)
+        from declared
+       where hash is distinct from ${hash}::text
+          on conflict (namespace_id, kind, name) do update
+         set target = excluded.target, declared_hash = excluded.declared_hash, is_deleted = excluded.is_deleted, is_reset = false,
+             changed_by = excluded.changed_by, last_manifest_id = excluded.last_manifest_id, at = excluded.at
+    )
+    ${revise(namespaceId)} and (exists (select from declared) or strpos(notes::text, ${name}) > 0)`);
+}
+
+/** The next election of its target ends it. @returns whether it existed */
+export async function overrideReset(
+  db: Db,
+  { namespaceId }: Place,
+  { kind, name }: Named,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    with revised as (${revise(namespaceId)})
+    update baton.manifest_override set is_reset = true
+     where namespace_id = ${namespaceId} and kind = ${kind} and name = ${name}
+    returning 1`);
+  return rows.length > 0;
+}
+
+export function overrideList(db: Db, namespaceId: number): Promise<readonly Override[]> {
+  return queryViews(
+    db,
+    sql`
+    select kind, name, target, declared_hash as "declaredHash", last_manifest_id as "lastManifestId", is_reset as "isReset",
+           is_deleted as "isDeleted", changed_by as "by", at
+      from baton.manifest_override
+     where namespace_id = ${namespaceId}
+     order by kind, name`,
+  );
+}
+
+export async function overrideDelete(
+  db: Db,
+  namespaceId: number,
+  ended: readonly Named[],
+): Promise<void> {
+  if (ended.length === 0) return;
+  await db.query(sql`
+    delete from baton.manifest_override
+     where namespace_id = ${namespaceId} and kind || ' ' || name = any(${textArray(ended.map(keyOf))}::text[])`);
+}
+
+/** For a task or workflow that was deleted whole: it is created again if a worker has it. */
+export async function targetForget(
+  db: Db,
+  { namespaceId }: Place,
+  part: "task" | "workflow",
+  target: string,
+): Promise<void> {
+  const kinds = part === "task" ? ["task", "limit"] : [part];
+  await db.query(sql`
+    with overrides as (
+      delete from baton.manifest_override where namespace_id = ${namespaceId} and target = ${target} and kind = any(${kinds}::text[])
+    ), revised as (${revise(namespaceId)})
+    delete from baton.manifest_target where namespace_id = ${namespaceId} and part = ${part} and target = ${target}`);
+}

@@ -1,0 +1,129 @@
+/** Statements about what is in force, and about the one server that reconciles a namespace. */
+import { textArray } from "../../../db/array-parameter.ts";
+import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
+import type { InForce, Part, Rollout } from "../../domain/manifests/manifest.ts";
+import type { Note } from "../../domain/manifests/notes.ts";
+import { liveManifests } from "./manifest.ts";
+
+const epoch = sql`array(select id from baton.server where stopped_at is null and not has_at_most_once order by id)::text
+                  || coalesce((select max(id) from baton.server where not has_at_most_once), 0)`;
+/** Of the relation `state`: what {@link stampOf} would give now. */
+const stamp = sql`${epoch} || array_to_string(array(
+    select ' ' || manifest_id || is_open from ${liveManifests(sql`state.namespace_id`)} as live order by manifest_id), '')`;
+export const isStateDue: Statement = sql`(server_id is not null or revision <> reconciled_revision or state.stamp is distinct from (${stamp}))`;
+
+export interface Turn {
+  readonly namespace: string;
+  readonly revision: number;
+  readonly epoch: string;
+}
+
+/** Changes with everything about workers and servers that can change an election. */
+export function stampOf(rollout: Rollout): string {
+  const live = rollout.manifests.filter(({ presence }) => presence !== "gone");
+  return rollout.epoch + live.map(({ id, presence }) => ` ${id}${presence === "open"}`).join("");
+}
+
+export async function stateListDue(db: Db): Promise<readonly number[]> {
+  const rows = await db.query<{ readonly id: number }>(
+    sql`select namespace_id as id from baton.manifest_state as state where ${isStateDue} order by namespace_id`,
+    "manifest_state_due",
+  );
+  return rows.map(({ id }) => id);
+}
+
+export async function stateRead(
+  db: Db,
+  namespaceId: number,
+): Promise<{ readonly isDue: boolean; readonly notes: readonly Note[] }> {
+  const [row] = await db.query<{ isDue: boolean; notes: Note[] }>(
+    sql`select ${isStateDue} as "isDue", notes from baton.manifest_state as state where namespace_id = ${namespaceId}`,
+  );
+  return row ?? { isDue: false, notes: [] };
+}
+
+/**
+ * It is a row and no lock of a transaction, because the writes need connections of their own.
+ *
+ * @returns undefined while another server has the turn
+ */
+export async function stateTakeTurn(
+  db: Db,
+  namespaceId: number,
+  serverId: number,
+): Promise<Turn | undefined> {
+  const [turn] = await db.query<Turn>(sql`
+    update baton.manifest_state as state
+       set server_id = ${serverId}, stamp = null
+     where namespace_id = ${namespaceId}
+       and (server_id is null or server_id = ${serverId}
+            or not exists (select from baton.server where id = server_id and stopped_at is null offset 0))
+    returning revision, ${epoch} as epoch, (select name from baton.namespace where id = namespace_id) as namespace`);
+  return turn;
+}
+
+/**
+ * A server that was declared dead meanwhile may have overwritten its successor's work, so then everything is written again.
+ *
+ * @param done `stamp` is absent if the next pass must try again
+ */
+export async function stateEndTurn(
+  db: Db,
+  namespaceId: number,
+  serverId: number,
+  done: {
+    readonly revision: number;
+    readonly stamp?: string | undefined;
+    readonly notes?: readonly Note[];
+  },
+): Promise<void> {
+  await db.query(sql`
+    with ended as (
+      update baton.manifest_state
+         set server_id = null, reconciled_revision = ${done.revision},
+             stamp = ${done.stamp ?? null}, notes = coalesce(${done.notes ? JSON.stringify(done.notes) : null}::json, notes)
+       where namespace_id = ${namespaceId} and server_id = ${serverId}
+      returning 1
+    ), voided as (
+      update baton.manifest_target set signature = null where namespace_id = ${namespaceId} and not exists (select from ended)
+    )
+    update baton.manifest_state set revision = revision + 1 where namespace_id = ${namespaceId} and not exists (select from ended)`);
+}
+
+export function inForceList(db: Db, namespaceId: number): Promise<readonly InForce[]> {
+  return queryViews(
+    db,
+    sql`
+    select part, target, manifest_id as "manifestId", signature, hashes, problems
+      from baton.manifest_target
+     where namespace_id = ${namespaceId}
+     order by part, target`,
+  );
+}
+
+export async function inForcePut(
+  db: Db,
+  namespaceId: number,
+  rows: readonly InForce[],
+): Promise<void> {
+  await db.query(sql`
+    insert into baton.manifest_target (namespace_id, part, target, manifest_id, signature, hashes, problems)
+    select ${namespaceId}, part, target, "manifestId", signature, hashes, problems
+      from json_to_recordset(${JSON.stringify(rows)}::json)
+           as given(part text, target text, "manifestId" bigint, signature text, hashes jsonb, problems json)
+        on conflict (namespace_id, part, target) do update
+       set manifest_id = excluded.manifest_id, signature = excluded.signature, hashes = excluded.hashes, problems = excluded.problems`);
+}
+
+/** Makes their next election write them. */
+export async function inForceVoid(
+  db: Db,
+  namespaceId: number,
+  part: Part,
+  targets: readonly string[],
+): Promise<void> {
+  if (targets.length === 0) return;
+  await db.query(sql`
+    update baton.manifest_target set signature = null
+     where namespace_id = ${namespaceId} and part = ${part} and target = any(${textArray(targets)}::text[])`);
+}
