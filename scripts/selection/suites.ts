@@ -61,6 +61,16 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "deployments",
+    tests: ["test/deployments/*.slow.test.ts"],
+    inputs: [
+      `${SERVER}/{engine/*/manifests/**,*/operations/*-part.ts,app-events/**}`,
+      `${SDK}/worker/manifest.ts`,
+      "python/src/batonq/worker/{registration,settings}.py",
+      "test/deployments/*.py",
+    ],
+  },
+  {
     name: "database",
     tests: [`${SERVER}/db/*.slow.test.ts`, "scripts/schema-dump.slow.test.ts"],
     inputs: [

@@ -18,7 +18,7 @@ import { dashboardMount, publicMount } from "./embed/application/mounts.ts";
 import { holdServer, type Hold } from "./embed/application/hold-server.ts";
 import { startGeneration, type Generation } from "./embed/application/reloads.ts";
 import { upstreamOf } from "./embed/application/upstream.ts";
-import { schemaOf } from "./embed/application/database-schema.ts";
+import { asConfigError, schemaOf } from "./embed/application/database-schema.ts";
 
 /** Besides these, all options of `createWorker` and `createClient`. */
 export interface EmbedOptions extends Omit<WorkerOptions, "tasks">, ClientOptions {
@@ -178,7 +178,7 @@ async function connect(
     });
   } catch (error) {
     await stop();
-    throw error;
+    throw asConfigError(error);
   }
 }
 

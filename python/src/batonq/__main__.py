@@ -37,8 +37,14 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--around-step", metavar="PATH", help="middleware around each attempt of a step")
     add("--metrics-port", type=int, help="serves /metrics, /health and /ready; default: none")
     add("--metrics-host", help="default: BATON_METRICS_HOST, 127.0.0.1")
-    add("--source", help="the name of this program, which owns its schedules; default: worker")
-    add("--source-version", help="older ones do not change its schedules")
+    add("--source", help="the name of the application; default: worker")
+    add("--source-version", help="the declarations of the newest running one are in force")
+    add(
+        "--prune",
+        action="store_const",
+        const=True,
+        help="remove the tasks, subscriptions and schedules that have left the application",
+    )
     add(
         "--prune-schedules",
         action="store_const",

@@ -7,7 +7,7 @@ import { SDK } from "../base/version.ts";
 import { codeOf } from "../functions/function-task.ts";
 import type { Hello } from "../gen/baton/v1/worker.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
-import { isServiceError, toBatonError } from "../transport/rpc-error.ts";
+import { isServiceError } from "../transport/rpc-error.ts";
 import type { Attempts } from "./attempts.ts";
 import type { WorkerSettings } from "./options.ts";
 
@@ -66,8 +66,7 @@ export function isRefusal(error: unknown): boolean {
       error.code === Rpc.FAILED_PRECONDITION ||
       error.code === Rpc.UNIMPLEMENTED ||
       error.code === Rpc.UNAUTHENTICATED ||
-      error.code === Rpc.PERMISSION_DENIED ||
-      toBatonError(error, "").code === "invalid_config")
+      error.code === Rpc.PERMISSION_DENIED)
   );
 }
 

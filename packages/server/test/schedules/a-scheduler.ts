@@ -18,6 +18,7 @@ import { scheduleOwner } from "../../src/schedules/transactions/schedule-owner.t
 import { aStoppedClock } from "../a-clock.ts";
 import { aDispatch, type Dispatch, type JoinOptions } from "../engine/a-dispatch.ts";
 import type { PlayedSession } from "../engine/a-session.ts";
+import { Manifests } from "../../src/engine/dispatch/manifests/manifests.ts";
 
 export interface Scheduler {
   readonly operations: Bound<typeof SCHEDULE_OPERATIONS>;
@@ -65,7 +66,8 @@ export async function aScheduler(
     insertJobs,
   };
   owners.schedule = scheduleOwner(parts);
-  const needed = { db, reads: db, lanes, schedules: parts, announce };
+  const manifests = new Manifests({ db, serverId: () => 0, onError: () => undefined });
+  const needed = { db, reads: db, lanes, schedules: parts, announce, manifests };
   const operations = await createEntrance({
     db,
     provided: [{ declarations: SCHEDULE_OPERATIONS, parts: needed }],

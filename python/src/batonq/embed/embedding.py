@@ -2,11 +2,13 @@
 
 import logging
 import os
+import re
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import wait
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from typing import Any, NamedTuple
+from urllib.parse import parse_qsl
 
 from ..client.defaults import configure, worker_options
 from ..client.settings import ClientOptions
@@ -83,6 +85,9 @@ class Embedding:
         worker = Worker(tasks, **only(WorkerOptions, {**self._options, **options}))
         settings = worker._settings
         settings.isolation["place"] = self.place._asdict()
+        if self.place.database_url:
+            settings.database_schema = _schema_of(self.place.database_url)
+            settings.hello.manifest.database_schema = settings.database_schema
         names = {one.name for one in settings.hello.tasks}
         self._task_names = self.place.address, settings.endpoint.namespace, names
         for other in _open:
@@ -164,3 +169,11 @@ def _before_exit() -> None:
 process.at_exit(_before_exit)
 if os.name == "posix":
     os.register_at_fork(after_in_child=_after_fork)
+
+
+def _schema_of(database_url: str) -> str:
+    """Of the application's own tables, as far as the URL says."""
+    query = dict(parse_qsl(database_url.partition("?")[2]))
+    option = re.search(r"search_path=(\S+)", query.get("options", ""))
+    path = query.get("search_path") or (option[1] if option else "public")
+    return query.get("schema") or path.split(",")[0]

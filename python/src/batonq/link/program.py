@@ -40,7 +40,10 @@ class _Program:
             try:
                 await link.run()
             except BatonError as error:
-                self._pipe.send("refused", error.code, error.message)
+                # The server refuses it as an argument, but the application has configured a URL.
+                is_config = error.details.get("field") == "databaseSchema"
+                code = "invalid_config" if is_config else error.code
+                self._pipe.send("refused", code, error.message)
             finally:
                 self._pipe.close()
 

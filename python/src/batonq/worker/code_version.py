@@ -6,7 +6,7 @@ import logging
 import os
 import sys
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -34,6 +34,14 @@ def code_version(function: Callable[..., Any], given: str | None) -> str:
     line = getattr(getattr(own, "__code__", None), "co_firstlineno", 0)
     text = f"{_digest(_root_of(own.__module__))} {line}"
     return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def project_version(functions: Iterable[Callable[..., Any]], given: str | None) -> str:
+    """Of all the code. Without functions it is only the setting, which saves reading sources."""
+    if version := given or os.environ.get("BATON_CODE_VERSION"):
+        return version[:_CHARACTERS_MAX]
+    digests = sorted({_digest(_root_of(inspect.unwrap(one).__module__)) for one in functions})
+    return hashlib.sha256(" ".join(digests).encode()).hexdigest()[:16] if digests else ""
 
 
 def _root_of(module_name: str) -> Path | None:

@@ -27,7 +27,7 @@ class Registered(Protocol):
 
     has_registered: bool
     workflows: dict[str, dict[str, Any]]
-    removed_steps: dict[str, Sequence[str]]
+    hello: wire.Hello
     subscriptions: Subscriptions
     schedules: wire.ApplySchedulesRequest
 
@@ -48,38 +48,74 @@ def schedule_message(name: str, schedule: Mapping[str, Any]) -> wire.ScheduleSpe
     return ParseDict({**schedule, "rule": rule, "job": job}, message)
 
 
-async def register(host: Host, code: Registered, features: Sequence[str]) -> None:
-    """Refusals are logged. At the first start, that of a subscription raises `BatonError`.
+def read_registration(code: Registered, registration: wire.Registration) -> bool:
+    """Logs the answer to a manifest. Returns false if an outage has kept a part from being stored.
 
-    Subscriptions and schedules need their workflows first.
+    At the first start, the refusal of a subscription raises `BatonError`.
     """
+    for warning in registration.warnings:
+        _logger.warning("%s", warning)
+    is_final = True
+    # Workflows first: their subscriptions are refused for the same cause, which says less.
+    for one in sorted(registration.refusals, key=lambda one: one.kind != "workflow"):
+        is_cause = one.HasField("index") and one.code == "invalid_argument"
+        error = BatonError(one.code, one.message, {"index": one.index} if is_cause else {})
+        workflow = code.workflows.get(one.name, {}) if one.kind == "workflow" else {}
+        if _is_transient(error, awaits_upgrade=not _has_rules(workflow)):
+            _logger.warning('the %s "%s" is not stored yet: %s', one.kind, one.name, error)
+            is_final = False
+        elif one.kind == "workflow":
+            _refuse_workflow(code, one.name, error)
+        elif one.kind == "subscription" and code.subscriptions.request.subscriptions:
+            _fail(code, code.subscriptions.refusal_of_starts(error))
+        else:
+            _logger.error("the server refused the %ss: %s", one.kind, error)
+    return is_final
 
-    def fail(refusal: BatonError) -> None:
-        if not code.has_registered:
-            raise refusal from None
-        _logger.error("%s", refusal)
 
+def _fail(code: Registered, refusal: BatonError) -> None:
+    if not code.has_registered:
+        raise refusal from None
+    _logger.error("%s", refusal)
+
+
+def _refuse_workflow(code: Registered, name: str, error: BatonError) -> None:
+    if refusal := code.subscriptions.refusal_of_workflow(name, error):
+        _fail(code, refusal)
+    else:
+        _logger.error('the server refused the workflow "%s": %s', name, error)
+
+
+def _has_rules(workflow: Mapping[str, Any]) -> bool:
+    return "cancelOn" in workflow or "signalOn" in workflow
+
+
+def _is_transient(error: BatonError, *, awaits_upgrade: bool) -> bool:
+    # Only its text tells an unfinished upgrade from an outage.
+    return error.code in _TRANSIENT and (awaits_upgrade or "older release" not in error.message)
+
+
+async def register(host: Host, code: Registered, features: Sequence[str]) -> None:
+    """For a server that knows no manifests. Workflows go first: the others need them."""
     subscriptions = code.subscriptions
     if subscriptions.declared and FEATURE not in features:
         problem = "the server is too old for app events; upgrade it"
-        fail(subscriptions.declared[0].refusal("unavailable", problem))
-    for name, workflow in code.workflows.items():
-        definition = to_json("definition", workflow).decode()
-        steps = wire.RemovedSteps(names=code.removed_steps.get(name))
-        request = wire.PutWorkflowRequest(definition=definition, is_new_only=True, removed=steps)
-        is_subscribed = "cancelOn" in workflow or "signalOn" in workflow
+        _fail(code, subscriptions.declared[0].refusal("unavailable", problem))
+    for one in code.hello.manifest.workflows:
+        steps = wire.RemovedSteps(names=one.removed_steps)
+        request = wire.PutWorkflowRequest(
+            definition=one.definition, is_new_only=True, removed=steps
+        )
+        is_subscribed = _has_rules(code.workflows[one.name])
         try:
             await _call(host, "WorkflowService/Put", request, awaits_upgrade=not is_subscribed)
         except BatonError as error:
-            if refusal := subscriptions.refusal_of_workflow(name, error):
-                fail(refusal)
-            else:
-                _logger.error('the server refused the workflow "%s": %s', name, error)
+            _refuse_workflow(code, one.name, error)
     if subscriptions.request.subscriptions and FEATURE in features:
         try:
             _log_warnings(await _call(host, _SUBSCRIBE, subscriptions.request))
         except BatonError as error:
-            fail(subscriptions.refusal_of_starts(error))
+            _fail(code, subscriptions.refusal_of_starts(error))
     if code.schedules.schedules or code.schedules.is_pruning:
         await _apply(host, code.schedules)
 
@@ -120,8 +156,6 @@ async def _call(host: Host, method: str, request: Message, *, awaits_upgrade: bo
         try:
             return await host.ask("call", method, request.SerializeToString())
         except BatonError as error:
-            # Only its text tells an unfinished upgrade from an outage.
-            is_final = not awaits_upgrade and "older release" in error.message
-            if is_final or error.code not in _TRANSIENT:
+            if not _is_transient(error, awaits_upgrade=awaits_upgrade):
                 raise
         await asyncio.sleep(1)

@@ -29,7 +29,7 @@ from .held_batch import HeldBatch
 from .isolation import Processes
 from .namesakes import judge_namesakes
 from .outcome import TIMEOUTS, failed, outcome_of_stop
-from .registration import register, warn_of_leftovers
+from .registration import read_registration, register, warn_of_leftovers
 from .settings import Settings
 from .waits import POLL_INTERVAL_S, JobWaits, Waits
 
@@ -125,7 +125,12 @@ class Runner(ConnectedHost):
         async def introduce() -> None:
             settings = self.settings
             try:
-                await register(self, settings, self.features)
+                if not has_manifests:
+                    await register(self, settings, self.features)
+                elif not read_registration(settings, welcome.registration):
+                    await asyncio.sleep(1)
+                    self._introduced_count = 0
+                    return self.pipe.send("tasks", settings.hello.SerializeToString())
             except BatonError as error:
                 self._refusal = error
             # Also after a refusal: the shutdown waits for the jobs that have begun.
@@ -136,9 +141,11 @@ class Runner(ConnectedHost):
             self._on_ready()
             names = ", ".join(task.name for task in self.settings.hello.tasks)
             _logger.info("connected to %s, with the tasks %s", welcome.server, names)
-            await warn_of_leftovers(self, settings.subscriptions, self.features)
+            if not has_manifests:
+                await warn_of_leftovers(self, settings.subscriptions, self.features)
 
         welcome = wire.Welcome.FromString(data)
+        has_manifests = welcome.HasField("registration")
         if message := _unenforced(self.settings.hello, welcome.features.split()):
             self._refusal = BatonError("invalid_argument", message)
             return self.pipe.send("shut_down")
@@ -146,7 +153,8 @@ class Runner(ConnectedHost):
         if refusal and not self.settings.has_connected:
             self._refusal = refusal
             return self.pipe.send("shut_down")
-        if welcome.namesakes.namesakes and not self.settings.has_connected:
+        was_tentative = bool(welcome.namesakes.namesakes) and not self.settings.has_connected
+        if was_tentative:
             self.pipe.send("tasks", self.settings.hello.SerializeToString())
         task_count = len(self.settings.hello.tasks)
         is_resumed = self.is_connected and task_count == self._introduced_count
@@ -166,6 +174,9 @@ class Runner(ConnectedHost):
         # After a blockage. Its schedules would replace those of a worker that has started since.
         if is_resumed:
             return
+        # The server has left out the disputed tasks, which the next hello brings.
+        if was_tentative and has_manifests:
+            return self.registered.set()
         self._introduced_count = task_count
         with suppress(KeyError):
             self._chores["register"].cancel()

@@ -19,6 +19,7 @@ from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import refuse, shown
 from ..fatal_errors import FatalErrors, read_fatal
 from ..gen import wire
+from ..json_text import to_json
 from ..middleware import read_around, read_code
 from ..network import USER_AGENT
 from ..options import read_options
@@ -27,7 +28,7 @@ from ..tasks import Task
 from ..typed.earlier import results_like
 from ..values import Codec, read_codec
 from .activation import FUNCTION_PREFIX, Function
-from .code_version import code_version
+from .code_version import code_version, project_version
 from .host import Around
 from .isolation import module_of, setup_of
 from .registration import schedule_message, task_message
@@ -52,9 +53,11 @@ class _PlainOptions(TypedDict, total=False):
     drain_timeout: Duration
     """Then a graceful shutdown stops the running jobs. Default: none."""
     source: str
-    """The program that owns the schedules and subscriptions. Default: `worker`."""
+    """The name of the application. Default: `worker`."""
     version: str
-    """Of that program. An older one never overwrites the schedules of a newer one."""
+    """Of the application. The declarations of the newest running version are in force."""
+    prune: bool
+    """This worker has all the code of its `source`, so what has left that code is removed."""
     code_version: Annotated[str, 1, 128]
     """Must change with the functions. Default: `BATON_CODE_VERSION`, else a digest of sources."""
     setup: str
@@ -115,6 +118,8 @@ class Settings:
         self.fatal = read_fatal(options.get("fatal"))
         self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
         self.metrics_address = _metrics_address(plain)
+        if plain.get("prune") and plain.get("source", "worker") == "worker":
+            refuse("prune needs a source, or it would remove what other programs declare")
         if plain.get("pruneSchedules") and "source" not in plain:
             refuse("prune_schedules needs a source, or it would delete those of other programs")
         self.has_connected = self.has_registered = False
@@ -129,6 +134,7 @@ class Settings:
             "bytes_max": plain.get("megabytesPerProcess", math.inf) * 2**20,
         }
         self._plain = plain
+        self.database_schema: str | None = None
         self._found: dict[str, Task[..., Any] | Function] = {}
         self.add(given)
 
@@ -163,7 +169,6 @@ class Settings:
         owner = self.schedules.source, self.schedules.version
         self.subscriptions = Subscriptions(found.values(), *owner)
         self.workflows = {one.name: one.definition() for one in self.functions.values()}
-        self.removed_steps = {one.name: one.removed for one in self.functions.values()}
         self.code_versions = {
             name: code_version(one.function, plain.get("codeVersion"))
             for name, one in self.functions.items()
@@ -195,6 +200,28 @@ class Settings:
             knows_rules=True,
             sdk=USER_AGENT,
             lease_ms=plain.get("leaseMs", 0),
+            manifest=self._manifest(plain),
+        )
+
+    def _manifest(self, plain: dict[str, Any]) -> wire.Manifest:
+        functions = (one.function for one in self.functions.values())
+        prunes = ["schedule"] if self.schedules.is_pruning else []
+        return wire.Manifest(
+            source=self.schedules.source,
+            version=self.schedules.version,
+            code_version=project_version(functions, plain.get("codeVersion")),
+            workflows=[
+                wire.ManifestWorkflow(
+                    name=one.name,
+                    definition=to_json("definition", self.workflows[one.name]).decode(),
+                    removed_steps=one.removed,
+                )
+                for one in self.functions.values()
+            ],
+            subscriptions=self.subscriptions.request.subscriptions,
+            schedules=self.schedules.schedules,
+            prunes=["task", "subscription", "schedule"] if plain.get("prune") else prunes,
+            database_schema=self.database_schema,
         )
 
 

@@ -28,6 +28,7 @@ interface Flags extends ConnectionFlags {
   readonly label?: Readonly<Record<string, string>>;
   readonly leaseMs?: number;
   readonly source?: string;
+  readonly prune?: true;
   readonly sourceVersion?: string;
   readonly drainTimeoutMs?: number;
   readonly metricsPort?: number | "off";
@@ -71,10 +72,14 @@ export function createCommand(): Command {
       "how long the worker keeps its jobs without contact to a server, 2s to 10m (default: the cluster's)",
       parseDuration,
     )
-    .option("--source <name>", 'program that owns the schedules of the tasks (default: "worker")')
+    .option("--source <name>", 'name of the application (default: "worker")')
     .option(
       "--source-version <version>",
-      "its version: an older one never overwrites the schedules of a newer one",
+      "its version: the declarations of the newest running one are in force",
+    )
+    .option(
+      "--prune",
+      "remove the tasks, subscriptions and schedules that have left the application",
     )
     .option(
       "--drain-timeout-ms <duration>",
@@ -120,6 +125,7 @@ export function createCommand(): Command {
         tls: tlsOf(flags),
         labels: workerLabels(flags.label),
         version: flags.sourceVersion,
+        prune: flags.prune,
       },
       taskFiles: flags.tasks ?? [],
       withBuiltIn: flags.builtIn,

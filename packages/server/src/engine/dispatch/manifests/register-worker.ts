@@ -50,7 +50,7 @@ export interface RegisterParts extends TaskParts {
 
 /**
  * @param disputed tasks for which the worker may give up, so it must not displace the declarations of others
- * @throws AppError invalid_argument, invalid_config, permission_denied, resource_exhausted, unavailable
+ * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
  */
 export async function registerWorker(
   parts: RegisterParts,
@@ -135,7 +135,7 @@ export function manifestOf(
   };
   return {
     ...sent,
-    prunes: disputed.size === 0 && isNamed(sent) ? sent.prunes : [],
+    prunes: disputed.size === 0 ? sent.prunes : [],
     declarations: [...tasks.flatMap(taskDeclarations), ...sent.declarations].filter(
       ({ target }) => !disputed.has(target),
     ),
@@ -189,7 +189,8 @@ async function refuseOtherEnvironment(
   const other = others.find(({ id }) => ids.includes(id));
   if (other === undefined) return;
   throw new AppError(
-    "invalid_config",
+    "invalid_argument",
     `The application ${show(own.source)} would run the jobs of ${show(other.source)}, which has the ${targetText(sharedWith(other) ?? "")} too but uses another schema of the database. Give each application a namespace of its own.`,
+    { field: "databaseSchema" },
   );
 }
