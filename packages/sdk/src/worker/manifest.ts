@@ -33,10 +33,12 @@ export function manifestOf(settings: WorkerSettings): Manifest | Promise<Manifes
     toWireSubscription(spec),
   );
   const declared = [...tasks.values(), ...settings.workflows].flatMap(schedulesOf);
-  const whole = (schedules: ScheduleSpec[]): Manifest => {
-    const isComplete =
-      schedules.length === declared.length && workflows.length === settings.workflows.length;
-    const prunes = settings.prune && isComplete ? ["task", "subscription", "schedule"] : [];
+  const whole = (encoded: ScheduleSpec[]): Manifest => {
+    const hasAll = encoded.length === declared.length;
+    const isPruning = settings.prune && workflows.length === settings.workflows.length;
+    const prunes = isPruning ? ["task", "subscription", ...(hasAll ? ["schedule"] : [])] : [];
+    // Without the whole list, a renamed schedule would fire twice or not at all.
+    const schedules = hasAll || !settings.prune ? encoded : [];
     return {
       source,
       version,

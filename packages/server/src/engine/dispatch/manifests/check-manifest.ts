@@ -62,14 +62,17 @@ export async function checkManifest(
   };
   const outlineOf = (items: readonly Checked[]): Outline => ({
     ...head,
-    // Without the whole list, a renamed schedule would be deleted and not replaced.
-    prunes: items.some(({ error }) => error) ? [] : head.prunes,
-    parts: parts.filter(mayChange),
+    // Without the whole list, a renamed schedule would fire twice or not at all.
+    parts: parts.filter(
+      (part) =>
+        mayChange(part) &&
+        !(
+          head.prunes.includes(part) &&
+          items.some(({ declaration, error }) => error && declaration.kind === part)
+        ),
+    ),
     targets: [
-      ...new Set([
-        ...targets,
-        ...items.filter(({ error }) => !error).map(({ declaration }) => declaration.target),
-      ]),
+      ...new Set([...targets, ...items.map(({ declaration }) => declaration.target)]),
     ].sort(),
     declarations: items.map(({ declaration, error }) =>
       error ? { ...declaration, isRefused: true } : declaration,
