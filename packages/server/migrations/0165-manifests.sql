@@ -44,12 +44,15 @@ create table baton.manifest_override (
   last_manifest_id bigint not null,
   namespace_id integer not null,
   is_reset boolean not null default false,
-  is_deleted boolean not null,
   kind text not null,
   name text not null,
   target text not null,
   declared_hash text not null,
+  -- Null: it was deleted.
+  own_hash text,
   changed_by text,
+  -- Of a task: those that were stated. The others follow the code.
+  fields json,
   primary key (namespace_id, kind, name)
 );
 

@@ -441,7 +441,7 @@ describe("app events", () => {
     );
   });
 
-  it("keep subscriptions when old code restarts, until they are removed by hand", async () => {
+  it("keep the newest subscriptions, and their removal by hand, when old code restarts", async () => {
     const deploy = async (filter?: string, version = "") => {
       const declared = filter && {
         on: { event: "roll", filter },
@@ -456,9 +456,6 @@ describe("app events", () => {
     await deploy("true");
     assert.deepEqual(await deploy("false"), ["false", "false"]);
 
-    assert.deepEqual(await deploy(), ["false", "false"]);
-    await until(async () => (await subscriptionsTo("roll")).every((one) => one.isUndeclared));
-    assert.match(await findings(), /rolled on roll/);
     assert.deepEqual(await deploy("true"), ["false", "false"]);
     assert.equal((await deploy("true", "2"))[0], "true");
     assert.equal((await deploy("1 == 1", "1"))[0], "true");
@@ -466,7 +463,7 @@ describe("app events", () => {
     for (const { id } of await subscriptionsTo("roll"))
       await baton.client.appEvents.unsubscribe(id);
     assert.deepEqual(await subscriptionsTo("roll"), []);
-    assert.deepEqual(await deploy("false"), ["false", "false"]);
+    assert.deepEqual(await deploy("false"), []);
   });
 
   it("refuse bad declarations with their place and the line to write", async () => {

@@ -134,6 +134,18 @@ describe("manifests", () => {
     assert.equal(await stored(), "a -, b 7, a/limit 3");
   });
 
+  it("restore what a producer has omitted when it put the task", async (t) => {
+    const { client, deploy, stored } = aPlace(t);
+    const restart = async () =>
+      (await deploy([aTask("a", { maxAttempts: 2, limits: [{ count: 1 }] })])).drain();
+    await restart();
+    for (const maxAttempts of [undefined, 7]) {
+      await client.tasks.put({ name: "a", maxAttempts });
+      await restart();
+      assert.equal(await stored(), `a ${maxAttempts ?? 2}, a/limit 1`);
+    }
+  });
+
   it("report what has left the code, and remove it only under prune", async (t) => {
     const { deploy, stored, risks } = aPlace(t);
     const code = (name: string) => [aTask(name, { on: "placed" }).schedule(RARELY)];

@@ -250,7 +250,7 @@ describe("the code version of a run", () => {
     assert.deepEqual((await runs.history(id)).items, []);
   });
 
-  it("follows the last definition that has pin, also if an earlier one was the same", async () => {
+  it("pins as the running code declares, also after a rollback", async () => {
     const { name, deploy } = aFunction();
     const pins = [];
     for (const settings of [{}, { pin: true }, {}, { pin: false }, { pin: true }]) {
@@ -258,7 +258,7 @@ describe("the code version of a run", () => {
       pins.push((await baton.client.workflows.get(name)).definition.pin);
     }
 
-    assert.deepEqual(pins, [undefined, true, true, false, true]);
+    assert.deepEqual(pins, [undefined, true, undefined, false, true]);
   });
 
   it("is not pinned by a graph, or while an older server runs", async (t) => {

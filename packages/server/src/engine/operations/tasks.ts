@@ -63,7 +63,16 @@ export const TASKS = {
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });
-      if (!isNewOnly) await manifests.noteChange(context, { kind: "task", name }, definition);
+      const stated = Object.entries(given).filter(
+        ([field, value]) =>
+          field !== "name" && value !== undefined && JSON.stringify(value) !== "[]",
+      );
+      if (!isNewOnly && stated.length > 0)
+        await manifests.noteChange(
+          context,
+          { kind: "task", name, fields: Object.fromEntries(stated) },
+          definition,
+        );
       return lanes.task(namespaceId, name) ?? definition;
     },
   }),

@@ -1,5 +1,5 @@
 /** The workflows of manifests. */
-import type { Scope } from "../../base/scope.ts";
+import { isPermitted, type Scope } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { ManifestPart } from "../../engine/dispatch/manifests/part.ts";
 import { targetOf, type Named } from "../../engine/domain/manifests/manifest.ts";
@@ -26,7 +26,10 @@ export function workflowPart(parts: EngineParts & WorkflowParts): ManifestPart<D
       isFirst &&
       (await withRetry(db, () => storedBefore(db, scope.namespaceId, given))) !== undefined;
     const { workflow, isNew } = await withRetry(db, () =>
-      putWorkflow(db, scope, definition, { isNewOnly }),
+      putWorkflow(db, scope, definition, {
+        isNewOnly,
+        keepsRules: !isPermitted(scope.caller, "app_events:change"),
+      }),
     );
     return (
       !isNewOnly || isNew || JSON.stringify(workflow.definition) === JSON.stringify(definition)

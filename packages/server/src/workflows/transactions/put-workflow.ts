@@ -13,6 +13,8 @@ import { isOutlineOf, keepNewProgram, mustWait } from "./keep-program.ts";
 
 export interface PutOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
+  /** Keeps the `cancelOn` and `signalOn` that the definition lacks. @default isNewOnly */
+  readonly keepsRules?: boolean | undefined;
   readonly version?: number | undefined;
 }
 
@@ -27,7 +29,7 @@ export function putWorkflow(
   database: Database,
   scope: Scope,
   definition: WorkflowDefinition,
-  { isNewOnly = false, version: given, ...precondition }: PutOptions = {},
+  { isNewOnly = false, keepsRules = isNewOnly, version: given, ...precondition }: PutOptions = {},
 ): Promise<{ readonly workflow: WorkflowRow; readonly isNew: boolean }> {
   const { name } = definition;
   const { namespaceId } = scope;
@@ -40,8 +42,9 @@ export function putWorkflow(
     );
     const declared = rulesOf(definition);
     // The code of an older worker lacks the rules of a newer one.
-    const kept = isNewOnly && latest ? rulesBeyond(rulesOf(latest.definition), declared) : [];
-    const isOld = kept.length > 0 && (await isOutdated(tx, namespaceId, definition, latest));
+    const kept = keepsRules && latest ? rulesBeyond(rulesOf(latest.definition), declared) : [];
+    const isOld =
+      isNewOnly && kept.length > 0 && (await isOutdated(tx, namespaceId, definition, latest));
     const whole =
       kept.length === 0 || isOld ? definition : withRules(definition, [...declared, ...kept]);
     const put = await putVersion(tx, namespaceId, whole, { latest, isNewOnly, version: given });

@@ -148,6 +148,7 @@ describe("WorkerService.Connect", () => {
       idleHeartbeatIntervalMs: 8_000,
       defaultLeaseMs: undefined,
       namesakes: undefined,
+      registration: undefined,
       features:
         "streams messages ordered step-limits code-versions durable batches app-events at-most-once shared-orders",
       valueBytesMax: 0,

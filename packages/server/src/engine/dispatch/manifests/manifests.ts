@@ -9,6 +9,7 @@ import { withRetry } from "../../../db/retry.ts";
 import {
   definitionHash,
   type Named,
+  type Override,
   type Part,
   type Rollout,
   type SentManifest,
@@ -105,7 +106,11 @@ export class Manifests {
   }
 
   /** To be called after each change of something that code can declare. @param definition absent: it was deleted */
-  noteChange(scope: Scope, named: Named, definition?: unknown): Promise<void> {
+  noteChange(
+    scope: Scope,
+    named: Named & Pick<Override, "fields">,
+    definition?: unknown,
+  ): Promise<void> {
     const { db } = this.#options;
     const hash = definition === undefined ? undefined : definitionHash(definition);
     return withRetry(db, () => overridePut(db, scope, { ...named, hash, by: scope.caller.name }));

@@ -177,7 +177,9 @@ async function record(
   const unfinished = failed.union(new Set(written.flatMap((one) => one.unfinished ?? [])));
   const rows = elections.map(({ part, target, manifest, signature, hashes, before }): InForce => ({
     ...{ part, target, manifestId: manifest.id },
-    ...(unfinished.has(target) ? { hashes: before?.hashes ?? {} } : { signature, hashes }),
+    ...(unfinished.has(target)
+      ? { hashes: { ...before?.hashes, ...hashes } }
+      : { signature, hashes }),
     problems: problems.filter((one) => one.target === target),
   }));
   const done = elections.filter(({ target }) => !unfinished.has(target));

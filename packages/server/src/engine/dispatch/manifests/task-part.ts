@@ -11,7 +11,9 @@ import type { Effects } from "../../transactions/effects.ts";
 import { applyLimitsOf } from "../apply-limits.ts";
 import { limitsOfTask, type Defining } from "../job-limits.ts";
 import type { Lanes } from "../lanes.ts";
-import type { ManifestPart } from "./part.ts";
+import type { ManifestPart, Written } from "./part.ts";
+import { show } from "../../../base/names.ts";
+import { limitList, limitPausedList } from "../../store/limits/job-limit.ts";
 
 export interface TaskParts {
   readonly db: Database;
@@ -36,9 +38,10 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
     // A hello with a bad task is refused whole.
     check: () => Promise.resolve(),
     write: async (scope, { origin, targets }, changes) => {
-      // The override of a task covers its limits, which are part of its definition.
-      const tasks = changes.flatMap(({ wanted }) =>
-        wanted.filter(({ kind }) => kind === "task").map(({ definition }) => definition),
+      const tasks = changes.flatMap(({ wanted, fields }) =>
+        wanted
+          .filter(({ kind }) => kind === "task")
+          .map(({ definition }) => ({ ...definition, ...fields })),
       );
       const kept = new Set(
         changes.flatMap((change) =>
@@ -46,7 +49,8 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
         ),
       );
       await defineTasks(parts, scope, tasks, { kept, isComplete: origin === "whole" });
-      const unfinished: string[] = [];
+      const problems = await pausedLeftovers(parts, scope, tasks, kept);
+      const unfinished = problems.map(({ target }) => target);
       for (const { target, before } of changes) {
         // Runs that sleep still need the task of their function.
         if (
@@ -57,9 +61,36 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
           continue;
         if (!(await deleteTask(parts, scope, target))) unfinished.push(target);
       }
-      return { unfinished };
+      return { problems, unfinished };
     },
   };
+}
+
+/** The limits that have left the code, but that its worker may not delete. */
+async function pausedLeftovers(
+  { db }: TaskParts,
+  { namespaceId }: Scope,
+  tasks: readonly TaskDefinition[],
+  kept: ReadonlySet<string>,
+): Promise<NonNullable<Written["problems"]>> {
+  const paused = await limitPausedList(db, namespaceId);
+  if (paused.length === 0) return [];
+  return (await limitList(db, namespaceId)).flatMap(({ name, key, ofTask }) => {
+    const task = tasks.find((one) => one.name === ofTask);
+    if (
+      task === undefined ||
+      kept.has(name) ||
+      !paused.includes(name) ||
+      limitsOfTask(task).some((one) => one.name === name && one.key === key)
+    )
+      return [];
+    return {
+      kind: "limit",
+      name,
+      target: task.name,
+      message: `The limit ${show(name)} stays as it is, because it has a paused key. Resume that key, and restart a worker.`,
+    };
+  });
 }
 
 /** @throws AppError resource_exhausted */

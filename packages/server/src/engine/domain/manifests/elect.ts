@@ -24,6 +24,8 @@ export interface Election {
   readonly wanted: readonly Declaration[];
   /** To be left as they are, present or absent. */
   readonly kept: readonly Named[];
+  /** Of an override, in place of those of the task. */
+  readonly fields: Override["fields"];
   readonly ended: readonly Override[];
   readonly hashes: InForce["hashes"];
   /** If it is that of `before`, there is nothing to write. */
@@ -97,15 +99,23 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
       const others = manifest.targets.includes(target) ? (live.get(target) ?? []) : [];
       const lingering = others
         .filter((other) => other.source === manifest.source || !isNamed(other))
-        .flatMap((other) => onlyRemoved(declaredBy(other, target), declared));
+        .flatMap((other) => onlyRemoved(declaredBy(other, target), declared))
+        // Released SDKs never end an order by omission. Their part keeps it, and reports that.
+        .filter(({ ordered }) => ordered !== true || manifest.origin === "whole");
       const own = overrides.filter(
         (one) => one.target === target || declared.some((it) => keyOf(it) === keyOf(one)),
       );
       const ended = own.filter((one) => hasEnded(one, manifest, declared));
-      const kept = [...withheld, ...lingering, ...own.filter((one) => !ended.includes(one))];
+      const lasting = own.filter((one) => !ended.includes(one));
+      const kept = [
+        ...withheld,
+        ...lingering,
+        ...lasting.filter(({ fields }) => fields === undefined),
+      ];
       const keptKeys = new Set(kept.map(keyOf));
       return {
         ...{ part, target, manifest, kept, ended },
+        fields: lasting.find(({ fields }) => fields)?.fields,
         before: inForce.get(target),
         wanted: declared.filter((one) => !keptKeys.has(keyOf(one))),
         hashes: Object.fromEntries(declared.map((one) => [keyOf(one), one.hash])),
@@ -210,6 +220,7 @@ function hasEnded(
   if (now?.isRefused === true) return false;
   return (
     override.isReset ||
+    (now !== undefined && now.hash === override.ownHash) ||
     (manifest.contentRank > override.lastManifestId && now?.hash !== override.declaredHash)
   );
 }

@@ -104,7 +104,10 @@ export interface Override extends Named {
   readonly declaredHash: string;
   readonly lastManifestId: number;
   readonly isReset: boolean;
-  readonly isDeleted: boolean;
+  /** Absent: it was deleted. */
+  readonly ownHash?: string | undefined;
+  /** Of a task. Producers put tasks by name before they submit, which must not drop what the code declares for good. */
+  readonly fields?: object | undefined;
   /** Absent: it is older than the manifests. */
   readonly by?: string | undefined;
   readonly at: Date;

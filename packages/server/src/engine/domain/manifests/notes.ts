@@ -161,7 +161,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
 }
 
 function overrideNote(override: Override): Note {
-  const { kind, name, target, isDeleted } = override;
+  const { kind, name, target, ownHash } = override;
   const what =
     kind === "subscription"
       ? `A subscription of the ${targetText(target)}`
@@ -169,7 +169,7 @@ function overrideNote(override: Override): Note {
   return {
     subject: keyOf(override),
     target,
-    message: `${what} was ${isDeleted ? "deleted" : "changed"} by an operator, which overrides its code.`,
+    message: `${what} was ${ownHash === undefined ? "deleted" : "changed"} by an operator, which overrides its code.`,
     command: `baton deployments reset ${kind} ${quoted(name)}`,
   };
 }

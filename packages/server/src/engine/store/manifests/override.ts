@@ -18,9 +18,12 @@ function revise(namespaceId: number): Statement {
 export async function overridePut(
   db: Db,
   { namespaceId }: Place,
-  change: Named & { readonly hash?: string | undefined; readonly by?: string },
+  change: Named & { readonly hash?: string | undefined; readonly by?: string } & Pick<
+      Override,
+      "fields"
+    >,
 ): Promise<void> {
-  const { kind, name, hash = null, by = null } = change;
+  const { kind, name, hash = null, by = null, fields } = change;
   const key = keyOf(change);
   // Applications put schedules of their own at any rate, and those must not each cause an election.
   await db.query(sql`
@@ -34,12 +37,12 @@ export async function overridePut(
       delete from baton.manifest_override
        where namespace_id = ${namespaceId} and kind = ${kind} and name = ${name} and (select hash from declared) is not distinct from ${hash}::text
     ), changed as (
-      insert into baton.manifest_override (namespace_id, kind, name, target, declared_hash, is_deleted, changed_by, last_manifest_id)
-      select ${namespaceId}, ${kind}, ${name}, target, hash, ${hash === null}, ${by}, (select max(id) from baton.manifest)
+      insert into baton.manifest_override (namespace_id, kind, name, target, declared_hash, own_hash, fields, changed_by, last_manifest_id)
+      select ${namespaceId}, ${kind}, ${name}, target, hash, ${hash}::text, ${fields ? JSON.stringify(fields) : null}::json, ${by}, (select max(id) from baton.manifest)
         from declared
        where hash is distinct from ${hash}::text
           on conflict (namespace_id, kind, name) do update
-         set target = excluded.target, declared_hash = excluded.declared_hash, is_deleted = excluded.is_deleted, is_reset = false,
+         set target = excluded.target, declared_hash = excluded.declared_hash, own_hash = excluded.own_hash, fields = excluded.fields, is_reset = false,
              changed_by = excluded.changed_by, last_manifest_id = excluded.last_manifest_id, at = excluded.at
     )
     ${revise(namespaceId)} and (exists (select from declared) or strpos(notes::text, ${name}) > 0)`);
@@ -64,7 +67,7 @@ export function overrideList(db: Db, namespaceId: number): Promise<readonly Over
     db,
     sql`
     select kind, name, target, declared_hash as "declaredHash", last_manifest_id as "lastManifestId", is_reset as "isReset",
-           is_deleted as "isDeleted", changed_by as "by", at
+           own_hash as "ownHash", fields, changed_by as "by", at
       from baton.manifest_override
      where namespace_id = ${namespaceId}
      order by kind, name`,
