@@ -88,6 +88,8 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   });
   const outbox = await outboxModule(engine, access, {
     ...options,
+    recallProgram: (namespaceId, name) =>
+      workflows.parts.workflowLookup.recallProgram(namespaceId, name),
     enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),
   });
   const streams = streamModule(engine, workflows.parts.runs.programs);

@@ -9,7 +9,7 @@ import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
 import { Barrier } from "./dispatch/barrier.ts";
-import { behindEntries } from "./dispatch/direct-calls.ts";
+import { behindEntries, type Place } from "./dispatch/direct-calls.ts";
 import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
 import { linesOf } from "./dispatch/lines.ts";
 import { routeOf } from "./dispatch/route.ts";
@@ -29,7 +29,7 @@ const DEFAULT_CALLER: Caller = {
   permissions: new Set<Permission>(["jobs:submit", "runs:start", "runs:change", "app_events:emit"]),
 };
 
-interface OutboxOptions extends AccessOptions {
+interface OutboxOptions extends AccessOptions, Pick<Place, "recallProgram"> {
   readonly outbox?: OutboxSettings;
   readonly enterAs: Entrance["enterAs"];
 }
@@ -37,7 +37,7 @@ interface OutboxOptions extends AccessOptions {
 export async function outboxModule(
   { core, dispatch: { lanes } }: Engine,
   access: Access,
-  { outbox = {}, access: control, enterAs }: OutboxOptions,
+  { outbox = {}, access: control, enterAs, recallProgram }: OutboxOptions,
 ): Promise<Module> {
   const {
     db,
@@ -79,7 +79,11 @@ export async function outboxModule(
   return {
     operations: provide({}, {}),
     around: (wrapped, call) =>
-      behindEntries({ barrier, lanes }, wrapped, followEntries(entries, wrapped.scope, call)),
+      behindEntries(
+        { barrier, lanes, recallProgram },
+        wrapped,
+        followEntries(entries, wrapped.scope, call),
+      ),
     loops: {
       take_outbox: {
         ...every(POLL_MS_MAX, () => (pass = taker.passOnce())),

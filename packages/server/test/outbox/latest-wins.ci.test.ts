@@ -63,4 +63,23 @@ describe("competing entries of one transaction", () => {
       const { input, state } = await job.get();
       assert.deepEqual([input, state === "cancelled"], ["latest", false]);
     });
+
+  for (const way of ["debounce", "replace"])
+    it(`do not ${way} a run that is started after the commit`, async () => {
+      const { client } = site;
+      const name = `direct-${way}`;
+      const options = way === "debounce" ? { debounce: { key: "a", delayMs: 3_600_000 } } : {};
+      const limit =
+        way === "replace" && ({ limit: { key: name, count: 1, whenFull: way } } as const);
+      await client.workflows.put({ name, ...limit, steps: { a: { wait: { signal: "go" } } } });
+      await site.inTransaction(async (tx) => {
+        for (const input of "abcdef") await client.runs.start(name, input, { ...options, tx });
+      });
+
+      const run = await client.runs.start(name, "latest", options);
+
+      await taken();
+      const { input, state } = await run.get();
+      assert.deepEqual([input, state], ["latest", "running"]);
+    });
 });

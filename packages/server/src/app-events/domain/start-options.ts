@@ -87,7 +87,11 @@ function filledValue(option: Option, value: unknown, fill: Fill, field: string):
   if (option.kind === "group") return filled(option.fields, value, fill, `${field}.`);
   if (option.kind === "key" || option.kind === "text") return textOf(value);
   if (Array.isArray(value)) return value.map(textOf);
-  if (option.kind !== "instant") return value;
+  // As the value of a label, it would match no worker.
+  if (option.kind !== "instant")
+    return JSON.stringify(value).includes("${")
+      ? refuse(problemAt(field, "cannot be a template"))
+      : value;
   const text = textOf(value);
   const instant = readInstant(text);
   if (instant.kind === "instant") return new Date(instant.ms);

@@ -1,7 +1,7 @@
 /** The calls that must not overtake the entries which were committed before them. */
 import { mayBeOrdered } from "../../app/dispatch/read-order.ts";
 import { debounceIdOf, messageTo, type Intent } from "../../app/domain/order-intent.ts";
-import { picksByArrival } from "../../app/domain/order-keys.ts";
+import { picksByArrival, type OrderFacts } from "../../app/domain/order-keys.ts";
 import type { OperationName, Operations } from "../../app/operations.ts";
 import type { RequestId } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
@@ -13,9 +13,14 @@ import { isHeld } from "../../engine/store/jobs/receipt.ts";
 import type { Barrier } from "./barrier.ts";
 import { holdCall } from "./hold-call.ts";
 
-interface Place {
+export interface Place {
   readonly lanes: Lanes;
   readonly scope: Scope;
+  /** Of the latest version, if this server has it in memory. */
+  readonly recallProgram: (
+    namespaceId: number,
+    workflow: string,
+  ) => Pick<OrderFacts["runLimits"][number], "limit"> | undefined;
 }
 
 type Reader<Given extends readonly unknown[]> = (given: Given, place: Place) => readonly Intent[];
@@ -30,6 +35,11 @@ const INTENTS: { readonly [Name in OperationName]?: Reader<Parameters<Operations
       .map((name) => ({ kind: "jobs", name })),
   appEventEmit: ([event, requestId]) => (isRelayed(requestId) ? [] : [eventOf(event)]),
   appEventEmitGroup: ([events, requestIds]) => (requestIds ? [] : events.map(eventOf)),
+  runStart: ([request, requestId], place) =>
+    isRelayed(requestId) ? [] : competingStarts([request], place),
+  runStartMany: ([requests, , requestId], place) =>
+    isRelayed(requestId) ? [] : competingStarts(requests, place),
+  runStartGroup: ([requests], place) => competingStarts(requests, place),
   runSignal: ([runId, , requestId]) => (isRelayed(requestId) ? [] : [messageTo(runId)]),
   messageSend: ([message, requestId]) => (isRelayed(requestId) ? [] : [messageOf(message)]),
   messageAsk: ([message]) => [messageOf(message)],
@@ -42,7 +52,7 @@ const INTENTS: { readonly [Name in OperationName]?: Reader<Parameters<Operations
 
 /** @returns `call` itself for other operations */
 export function behindEntries(
-  { barrier, lanes }: { readonly barrier: Barrier; readonly lanes: Lanes },
+  { barrier, ...parts }: Omit<Place, "scope"> & { readonly barrier: Barrier },
   { name, scope: scopeOf, isPermitted }: Wrapped,
   call: Call,
 ): Call {
@@ -54,7 +64,7 @@ export function behindEntries(
   return (given) => {
     if (!barrier.isNeeded) return call(given);
     const scope = scopeOf();
-    const intents = read(given, { lanes, scope });
+    const intents = read(given, { ...parts, scope });
     // A caller that is going to be refused must learn nothing about entries.
     if (intents.length === 0 || !isPermitted()) return call(given);
     return isGroup
@@ -90,6 +100,35 @@ function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readon
       kind: "job",
       debounceId: spec.debounce && debounceIdOf("job", spec.task, spec.debounce.key),
     }));
+}
+
+/** Those that an older entry would replace, or be dropped for, if it came after them. */
+function competingStarts(
+  requests: readonly First<"runStart">[],
+  { recallProgram, scope }: Place,
+): readonly Intent[] {
+  return requests.flatMap((request): Intent[] => {
+    if (!("workflow" in request)) return [];
+    const { workflow, debounce, whenFull } = request;
+    const program = recallProgram(scope.namespaceId, workflow);
+    if (
+      debounce === undefined &&
+      program !== undefined &&
+      !picksByArrival(whenFull ?? program.limit?.whenFull)
+    )
+      return [];
+    const { input, limit } = request;
+    return [
+      {
+        kind: "run",
+        workflow,
+        input,
+        limit,
+        whenFull,
+        debounceId: debounce && debounceIdOf("run", workflow, debounce.key),
+      },
+    ];
+  });
 }
 
 function eventOf({ name, id = "", payload, tags }: First<"appEventEmit">): Intent {

@@ -4,6 +4,7 @@ import { withRetry } from "../../db/retry.ts";
 import { TurnReads } from "../../engine/dispatch/turn-reads.ts";
 import { workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import type { Programs } from "../transactions/programs.ts";
+import type { Program } from "../domain/program.ts";
 
 const REMEMBERED_MAX = 10_000;
 
@@ -21,6 +22,11 @@ export class WorkflowLookup {
   /** The latest version when this server last looked. The transaction that starts a run must confirm it. */
   recall(namespaceId: number, name: string): WorkflowProgram | undefined {
     return this.#latest.get(`${namespaceId} ${name}`);
+  }
+
+  recallProgram(namespaceId: number, name: string): Program | undefined {
+    const latest = this.recall(namespaceId, name);
+    return latest && this.#programs.recall(latest.program_id);
   }
 
   /** The latest version, or a certain one; undefined when there is none. */
