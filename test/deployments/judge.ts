@@ -39,6 +39,8 @@ const declarations = fc.record({
   cron: fc.constantFrom("0 3 29 2 *", "0 4 29 2 *"),
   isScheduleOfMail: fc.boolean(),
   cancelsOn: fc.subarray(["cancelled", "refunded"]),
+  hasSchemas: fc.boolean(),
+  signalKey: fc.constantFrom("id", "order"),
 });
 const age = fc.integer({ min: 0, max: 2 });
 const plan = fc.record({
@@ -96,6 +98,7 @@ export async function judge(
       await client.emit("placed", { id, account: id % 3, euros: id, cents: 100 * id });
       expected.push(`pay ${id} ${100 * id}`, `bill ${id} ${100 * id}`);
       await sleep(EVENT_INTERVAL_MS);
+      await client.emit("settled", { id, order: id });
     }
   };
   const play = async () => {
@@ -128,6 +131,8 @@ export async function judge(
     );
     await drain(() => true);
     assert.deepEqual(ledger.toSorted(), expected.toSorted());
+    for await (const { subscriberCount } of client.appEvents.list({ name: "settled" }))
+      assert.equal(subscriberCount, 1, "each run gets its signal once");
     assert.deepEqual(await inForce(client), await inForce(reference));
   } finally {
     await drain(() => true);

@@ -44,6 +44,8 @@ export const appEvent = (address: EventAddress) =>
   });
 
 export const retryAppEvent = (event: EventAddress) => call("POST", `${pathOf(event)}/retry`);
+export const replayAppEvent = (event: EventAddress) =>
+  call("POST", `${pathOf(event)}/retry`, { query: { untaken: "true" } });
 export const dismissAppEvent = (event: EventAddress) => call("POST", `${pathOf(event)}/dismiss`);
 
 export const appSubscriptions = { ...list<AppSubscription>("app-subscriptions"), ...OFTEN };

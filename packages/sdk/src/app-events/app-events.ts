@@ -54,8 +54,12 @@ export interface AppEvents {
   list(filter?: AppEventFilter): AsyncIterable<AppEvent>;
   /** @throws BatonError app_event_not_found */
   get(name: string, id: string): Promise<AppEvent>;
-  /** Retries its quarantined deliveries. `quarantinedCount` says how many were refused again. */
-  retry(name: string, id: string): Promise<AppEvent>;
+  /** Retries its quarantined deliveries. `quarantinedCount` says how many were refused again. With `untaken`, replays it if nothing took it. */
+  retry(
+    name: string,
+    id: string,
+    options?: { readonly untaken?: boolean | undefined },
+  ): Promise<AppEvent>;
   /** Gives up its quarantined deliveries. */
   dismiss(name: string, id: string): Promise<AppEvent>;
   subscriptions(): Promise<readonly AppSubscription[]>;
@@ -118,7 +122,8 @@ export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls
         yield* page.events.map(toEvent);
     },
     get: async (name, id) => toEvent(await ask(appEvents.get, { name, id })),
-    retry: async (name, id) => toEvent(await ask(appEvents.retry, { name, id })),
+    retry: async (name, id, { untaken } = {}) =>
+      toEvent(await ask(appEvents.retry, { name, id, untaken })),
     dismiss: async (name, id) => toEvent(await ask(appEvents.dismiss, { name, id })),
     subscriptions: async () =>
       (await ask(appEvents.listSubscriptions, {})).subscriptions.map(toSubscription),

@@ -14,6 +14,8 @@ import { eventPrune } from "./store/app-event.ts";
 import { deliveryNextRuns } from "./store/delivery.ts";
 import { DELIVERED_MAX, deliverPending } from "./transactions/deliver.ts";
 import { subscriptionPart } from "./operations/subscription-part.ts";
+import { ruleChangeNext } from "../workflows/store/rule-change.ts";
+import { spreadRules } from "../workflows/transactions/messages/take-rules.ts";
 
 export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS };
 
@@ -49,14 +51,32 @@ export function appEventModule(
       },
     },
   );
+  const ruleChanges = new DueBatches(
+    { ...core, announce },
+    {
+      loop: "app_events",
+      noun: "function",
+      batchMax: 1,
+      next: (most, among) => ruleChangeNext(db, most, among),
+      take: async (most, among) => {
+        const [name] = await ruleChangeNext(db, most, among);
+        return {
+          count: Number(name !== undefined && (await spreadRules(db, runs, name))),
+          effects: NO_EFFECTS,
+        };
+      },
+    },
+  );
+  const passOnce = async (): Promise<number> =>
+    Math.min(await ruleChanges.passOnce(), await pending.passOnce());
   return {
     operations: provide(APP_EVENT_OPERATIONS, { ...parts, emits }),
-    declares: { subscription: subscriptionPart(engine) },
+    declares: { subscription: subscriptionPart(engine, payloadBytesMax) },
     stop: () => emits.idle(),
     // Not among the passes that every write of a delayed job wakes.
     loops: {
       app_events: {
-        ...unlessIdle(SLOW_POLL_MS, async () => (restMs = await pending.passOnce()) < SLOW_POLL_MS),
+        ...unlessIdle(SLOW_POLL_MS, async () => (restMs = await passOnce()) < SLOW_POLL_MS),
         rest: async () => {
           await deliveryHint.wait(Math.max(1, restMs), core.stopping.signal);
           restMs = SLOW_POLL_MS;

@@ -120,6 +120,8 @@ export async function workflowModule(
     },
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
     ensureLane: (...name) => engine.lanes.ensure(...name),
+    mapInput: async (on, { kind, from }, template) =>
+      engine.manifests.handlers[kind]?.fill?.(on, template, from, false),
     readEnvironment,
     untidy: engine.untidy,
     checkInputs: runInputs.checkRuns.bind(runInputs),

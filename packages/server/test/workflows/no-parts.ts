@@ -24,6 +24,7 @@ export const NO_PARTS: RunParts = {
   readEnvironment: () => Promise.resolve([]),
   deciderOf,
   ...CONDUCTOR_TRANSLATIONS,
+  mapInput: () => Promise.resolve(undefined),
   checkInputs: () => Promise.resolve([]),
   payloadBytesMax: 0,
   links: new ApprovalLinks("key", () => "/"),

@@ -160,8 +160,11 @@ async def get(api: Api, name: str, id: str) -> AppEvent:
     return view_of(AppEvent, await api.get(_path(name, id)))
 
 
-async def repair(api: Api, name: str, id: str, verb: Literal["retry", "dismiss"]) -> AppEvent:
-    request = Request("POST", f"{_path(name, id)}/{verb}", headers="content-length: 0\r\n")
+async def repair(
+    api: Api, name: str, id: str, verb: Literal["retry", "dismiss"], *, untaken: bool = False
+) -> AppEvent:
+    query = "?untaken=true" if untaken else ""
+    request = Request("POST", f"{_path(name, id)}/{verb}{query}", headers="content-length: 0\r\n")
     return view_of(AppEvent, await api.call(request))
 
 

@@ -286,9 +286,9 @@ class AsyncAppEvents:
         """Returns an event with its payload and deliveries. Raises `app_event_not_found`."""
         return await app_events.get(self._api, name, id)
 
-    async def retry(self, name: str, id: str) -> AppEvent:
-        """Retries the quarantined deliveries of an event."""
-        return await app_events.repair(self._api, name, id, "retry")
+    async def retry(self, name: str, id: str, *, untaken: bool = False) -> AppEvent:
+        """Retries its quarantined deliveries. With `untaken`, replays it if nothing took it."""
+        return await app_events.repair(self._api, name, id, "retry", untaken=untaken)
 
     async def dismiss(self, name: str, id: str) -> AppEvent:
         """Gives up the quarantined deliveries of an event."""

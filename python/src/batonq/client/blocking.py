@@ -282,9 +282,9 @@ class AppEvents:
         """Returns an event with its payload and deliveries. Raises `app_event_not_found`."""
         return block(app_events.get(self._api, name, id))
 
-    def retry(self, name: str, id: str) -> AppEvent:
-        """Retries the quarantined deliveries of an event."""
-        return block(app_events.repair(self._api, name, id, "retry"))
+    def retry(self, name: str, id: str, *, untaken: bool = False) -> AppEvent:
+        """Retries its quarantined deliveries. With `untaken`, replays it if nothing took it."""
+        return block(app_events.repair(self._api, name, id, "retry", untaken=untaken))
 
     def dismiss(self, name: str, id: str) -> AppEvent:
         """Gives up the quarantined deliveries of an event."""

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useSearch } from "@tanstack/react-router";
 import { RotateCw } from "lucide-react";
 
-import { appEvent, dismissAppEvent, retryAppEvent } from "../../api/app-events.ts";
+import { appEvent, dismissAppEvent, replayAppEvent, retryAppEvent } from "../../api/app-events.ts";
 import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
 import { useChange } from "../../api/use-change.ts";
@@ -49,14 +49,7 @@ export function AppEventScreen() {
   };
   return (
     <Page title={visibleText(event.name)} above={above} beside={<EventMark event={event} />}>
-      {event.subscriberCount === 0 && (
-        <Note look="warning" title="Nothing took this event">
-          <p>
-            It matched no <Link to="/subscriptions">subscription</Link> and no unfinished run. Check
-            the names, filters and keys. A new subscription gets no earlier events.
-          </p>
-        </Note>
-      )}
+      {event.subscriberCount === 0 && <Untaken key={`${name} ${id}`} event={event} />}
       {event.quarantinedCount > 0 && <Quarantine key={`${name} ${id}`} event={event} />}
       <FactList facts={facts} />
       <Section title="Payload">
@@ -68,6 +61,30 @@ export function AppEventScreen() {
       </Section>
       <Deliveries event={event} />
     </Page>
+  );
+}
+
+function Untaken({ event }: { readonly event: AppEvent }) {
+  const replay = useChange(() => replayAppEvent(event));
+  return (
+    <Note look="warning" title="Nothing took this event">
+      <p role="status">
+        {replay.isSuccess && "Nothing took the replay either. "}
+        It matched no <Link to="/subscriptions">subscription</Link> and no unfinished run. Check the
+        names, filters and keys. A replay delivers it to the present subscriptions, once.
+      </p>
+      <div className={page.actions}>
+        <Button
+          needs="app_events:change"
+          disabled={replay.isPending}
+          onClick={() => replay.mutate()}
+        >
+          <RotateCw size={16} aria-hidden="true" />
+          Replay
+        </Button>
+      </div>
+      {replay.error !== null && <Fault error={replay.error} title="That did not work" />}
+    </Note>
   );
 }
 

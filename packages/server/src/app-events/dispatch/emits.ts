@@ -1,4 +1,6 @@
 /** Writes emits in batches: those that come while a transaction is under way share the next one. */
+import { isDeepStrictEqual } from "node:util";
+
 import { Batcher } from "../../base/batcher.ts";
 import {
   BATCH_BYTES_MAX,
@@ -25,9 +27,15 @@ import {
   type Plan,
   type PlanParts,
 } from "./plan-starts.ts";
+import type { Manifests } from "../../engine/dispatch/manifests/manifests.ts";
+import { stateRead } from "../../engine/store/manifests/state.ts";
+
+/** Of an event that is refused while its subscriptions keep changing. */
+const PLANS_MAX = 5;
 
 export interface EmitParts extends PlanParts, StartParts<CheckedJob> {
   readonly quotas: Quotas;
+  readonly manifests: Manifests;
   readonly onError: (error: unknown) => void;
 }
 
@@ -39,6 +47,7 @@ interface EmitCall extends Emit<CheckedJob> {
 export class Emits {
   readonly #parts: EmitParts;
   readonly #subscribers = new TurnReads<Subscribers>();
+  readonly #deployments = new TurnReads<void>();
   readonly #batcher: Batcher<EmitCall>;
   readonly #unbatched = new Set<Promise<unknown>>();
 
@@ -61,18 +70,48 @@ export class Emits {
 
   /** Resolves after the commit. @throws AppError idempotency_conflict, resource_exhausted, request_id_used, unavailable */
   async emit(event: NamedEvent, requestId: string | undefined): Promise<Emitted> {
-    const { db, quotas } = this.#parts;
-    const { namespaceId } = event;
-    const { subscriptions, hasRules } = await this.#subscribersOf(event);
-    return withStarts(this.#parts, { event, subscriptions }, (planned) => {
-      const starts = planned.filter(isWanted);
-      const write = (): Promise<Emitted> =>
-        withinMs(this.#add({ event, starts, requestId }, hasRules), DATABASE_WAIT_MS_MAX);
-      const jobCount = starts.filter(({ delivery }) => delivery.task !== undefined).length;
-      return withRequestId(db, { namespaceId, requestId }, () =>
-        jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
-      );
+    let before: Subscribers | undefined;
+    for (let plans = 1; ; plans += 1) {
+      const subscribers = await this.#subscribersOf(event);
+      const { subscriptions, hasRules } = subscribers;
+      const isFinal =
+        plans === PLANS_MAX || (before !== undefined && isDeepStrictEqual(before, subscribers));
+      const emitted = await withStarts(this.#parts, { event, subscriptions }, async (planned) => {
+        const isRefused = planned.some(
+          ({ delivery }, index) =>
+            delivery.state === "quarantined" && subscriptions[index]?.template !== undefined,
+        );
+        if (isRefused && !isFinal) return undefined;
+        return this.#commit({ event, starts: planned.filter(isWanted), requestId }, hasRules);
+      });
+      if (emitted !== undefined) return emitted;
+      before = subscribers;
+      await this.#awaitDeployment(event);
+    }
+  }
+
+  /** It writes schemas and limits before templates, and other servers hear of them later. Meanwhile they can refuse a good event. */
+  #awaitDeployment({ namespaceId }: NamedEvent): Promise<void> {
+    const { db, manifests, lanes } = this.#parts;
+    return this.#deployments.read(String(namespaceId), async () => {
+      if ((await withRetry(db, () => stateRead(db, namespaceId))).isDue)
+        await manifests.settle(namespaceId);
+      if (lanes.limits.has(namespaceId)) await withRetry(db, () => lanes.limits.load());
     });
+  }
+
+  #commit(emit: Emit<CheckedJob>, hasRules: boolean): Promise<Emitted> {
+    const { db, quotas } = this.#parts;
+    const {
+      event: { namespaceId },
+      starts,
+      requestId,
+    } = emit;
+    const write = (): Promise<Emitted> => withinMs(this.#add(emit, hasRules), DATABASE_WAIT_MS_MAX);
+    const jobCount = starts.filter(({ delivery }) => delivery.task !== undefined).length;
+    return withRequestId(db, { namespaceId, requestId }, () =>
+      jobCount === 0 ? write() : quotas.submit(namespaceId, jobCount, write),
+    );
   }
 
   /**

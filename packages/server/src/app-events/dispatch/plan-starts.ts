@@ -12,12 +12,13 @@ import type { Lanes } from "../../engine/dispatch/lanes.ts";
 import type { CheckedJob, SubmitCheck } from "../../engine/dispatch/submit/submit-check.ts";
 import { queueOf } from "../../engine/domain/new-job.ts";
 import { subscribedRun, type SubscribedRunParts } from "../../workflows/dispatch/keyed-run.ts";
-import { WHOLE_PAYLOAD, type SubscriptionSpec } from "../domain/app-event.ts";
+import type { SubscriptionSpec } from "../domain/app-event.ts";
 import { quarantined, startTags, valuesOf, type NamedEvent } from "../domain/delivery.ts";
 import { fillStartOptions } from "../domain/start-options.ts";
 import type { Subscribers } from "../store/subscription.ts";
 import { INLINE_RUNS_MAX } from "../transactions/deliver.ts";
 import type { Start } from "../transactions/deliver-starts.ts";
+import { WHOLE_PAYLOAD, type Mapping } from "../../engine/domain/manifests/templates.ts";
 
 /** Of the inputs that one transaction holds until its commit. */
 const INPUTS_BYTES_MAX = HEAP_BYTES / 3;
@@ -101,37 +102,46 @@ async function planStarts(
   };
   const late = isLate === true && { debounce: undefined };
   const workOf = async ({
-    task,
-    workflow = "",
-    options,
-    input: template = WHOLE_PAYLOAD,
-  }: SubscriptionSpec): Promise<Partial<Start<CheckedJob>>> => {
+    definition: { task, workflow = "", options, input: template = WHOLE_PAYLOAD },
+    template: hash,
+    workflowVersion,
+  }: Plan["subscriptions"][number]): Promise<Partial<Start<CheckedJob>>> => {
+    const mapping: Mapping | undefined =
+      hash === undefined
+        ? undefined
+        : { kind: "subscription", name: event.name, hash, from: event.uuid };
     const input = inputOf(template, task !== undefined);
     if (input.length > TURN_CHARACTERS) await nextTurn();
     if (task === undefined) {
       const own = fillStartOptions(START_OPTIONS.workflow, options, values);
       return {
-        run: await subscribedRun(parts, namespaceId, {
-          workflow,
-          input,
-          traceParent,
-          ...own,
-          ...late,
-          tags: startTags(event, own),
-          eventsAfterMs: event.isOvertaken ? event.writtenAtMs : undefined,
-        }),
+        run: await subscribedRun(
+          parts,
+          namespaceId,
+          {
+            workflow,
+            input,
+            traceParent,
+            ...own,
+            ...late,
+            tags: startTags(event, own),
+            eventsAfterMs: event.isOvertaken ? event.writtenAtMs : undefined,
+          },
+          { mapping, version: workflowVersion ?? undefined },
+        ),
       };
     }
     const own = fillStartOptions(START_OPTIONS.task, options, values);
     const [job] = await parts.check.admit(
       namespaceId,
-      [{ task, input, traceParent, ...own, ...late, tags: startTags(event, own) }],
+      [{ task, input, mapping, traceParent, ...own, ...late, tags: startTags(event, own) }],
       [],
     );
     return { job, isLate, orderedKeys: job?.extra?.orderedKeys };
   };
   const starts: Start<CheckedJob>[] = [];
-  for (const { id, definition } of subscriptions) {
+  for (const subscriber of subscriptions) {
+    const { id, definition } = subscriber;
     const { task, workflow, filter } = definition;
     const delivery = {
       subscriptionId: id,
@@ -141,7 +151,7 @@ async function planStarts(
       state: "pending",
     } as const;
     try {
-      if (passesFilter(filter, values)) starts.push({ delivery, ...(await workOf(definition)) });
+      if (passesFilter(filter, values)) starts.push({ delivery, ...(await workOf(subscriber)) });
       else
         starts.push({ delivery: { ...delivery, state: "skipped", error: "The filter is false." } });
     } catch (error) {

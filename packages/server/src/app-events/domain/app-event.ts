@@ -16,9 +16,6 @@ export interface NewAppEvent {
   readonly isOvertaken?: boolean | undefined;
 }
 
-/** The default template of a subscriber's input. */
-export const WHOLE_PAYLOAD = '"${payload}"';
-
 export const EVENT_SELECTIONS = ["untaken", "pending", "quarantined"] as const;
 
 export interface AppEventFilter {

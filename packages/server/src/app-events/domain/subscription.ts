@@ -10,6 +10,7 @@ import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
 import type { SubscriptionSpec } from "./app-event.ts";
 import { checkStartOptions } from "./start-options.ts";
 import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
+import { templateHash } from "../../engine/domain/manifests/templates.ts";
 
 export interface Subscription {
   readonly id: string;
@@ -65,6 +66,26 @@ export function hashOf({ filter, input, options }: SubscriptionSpec): string {
   return hashText(
     JSON.stringify([filter, input && contentOf(input), ...(options ? [contentOf(options)] : [])]),
   );
+}
+
+/** The hash of its template, unless that is an operator's. */
+export function declaredTemplate({
+  definition,
+  hashes,
+}: Pick<Subscription, "definition" | "hashes">): string | undefined {
+  const declared = hashes.at(-1);
+  if (declared === undefined) return undefined;
+  const hash = templateHash(definition.input);
+  return declared === hashOf(definition) || hashes[0] === `${declared} ${hash}` ? hash : undefined;
+}
+
+/** For an operator's change. They begin with the template of the code, which is still the code's if only the filter changes. */
+export function hashesBeforeEdit(old: Subscription | undefined): readonly string[] {
+  const { hashes = [] } = old ?? {};
+  const template = old && declaredTemplate(old);
+  return template === undefined
+    ? hashes
+    : [...new Set([`${hashes.at(-1)} ${template}`, ...hashes])];
 }
 
 export function hasTarget(

@@ -20,10 +20,16 @@ import type { EmitParts, Emits } from "../dispatch/emits.ts";
 import { withStarts } from "../dispatch/plan-starts.ts";
 import type { AppEventFilter, AppEventView, Emitted, NewAppEvent } from "../domain/app-event.ts";
 import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
-import { eventFind, eventList, eventSummary, type EventSummary } from "../store/app-event.ts";
+import {
+  eventFind,
+  eventList,
+  eventSummary,
+  type EventSummary,
+  eventLockUntaken,
+} from "../store/app-event.ts";
 import { deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.ts";
 import { subscribersOf } from "../store/subscription.ts";
-import { dismissEvent, retryEvent } from "../transactions/retry.ts";
+import { dismissEvent, retryEvent, replayEvent } from "../transactions/retry.ts";
 
 type Context = EngineContext & EmitParts & { readonly emits: Emits };
 
@@ -92,18 +98,21 @@ export const APP_EVENTS = {
       return { ...(await eventView(context, event)), payload: event.payload };
     },
   }),
-  /** Retries its quarantined deliveries. */
+  /** Retries its quarantined deliveries. @param untaken replays it if nothing took it. Not by default: it may have been emitted again under another id */
   appEventRetry: operation({
     ...OF_EVENT,
-    run: async (context: Context, name: string, id: string) => {
+    run: async (context: Context, name: string, id: string, untaken?: boolean) => {
       const { db } = context;
       const event = await requireEvent(context, name, id);
       const refused = await withRetry(db, () => deliveryLockQuarantinedStarts(db, event.number));
       const only = new Set(refused.map(({ subscriptionId }) => subscriptionId));
       const all = await withRetry(db, () => subscribersOf(db, event.namespaceId, name));
-      const subscriptions = all.subscriptions.filter((one) => only.has(one.id));
+      const isReplay =
+        untaken === true && (await withRetry(db, () => eventLockUntaken(db, event.number)));
+      const deliver = isReplay ? replayEvent : retryEvent;
+      const subscriptions = all.subscriptions.filter((one) => isReplay || only.has(one.id));
       await withStarts(context, { event, subscriptions, isLate: true }, (starts) =>
-        withRetry(db, () => db.transaction((tx) => retryEvent(tx, context, event, starts))),
+        withRetry(db, () => db.transaction((tx) => deliver(tx, context, event, starts))),
       );
       return eventView(context, event);
     },

@@ -24,15 +24,23 @@ import {
   subscriptionText,
   withDeclared,
   type Subscription,
+  declaredTemplate,
 } from "../domain/subscription.ts";
-import { subscriptionList } from "../store/subscription.ts";
+import { subscriptionList, subscriptionBindVersion } from "../store/subscription.ts";
 import {
   changeSubscriptions,
   type SubscriptionChanges,
 } from "../transactions/change-subscriptions.ts";
 import { needsOf, problemOf } from "./subscriptions.ts";
+import { eventByUuid } from "../store/app-event.ts";
+import { fillInput } from "../../base/expression/trigger.ts";
+import { valuesOf } from "../domain/delivery.ts";
+import { fitOf } from "../../engine/domain/manifests/templates.ts";
 
-export function subscriptionPart(parts: EngineParts): ManifestPart<SubscriptionSpec> {
+export function subscriptionPart(
+  parts: EngineParts,
+  bytesMax: number,
+): ManifestPart<SubscriptionSpec> {
   const { db } = parts;
   return {
     operation: "appSubscriptionApply",
@@ -73,6 +81,20 @@ export function subscriptionPart(parts: EngineParts): ManifestPart<SubscriptionS
               event: definition.event,
             },
       ),
+    fill: async (on, template, uuid, isForJob) => {
+      const event = await eventByUuid(on, uuid);
+      return event && fillInput(template, valuesOf(event), { bytesMax, isForJob });
+    },
+    bindVersion: async ({ namespaceId }, manifest, templates, { workflow, version }) => {
+      for (const one of await subscriptionList(db, namespaceId)) {
+        const isOwn = one.definition.workflow === workflow && mayReplace(manifest, one.source);
+        const hash = isOwn ? declaredTemplate(one) : undefined;
+        if (hash === undefined) continue;
+        const fits =
+          fitOf({ kind: "subscription", name: one.definition.event, hash }, templates) === "fits";
+        if (fits === (version === undefined)) await subscriptionBindVersion(db, one.id, version);
+      }
+    },
     write: ({ namespaceId }, manifest, changes) =>
       withRetry(db, () =>
         changeSubscriptions(db, namespaceId, (stored) =>

@@ -29,6 +29,7 @@ import {
   subscriptionText,
   type Declarations,
   type Subscription,
+  hashesBeforeEdit,
 } from "../domain/subscription.ts";
 import { ruleList, subscriptionList } from "../store/subscription.ts";
 import {
@@ -72,8 +73,8 @@ export const APP_SUBSCRIPTIONS = {
             {
               id,
               version: "",
-              hashes: [],
               ...stored.find((one) => one.id === id),
+              hashes: hashesBeforeEdit(stored.find((one) => one.id === id)),
               definition,
               isUndeclared: false,
             },

@@ -61,6 +61,22 @@ export async function eventFind(
   return event;
 }
 
+export async function eventByUuid(db: Db, uuid: string): Promise<StoredEvent | undefined> {
+  const [event] = await queryViews<StoredEvent>(
+    db,
+    sql`select ${columns} from baton.app_event where uuid = ${uuid}`,
+  );
+  return event;
+}
+
+/** Locks it if nothing has taken it, and it was not given up. */
+export async function eventLockUntaken(tx: Db, number: number): Promise<boolean> {
+  const rows = await tx.query(
+    sql`select from baton.app_event where number = ${number} and subscriber_count = 0 and not is_dismissed for update`,
+  );
+  return rows.length > 0;
+}
+
 export function eventRead(db: Db, numbers: readonly number[]): Promise<readonly StoredEvent[]> {
   return queryViews(
     db,
@@ -127,7 +143,18 @@ export function eventList(
      limit ${limit}`);
 }
 
-/** Keeps events with open deliveries, and those that the retry of an earlier start or run needs. @returns how many of at most `limit` */
+/** Of the delivery `sent` of the event `old`. A mapping names its event. */
+const mayBeMappedAgain = sql`exists (
+  select from (select options::text from baton.job where id = sent.job_id
+                union all
+               select options::text from baton.job_finished where id = sent.job_id and state <> 'succeeded'
+                union all
+               select state::text from baton.run where id = sent.run_id
+                union all
+               select state::text from baton.run_finished where id = sent.run_id and outcome <> 'succeeded') as work(marks)
+   where strpos(marks, old.uuid::text) > 0)`;
+
+/** Keeps events with open deliveries, those whose work may need its input made again, and those that the retry of an earlier start or run needs. @returns how many of at most `limit` */
 export async function eventPrune(db: Db, daysKept: number, limit: number): Promise<number> {
   const rows = await db.query(sql`
     with needed as materialized (
@@ -143,6 +170,8 @@ export async function eventPrune(db: Db, daysKept: number, limit: number): Promi
                select number from baton.app_event as old
                 where at < (select baton.clock() - ${daysKept}::integer * interval '24 hours')
                   and not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
+                  and not exists (select from baton.app_delivery as sent
+                                   where event_number = old.number and state = 'delivered' and action = 'start' and ${mayBeMappedAgain})
                   and not exists (select from needed where namespace_id = old.namespace_id and event = old.name and after_number < old.number)
                   and not exists (select from baton.app_delivery as sent
                                     join baton.run_subscription as own on rule_id = subscription_id and own.key = sent.key

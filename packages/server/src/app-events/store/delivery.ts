@@ -44,11 +44,18 @@ export async function deliveryFanOut(
   tx: Db,
   eventNumber: number,
   { subscriptionId, action, workflow, signal, key }: Delivery,
-  { runsMax, idsMax }: { readonly runsMax: number; readonly idsMax: number },
+  {
+    runsMax,
+    idsMax,
+    isLate,
+  }: { readonly runsMax: number; readonly idsMax: number; readonly isLate: boolean },
 ): Promise<{ readonly count: number; readonly runIds: readonly string[] }> {
+  const isEarlier = sql`(select created_at from baton.run where id = run_id) < (select at from baton.app_event where number = ${eventNumber})`;
   const [row] = await tx.query<{ count: number; runIds: string[] }>(sql`
     with matched as (
-      select run_id from baton.run_subscription where rule_id = ${subscriptionId} and key = ${key} and not is_ended limit ${runsMax + 1}
+      select run_id from baton.run_subscription
+       where rule_id = ${subscriptionId} and key = ${key} and not is_ended and ${isLate ? isEarlier : sql`true`}
+       limit ${runsMax + 1}
     ), inserted as (
       insert into baton.app_delivery (event_number, subscription_id, action, workflow, signal, key, state, run_id)
       select ${eventNumber}, ${subscriptionId}, ${action}, ${workflow}, ${signal ?? null}, ${key}, 'pending', run_id

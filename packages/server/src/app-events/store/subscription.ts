@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
 import { isLatestRule } from "../../engine/store/risk.ts";
 import type { RuleRow } from "../../workflows/store/run-subscription.ts";
-import type { Subscription } from "../domain/subscription.ts";
+import { type Subscription, declaredTemplate } from "../domain/subscription.ts";
 
 /** So that concurrent emits take the locks of their targets in one order. */
 const byTarget = sql`order by definition ->> 'workflow', definition ->> 'task'`;
@@ -22,8 +22,15 @@ export function subscriptionList(db: Db, namespaceId: number): Promise<readonly 
   );
 }
 
+interface Subscriber extends Pick<Subscription, "id" | "definition" | "hashes"> {
+  /** Of its workflow. It is read with the template, because a deployment can come between two reads. */
+  readonly workflowVersion: number | null;
+  /** See {@link declaredTemplate}. */
+  readonly template?: string | undefined;
+}
+
 export interface Subscribers {
-  readonly subscriptions: readonly Pick<Subscription, "id" | "definition">[];
+  readonly subscriptions: readonly Subscriber[];
   /** Whether the event can cancel or signal runs. */
   readonly hasRules: boolean;
 }
@@ -34,15 +41,22 @@ export async function subscribersOf(
   event: string,
 ): Promise<Subscribers> {
   const isOwn = sql`namespace_id = ${namespaceId} and event = ${event}`;
+  const version = sql`coalesce(bound_version, (
+    select max(version) from baton.workflow
+     where workflow.namespace_id = app_subscription.namespace_id and name = app_subscription.definition ->> 'workflow'))`;
   const [row] = await db.query<Subscribers>(
     sql`
-    select coalesce(json_agg(json_build_object('id', id, 'definition', definition) ${byTarget}), '[]') as subscriptions,
+    select coalesce(json_agg(json_build_object('id', id, 'definition', definition, 'hashes', source_hashes, 'workflowVersion', ${version}) ${byTarget}), '[]') as subscriptions,
            exists (select from baton.run_rule where ${isOwn} and ${isInUse}) as "hasRules"
       from baton.app_subscription
      where ${isOwn}`,
     "app_event_subscribers",
   );
-  return row ?? assert.fail("an aggregate gives a row");
+  const { subscriptions, hasRules } = row ?? assert.fail("an aggregate gives a row");
+  return {
+    hasRules,
+    subscriptions: subscriptions.map((one) => ({ ...one, template: declaredTemplate(one) })),
+  };
 }
 
 export async function subscriptionPut(
@@ -57,7 +71,18 @@ export async function subscriptionPut(
            as given(id uuid, definition json, source text, version text, hashes text[], "isUndeclared" boolean)
         on conflict (id) do update
        set definition = excluded.definition, source = excluded.source, source_version = excluded.source_version, source_hashes = excluded.source_hashes,
-           is_undeclared = excluded.is_undeclared`);
+           is_undeclared = excluded.is_undeclared, bound_version = null`);
+}
+
+/** See `ManifestPart.bindVersion`. One that is bound keeps its version. */
+export async function subscriptionBindVersion(
+  db: Db,
+  id: string,
+  version: number | undefined,
+): Promise<void> {
+  await db.query(sql`
+    update baton.app_subscription set bound_version = ${version ?? null}
+     where id = ${id} and (bound_version is null) = ${version !== undefined}`);
 }
 
 export async function subscriptionDelete(

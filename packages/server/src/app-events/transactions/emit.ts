@@ -177,11 +177,12 @@ async function lockRules(
   return deliveries;
 }
 
-/** @returns the first runs, and the deliveries that reach no run */
-async function matchRuns(
+/** @param isLate later runs can exist @returns the first runs, and the deliveries that reach no run */
+export async function matchRuns(
   tx: Transaction,
   eventNumber: number,
   ofRules: readonly Delivery[],
+  isLate = false,
 ): Promise<{ readonly runIds: readonly string[]; readonly others: readonly Delivery[] }> {
   const others = ofRules.filter(({ key }) => key === undefined);
   const runIds: string[] = [];
@@ -190,6 +191,7 @@ async function matchRuns(
     const matched = await deliveryFanOut(tx, eventNumber, delivery, {
       runsMax: RUNS_MAX,
       idsMax: INLINE_RUNS_MAX,
+      isLate,
     });
     if (matched.count === 0) others.push(delivery);
     else if (matched.count > RUNS_MAX) {

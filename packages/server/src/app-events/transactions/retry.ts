@@ -1,4 +1,4 @@
-/** Retries or dismisses the quarantined deliveries of an event. */
+/** Retries or dismisses the quarantined deliveries of an event, and replays one that nothing took. */
 import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
@@ -15,10 +15,17 @@ import {
   type Delivery,
   type StoredEvent,
 } from "../domain/delivery.ts";
-import { eventAddSubscribers, eventListLater, eventRead } from "../store/app-event.ts";
+import {
+  eventAddSubscribers,
+  eventListLater,
+  eventRead,
+  eventLockUntaken,
+} from "../store/app-event.ts";
 import * as store from "../store/delivery.ts";
-import { startEach, type Start, type StartParts } from "./deliver-starts.ts";
+import { startEach, type Start, type StartParts, holdTurn } from "./deliver-starts.ts";
 import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
+import { ruleListInUse } from "../store/subscription.ts";
+import { matchRuns } from "./emit.ts";
 
 /** Payloads in memory at once. */
 const READ_EVENTS_MAX = 10;
@@ -48,6 +55,41 @@ export async function retryEvent<Job>(
     if (outcome.runId !== undefined) await deliverPending(tx, parts, [outcome.runId]);
   }
   await wakeHeldKeys(tx, parts, refused);
+}
+
+/** Delivers an event that nothing has taken. Safe to repeat: its first delivery makes it taken. @param starts of all present subscriptions */
+export async function replayEvent<Job>(
+  tx: Transaction,
+  parts: StartParts<Job>,
+  event: StoredEvent,
+  starts: readonly Start<Job>[],
+): Promise<void> {
+  const { number: eventNumber, namespaceId, name } = event;
+  if (!(await eventLockUntaken(tx, eventNumber))) return;
+  const values = valuesOf(event);
+  const ofRules = (await ruleListInUse(tx, namespaceId, [name])).flatMap(
+    (rule) => ruleDelivery(rule, values) ?? [],
+  );
+  await store.deliveryDeleteUnmatched(
+    tx,
+    eventNumber,
+    ofRules.map((one) => one.subscriptionId),
+  );
+  const { runIds, others } = await matchRuns(tx, eventNumber, ofRules, true);
+  await deliverPending(tx, parts, runIds);
+  const made: Delivery[] = [];
+  for (const start of starts.filter(({ delivery }) => delivery.state !== "skipped"))
+    made.push(await holdTurn(tx, await startLate(tx, parts, event, start), start));
+  await store.deliveryInsert(
+    tx,
+    [...others, ...made].map((one) => ({ eventNumber, ...one })),
+  );
+  await eventAddSubscribers(tx, eventNumber, made.length);
+  await deliverPending(
+    tx,
+    parts,
+    made.flatMap(({ runId }) => runId ?? []),
+  );
 }
 
 export async function dismissEvent(

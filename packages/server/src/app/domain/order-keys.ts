@@ -10,7 +10,7 @@ import { hash } from "node:crypto";
 
 import { ACROSS_TASKS, START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
 
-import { WHOLE_PAYLOAD, type SubscriptionSpec } from "../../app-events/domain/app-event.ts";
+import type { SubscriptionSpec } from "../../app-events/domain/app-event.ts";
 import { startTags, valuesOf } from "../../app-events/domain/delivery.ts";
 import { fillStartOptions } from "../../app-events/domain/start-options.ts";
 import type { ExpressionContext } from "../../base/expression/evaluate-expression.ts";
@@ -21,6 +21,7 @@ import { runKeyOf } from "../../workflows/domain/messages/event-rules.ts";
 import type { EventRule, Program } from "../../workflows/domain/program.ts";
 import { limitOfRun } from "../../workflows/domain/run-limit.ts";
 import { attempt, debounceIdOf, type Intent, type IntentOf } from "./order-intent.ts";
+import { WHOLE_PAYLOAD } from "../../engine/domain/manifests/templates.ts";
 
 export interface OrderRule {
   readonly id: string;

@@ -30,6 +30,7 @@ export interface JobOptions extends Pick<
   keyof RowsWith<typeof JOB_OPTIONS, { isStored: true }>
 > {
   readonly resultBytesMax?: number | undefined;
+  readonly mapping?: JobSpec["mapping"];
   /** Of the span that submitted the job. */
   readonly traceParent?: string | undefined;
   /** The `idempotencyKey` that its handler gets. Absent: its id. */
@@ -52,6 +53,7 @@ const TASK_OPTIONS = optionsAt("task");
 const STORED_NAMES: ReadonlySet<string> = new Set([
   ...Object.entries<Option>(JOB_OPTIONS).flatMap(([name, { isStored }]) => (isStored ? name : [])),
   "resultBytesMax",
+  "mapping",
 ]);
 
 /** Where steps of workflows wait that need no code of users. Each server runs a worker for it. */

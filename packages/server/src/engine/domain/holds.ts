@@ -15,7 +15,8 @@ import {
   missingVersionText,
   splitCodeVersions,
 } from "./workers/code-versions.ts";
-import { VALUES_LABEL, labelsText, type Labels } from "./wants.ts";
+import { VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "./wants.ts";
+import { MISMATCH_CODE, RISKS } from "./risks.ts";
 
 export const HOLD_KINDS = [
   "scheduled",
@@ -175,6 +176,8 @@ function timeHold({ attempt, runAt, createdAt, error }: HeldJob): Hold {
       since: createdAt,
     };
   }
+  if (error?.code === MISMATCH_CODE)
+    return { kind: "retry_delayed", message: `${error.message} The next try is ${at}.` };
   const why =
     error === undefined
       ? ""
@@ -332,6 +335,11 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
         ? `The worker "${paused}" for this task is`
         : `All ${lane.pausedWorkers.length} workers for this task are`;
     return { kind: "workers_paused", message: `${workers} paused. Resume: ${command}`, command };
+  }
+  if (lane.workerCount === 0 && lane.requires?.[TEMPLATES_LABEL] !== undefined) {
+    const { what, remedy } = RISKS[MISMATCH_CODE];
+    const message = job.error?.code === MISMATCH_CODE ? job.error.message : `${what}. ${remedy}`;
+    return { kind: "code_version_missing", message, since };
   }
   const { codeVersions, labels: others } = splitCodeVersions(lane.requires);
   const [version] = Object.values(codeVersions);

@@ -167,6 +167,7 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
     const filled = {
       ...rest,
       isInOrder: undefined,
+      mapping: undefined,
       input,
       tags: tags?.length === 0 && spec.tags?.length === 1 ? undefined : tags,
       queue: spec.queue ?? DEFAULT_QUEUE,

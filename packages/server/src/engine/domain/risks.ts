@@ -4,6 +4,9 @@ import type { Finding } from "../../base/finding.ts";
 /** A shorter block of a worker is not reported. */
 export const BLOCKED_MS_MIN = 30_000;
 
+/** Also the error of such a job. */
+export const MISMATCH_CODE = "template_mismatch";
+
 export const RISKS = {
   undelivered: {
     what: "Notifications, events or broker messages were not delivered",
@@ -87,6 +90,11 @@ export const RISKS = {
   declaration_refused: {
     what: "Declarations of the running code are not in force",
     remedy: "Read the reasons in `baton deployments`.",
+  },
+  template_mismatch: {
+    what: "Jobs wait because another version's template has made their input, and it cannot be made again",
+    remedy:
+      'Start a worker of that version, or declare a template that fits: an entry of `on` with the filter "false" starts nothing new. Or cancel the work, and submit it again.',
   },
   applications_overlap: {
     what: "Several applications declare the same tasks or workflows, and can run each other's jobs",

@@ -20,6 +20,8 @@ export interface Wants {
 export const ANYWHERE = "";
 /** The server gives this label to workers that can read opaque values, and does not show it. */
 export const VALUES_LABEL = "baton.values";
+/** Another hidden one: the hash of a worker's input templates. A job requires that it is none of those that have not fitted. */
+export const TEMPLATES_LABEL = "baton.templates";
 const LEAST = ">=";
 
 /** The same text for the same wishes; a job's own replace those of its task. */
@@ -64,6 +66,7 @@ function labelsIn(value: unknown): Labels {
 export function hasLabels(worker: Labels, wanted: Labels = {}): boolean {
   return Object.entries(wanted).every(([name, value]) => {
     const own = Object.hasOwn(worker, name) ? worker[name] : undefined;
+    if (name === TEMPLATES_LABEL) return own === undefined || !value.includes(own);
     if (own === undefined) return false;
     if (!value.startsWith(LEAST)) return own === value;
     return compareVersions(own, value.slice(LEAST.length).trim()) >= 0;

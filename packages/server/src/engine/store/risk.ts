@@ -13,6 +13,8 @@ const WAITS_READ_MAX = 100_000;
 const CYCLE_RUNS_MAX = 10;
 
 const dayAgo = sql`(select baton.clock() - interval '1 day')`;
+/** Of an incident that lasts as long as its job waits. */
+const isMismatched = sql`case when kind = 'template_mismatch' then (select strpos(error::text, kind) > 0 from baton.job where id = subject::uuid) end`;
 
 export interface Incident {
   readonly kind: RiskKind;
@@ -72,7 +74,9 @@ export async function incidentClear(
 }
 
 export async function incidentPrune(db: Db): Promise<void> {
-  await db.query(sql`delete from baton.incident where at < ${dayAgo}`);
+  await db.query(
+    sql`delete from baton.incident where at < ${dayAgo} and ${isMismatched} is not true`,
+  );
 }
 
 /** Runs that reach themselves through asks and joins. The row of a cancelled step stays for a while, but its run no longer names it. */
@@ -132,13 +136,14 @@ export function riskList(db: Db): Promise<readonly Risk[]> {
         from unnest(${Object.keys(RISKS)}::text[]) as known(kind)
        cross join lateral (
                select namespace_id, subject, at from baton.incident
-                where kind = known.kind and at > ${dayAgo}
+                where kind = known.kind and (at > ${dayAgo} or kind = 'template_mismatch')
                   and (kind <> 'schedule_undeclared'
                        or (select paused_at is null from baton.schedule
                             where schedule.namespace_id = incident.namespace_id and name = subject))
                   and (kind <> 'order_undeclared'
                        or (select definition->>'ordered' = 'true' from baton.job_limit
                             where job_limit.namespace_id = incident.namespace_id and name = subject))
+                  and (kind <> 'template_mismatch' or ${isMismatched})
                   and (kind <> 'order_split'
                        or (select definition->>'ordered' = 'true' and definition->>'sharedAs' is null from baton.job_limit
                             where job_limit.namespace_id = incident.namespace_id and name = subject))

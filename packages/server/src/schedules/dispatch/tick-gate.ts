@@ -13,6 +13,7 @@ import type { TickCause } from "../domain/advance-schedule.ts";
 import * as store from "../store/pending-tick.ts";
 import { skipOf, type ScheduleParts, type Skip } from "../transactions/advance-schedules.ts";
 import { endPendingTick } from "../transactions/pending-ticks.ts";
+import { contentOf } from "../../base/json/fingerprints.ts";
 
 export const GATE_LOOP = "before_tick";
 
@@ -128,7 +129,13 @@ export class TickGate {
     const due = { id, namespace, schedule, nominalAt: new Date(nominalAt), cause };
     const spec = await hook.ask(due, job.spec, this.#stopping.signal);
     const { payloadBytesMax } = this.#parts;
-    if (Buffer.byteLength(spec.input) <= payloadBytesMax) return { ...job, spec };
+    // Mapping it again would undo what a hook has changed.
+    const mapping =
+      job.spec.mapping && contentOf(spec.input) === contentOf(job.spec.input)
+        ? job.spec.mapping
+        : undefined;
+    if (Buffer.byteLength(spec.input) <= payloadBytesMax)
+      return { ...job, spec: { ...spec, mapping } };
     throw new AppError("payload_too_large", `input must be at most ${payloadBytesMax} bytes`);
   }
 }

@@ -15,6 +15,7 @@ import * as change from "../transactions/change-schedules.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 import { targetOf } from "../../engine/domain/manifests/manifest.ts";
+import { scheduleTemplateSet } from "../store/declared-input.ts";
 
 export interface ApplyOptions {
   /** The program that keeps these schedules. */
@@ -110,6 +111,13 @@ export const SCHEDULE_CHANGES = {
       for (const [index, { name, result }] of applied.entries())
         if (result === "updated" || result === "removed")
           await manifests.noteChange(context, { kind: "schedule", name }, requests[index]);
+      for (const [index, request] of governed ? requests.entries() : []) {
+        const isStored = ["created", "updated", "unchanged"].includes(applied[index]?.result ?? "");
+        if (isStored && !isElected(request.job.task))
+          await withRetry(context.db, () =>
+            scheduleTemplateSet(context.db, context.namespaceId, request),
+          );
+      }
       return applied;
     },
   }),

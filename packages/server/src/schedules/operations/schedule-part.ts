@@ -12,6 +12,10 @@ import { declareSchedule, deleteSchedule } from "../transactions/change-schedule
 import { checkAll, type ScheduleScope } from "../transactions/check-requests.ts";
 import { needsOf } from "./schedule-changes.ts";
 import type { ScheduleContext } from "./schedule-views.ts";
+import { scheduleBindVersion } from "../store/declared-input.ts";
+import { fillInput } from "../../base/expression/trigger.ts";
+import { STRICT } from "../../base/expression/evaluate-expression.ts";
+import { readJson } from "../../base/json/exact-json.ts";
 
 export function schedulePart(
   parts: Omit<ScheduleContext, keyof Scope>,
@@ -33,6 +37,15 @@ export function schedulePart(
       await withRetry(db, () => checkAll(db, scopeOf(scope), [request]));
     },
     owned,
+    fill: async (_db, template, from, isForJob) =>
+      fillInput(
+        template,
+        { tick: readJson(from), [STRICT]: true },
+        { bytesMax: schedules.payloadBytesMax, isForJob },
+      ),
+    bindVersion: async ({ namespaceId }, _manifest, templates, bound) => {
+      for (const template of templates) await scheduleBindVersion(db, namespaceId, template, bound);
+    },
     write: async (scope, manifest, changes) => {
       const problems: (Problem & { readonly target: string })[] = [];
       for (const { kind, name, target, definition, isForced } of changes.flatMap(

@@ -22,6 +22,12 @@ export interface DueSchedule {
   readonly rule_text: string;
   readonly policy: SchedulePolicy;
   readonly target: ScheduleTarget;
+  /** Of the input that a worker has declared. An operator may have replaced that since. */
+  readonly declared: {
+    readonly name: string;
+    readonly hash: string;
+    readonly boundVersion: number | null;
+  } | null;
   readonly paused_ms: number | null;
   readonly paused_until_ms: number | null;
   readonly failure_count: number;
@@ -60,6 +66,8 @@ const stateColumns = sql`due.schedule_id, due.revision as due_revision, due.fail
            ${ms(sql`due.handled_at`)} as handled_ms, ${ms(sql`due.due_at`)} as due_ms,
            ${ms(sql`due.fired_at`)} as fired_ms, ${ms(sql`due.succeeded_at`)} as succeeded_ms`;
 const dueColumns = sql`schedule.id, schedule.namespace_id, schedule.revision, schedule.rule::text as rule_text, schedule.policy, schedule.target,
+         case when schedule.declared_template is not null
+              then json_build_object('name', schedule.name, 'hash', schedule.declared_template, 'boundVersion', schedule.bound_version) end as declared,
          ${ms(sql`schedule.paused_at`)} as paused_ms, ${ms(sql`schedule.paused_until`)} as paused_until_ms,
          ${nowMs} as now_ms`;
 const allColumns = sql`${dueColumns}, schedule.rule, schedule.name, schedule.description, schedule.source, schedule.source_version,

@@ -36,6 +36,7 @@ import { tickContext } from "../domain/tick-context.ts";
 import { pendingTickInsert } from "../store/pending-tick.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
+import { templateHash, type Mapping } from "../../engine/domain/manifests/templates.ts";
 
 /** What firing needs from the rest of the engine. */
 export interface ScheduleParts extends OwnedWork {
@@ -341,18 +342,36 @@ export function makeJob(
     now_ms: nowMs,
     target,
     rule_text: ruleText,
+    declared,
   }: store.DueSchedule,
   tick: StartedTick,
   intervalStart: () => number | undefined,
 ): MadeJob {
-  const { job: spec, run } = target;
+  const { job: spec } = target;
+  const own =
+    declared !== null && declared.hash === templateHash(spec.input) ? declared : undefined;
+  const run = own?.boundVersion
+    ? { ...target.run, version: target.run?.version ?? own.boundVersion }
+    : target.run;
+  // All of them, because the template of another version can name others than this one.
+  const values =
+    own &&
+    orRuleFailure(() =>
+      JSON.stringify(tickContext({ ...tick, ruleText }, nowMs, intervalStart).tick),
+    );
+  const mapping: Mapping | undefined = own && {
+    kind: "schedule",
+    name: own.name,
+    hash: own.hash,
+    from: typeof values === "string" ? values : "{}",
+  };
   const made = (input: string): MadeJob => ({
     kind: "job",
     job: {
       id: tick.jobId,
       namespaceId,
       owner: { kind: "schedule", id: scheduleId },
-      spec: { ...spec, input },
+      spec: { ...spec, input, ...(mapping && { mapping }) },
       run,
     },
   });

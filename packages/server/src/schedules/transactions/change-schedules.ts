@@ -31,6 +31,7 @@ import { rulesInForce } from "./backfill.ts";
 import { checkAll, checkIn, type CheckedSpec, type ScheduleScope } from "./check-requests.ts";
 import { hashText } from "../../base/hash-text.ts";
 import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
+import { scheduleTemplateSet } from "../store/declared-input.ts";
 
 type Locked = LockedSchedule<store.ScheduleRow>;
 
@@ -199,6 +200,7 @@ export function declareSchedule(
           : "foreign";
       },
     );
+    if (written.result !== "foreign") await scheduleTemplateSet(tx, scope.namespaceId, request);
     await keepCalendars(tx, scope, request, checked);
     return written;
   });

@@ -14,6 +14,7 @@ import type { RunRequest } from "../domain/run-request.ts";
 import type { RunParts, RunStart } from "../transactions/run-parts.ts";
 import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowLookup } from "./workflow-lookup.ts";
+import { runMapping, type Mapping } from "../../engine/domain/manifests/templates.ts";
 
 export type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
 
@@ -79,8 +80,9 @@ export async function subscribedRun(
   { db, runs, workflowLookup, idempotencyMs }: SubscribedRunParts,
   namespaceId: number,
   request: RunRequest & { readonly workflow: string },
+  subscribed: { readonly mapping: Mapping | undefined; readonly version: number | undefined },
 ): Promise<KeyedRun> {
-  const { workflow, version, input } = request;
+  const { workflow, version = subscribed.version, input } = request;
   refuse(checkRunOptions(request));
   const found =
     (await workflowLookup.find(namespaceId, workflow, version)) ??
@@ -92,7 +94,12 @@ export async function subscribedRun(
   ]);
   const checked = opaqueRefusal(compiled, workflow, input) ?? filled;
   if (checked instanceof AppError) throw checked;
-  return keyedRun({ namespaceId, idempotencyMs }, { request, program, compiled }, checked);
+  const { start, keys } = keyedRun(
+    { namespaceId, idempotencyMs },
+    { request, program, compiled },
+    checked,
+  );
+  return { keys, start: { ...start, mapping: runMapping(subscribed.mapping, checked) } };
 }
 
 export function refuseWorkflow(name: string, version: number | undefined): never {

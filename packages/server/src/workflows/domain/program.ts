@@ -317,3 +317,11 @@ export function packStep({ step, execution }: StepRef): number {
 export function unpackStep(packed: number): StepRef {
   return { step: packed % STEP_NUMBERS, execution: Math.floor(packed / STEP_NUMBERS) };
 }
+
+export interface TakenRules {
+  readonly rules: readonly EventRule[];
+  /** One for each rule, from the input that its own code's template makes. They count while the run has the input `from` that event or tick. */
+  readonly mapped?:
+    | { readonly from: string; readonly keys: readonly (string | null)[] }
+    | undefined;
+}

@@ -1,11 +1,12 @@
 /** What a run knows between two decisions. It is kept as JSON text; only {@link decide} reads and changes it. */
 import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/domain/job.ts";
-import { unpackStep, type Program } from "./program.ts";
+import { unpackStep, type Program, type TakenRules } from "./program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
 import type { OuterReaction, Retry } from "./repairs/retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./repairs/unresolved.ts";
 import type { Mailbox } from "./messages/mailbox.ts";
+import type { RunMapping } from "../../engine/domain/manifests/templates.ts";
 
 export const STEP_STATES = [
   "pending",
@@ -234,6 +235,10 @@ export interface Inherited {
 
 export interface RunState extends Inherited, RunNotices {
   isStarted?: boolean;
+  /** Of a function whose input a template has made. */
+  readonly mapping?: RunMapping | undefined;
+  /** Of a function: the `cancelOn` and `signalOn` of other code, in place of its program's. */
+  taken?: TakenRules | undefined;
   /** Start options for the run's interpreter. */
   readonly given?: object | undefined;
   /** Of an interpreted run. See `Journals` for the stamp; `memo` is the interpreter's. */
@@ -339,7 +344,7 @@ export interface RunState extends Inherited, RunNotices {
 }
 
 export function initialState(
-  { steps, variables = {} }: Program,
+  { steps, variables = {}, isFunction }: Program,
   {
     traceParent,
     jobDefaults,
@@ -350,9 +355,10 @@ export function initialState(
     key,
     placeId,
     uniqueKey,
+    mapping,
     mailbox,
   }: Inherited &
-    Pick<RunState, "given" | "key" | "placeId" | "uniqueKey" | "mailbox"> & {
+    Pick<RunState, "given" | "key" | "placeId" | "uniqueKey" | "mailbox" | "mapping"> & {
       readonly delay?: RunDelay | undefined;
     } = {},
 ): RunState {
@@ -380,6 +386,7 @@ export function initialState(
     ...(key !== undefined && { key, placeId }),
     ...(uniqueKey !== undefined && { uniqueKey }),
     ...(mailbox !== undefined && { mailbox }),
+    ...(mapping !== undefined && isFunction === true && { mapping }),
   };
 }
 

@@ -242,7 +242,7 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
     warnings: [
       ...(state.warnings ?? []),
       ...(await pinWarnings(context, summary)),
-      ...(program.eventRules ? await keyWarnings(context, summary.id) : []),
+      ...((program.eventRules ?? state.taken) ? await keyWarnings(context, summary.id) : []),
     ],
     uniqueKey: state.uniqueKey,
     unreadCount: state.mailbox?.count || undefined,

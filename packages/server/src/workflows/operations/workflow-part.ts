@@ -1,52 +1,49 @@
 /** The workflows of manifests. */
-import { isPermitted, type Scope } from "../../base/scope.ts";
+import { isPermitted } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { ManifestPart } from "../../engine/dispatch/manifests/part.ts";
-import { targetOf, type Named } from "../../engine/domain/manifests/manifest.ts";
+import { targetOf, type Named, type Manifest } from "../../engine/domain/manifests/manifest.ts";
 import type { EngineParts } from "../../engine/operations/context.ts";
 import { readDefinition as readShape } from "../domain/read-definition.ts";
 import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../transactions/wake-for-code.ts";
-import type { WorkflowParts } from "./context.ts";
+import type { WorkflowContext, WorkflowParts } from "./context.ts";
 import { readUsable, ruleNeedsOf, type DeclaredWorkflow } from "./workflows.ts";
 import { targetForget } from "../../engine/store/manifests/override.ts";
 import { workflowFind } from "../store/workflow.ts";
+import { lingeringRules, rulesOf, withRules } from "../domain/messages/event-rules.ts";
+import { publishRules, rulesOfWorkers, spreadRules } from "../transactions/messages/take-rules.ts";
+import { lastEventNumber, type FunctionName } from "../store/rule-change.ts";
+import {
+  storedTemplates,
+  type Templates,
+  TRIGGER_KINDS,
+} from "../../engine/domain/manifests/templates.ts";
+import { declaredIn } from "../../engine/store/manifests/declared.ts";
+
+/** Of runs that take new rules while the worker waits for its welcome. A loop does the others. */
+const INLINE_BATCHES_MAX = 3;
 
 export function workflowPart(parts: EngineParts & WorkflowParts): ManifestPart<DeclaredWorkflow> {
   const { db, announce } = parts;
-  /** @returns false if it leaves a version that was saved after this definition, before any manifest had the workflow */
-  const save = async (
-    scope: Scope,
-    { definition: given }: DeclaredWorkflow,
-    isFirst: boolean,
-  ): Promise<boolean> => {
-    const { definition } = await readUsable({ ...parts, ...scope }, given);
-    if (definition === undefined) return true;
-    const isNewOnly =
-      isFirst &&
-      (await withRetry(db, () => storedBefore(db, scope.namespaceId, given))) !== undefined;
-    const { workflow, isNew } = await withRetry(db, () =>
-      putWorkflow(db, scope, definition, {
-        isNewOnly,
-        keepsRules: !isPermitted(scope.caller, "app_events:change"),
-      }),
-    );
-    return (
-      !isNewOnly || isNew || JSON.stringify(workflow.definition) === JSON.stringify(definition)
-    );
-  };
   return {
     operation: "workflowPut",
     permission: "workflows:change",
     alsoNeeds: (_scope, { definition }) => Promise.resolve(ruleNeedsOf(definition)),
     check: async (scope, { definition }) =>
       void (await readUsable({ ...parts, ...scope }, definition)),
-    write: async (scope, _manifest, changes) => {
+    write: async (scope, manifest, changes) => {
       const edited: Named[] = [];
+      const unfinished: string[] = [];
       for (const { wanted, before } of changes)
-        for (const one of wanted)
-          if (!(await save(scope, one.definition, before === undefined))) edited.push(one);
-      return { edited };
+        for (const one of wanted) {
+          const result = await withRetry(db, () =>
+            save({ ...parts, ...scope }, manifest, one.definition, before === undefined),
+          );
+          if (result === "edited") edited.push(one);
+          if (result === "lingering") unfinished.push(one.target);
+        }
+      return { edited, unfinished };
     },
     connected: async (scope, declared) => {
       const { namespaceId } = scope;
@@ -63,4 +60,71 @@ export function workflowPart(parts: EngineParts & WorkflowParts): ManifestPart<D
       announce(await withRetry(db, () => wakeForNewCode(db, rollout)));
     },
   };
+}
+
+/** @returns `edited` if it leaves a version that was saved after this definition, before any manifest had the workflow */
+async function save(
+  context: WorkflowContext,
+  manifest: Manifest,
+  { definition: given }: DeclaredWorkflow,
+  isFirst: boolean,
+): Promise<"saved" | "edited" | "lingering"> {
+  const { db, namespaceId, caller } = context;
+  const { definition } = await readUsable(context, given);
+  if (definition === undefined) return "saved";
+  const name = { namespaceId, workflow: definition.name };
+  const isFunction = definition.function !== undefined;
+  const isNewOnly = isFirst && (await storedBefore(db, namespaceId, given)) !== undefined;
+  const latest = await workflowFind(db, namespaceId, definition.name);
+  const [inForce, declared] = [rulesOf(latest?.definition ?? definition), rulesOf(definition)];
+  // Old workers still run the function, and may wait for a signal. No worker runs a graph.
+  const lingering =
+    isFunction && inForce.length > 0
+      ? lingeringRules(inForce, declared, await rulesOfWorkers(db, name))
+      : [];
+  const whole =
+    lingering.length === 0 ? definition : withRules(definition, [...declared, ...lingering]);
+  const afterNumber = declared.length === 0 ? 0 : await lastEventNumber(db);
+  const keepsRules = !isPermitted(caller, "app_events:change");
+  const templates = await templatesOf(context, manifest, definition.name);
+  const bind = async (version?: number): Promise<void> => {
+    for (const kind of TRIGGER_KINDS)
+      if (templates[kind])
+        await context.manifests.handlers[kind]?.bindVersion?.(context, manifest, templates[kind], {
+          ...name,
+          version,
+        });
+  };
+  if (latest) await bind(latest.version);
+  const { workflow, isNew } = await putWorkflow(db, context, whole, { isNewOnly, keepsRules });
+  await bind();
+  if (isNewOnly && !isNew && JSON.stringify(workflow.definition) !== JSON.stringify(whole))
+    return "edited";
+  if (
+    isFunction &&
+    !keepsRules &&
+    (await publishRules(db, name, workflow, { afterNumber, templates }))
+  )
+    await spreadFirst(context, name);
+  return lingering.length > 0 ? "lingering" : "saved";
+}
+
+async function templatesOf(
+  { db, namespaceId }: WorkflowContext,
+  { id, parts }: Manifest,
+  workflow: string,
+): Promise<Templates> {
+  const templates: Templates = {};
+  for (const kind of TRIGGER_KINDS.filter((one) => parts.includes(one)))
+    templates[kind] = storedTemplates(
+      await declaredIn(db, { namespaceId, kind, target: targetOf({ workflow }) }, id),
+    );
+  return templates;
+}
+
+async function spreadFirst({ db, runs }: WorkflowContext, name: FunctionName): Promise<void> {
+  // A bad run must not fail the deployment. The loop meets it again, and reports it.
+  for (let count = 0; count < INLINE_BATCHES_MAX; count += 1)
+    if (!(await spreadRules(db, runs, name).catch(() => false))) break;
+  runs.wakeDeliveries();
 }

@@ -25,7 +25,13 @@ function missedBy(runId: string, isWanted: Statement): Statement {
       join baton.app_delivery as sent on subscription_id = rule_id and sent.key = own.key
      where own.run_id = ${runId} and ${isWanted}
      group by event_number, subscription_id, workflow, signal, own.key, action
-    having count(*) filter (where sent.run_id = own.run_id and state <> 'skipped') = 0`;
+    having count(*) filter (where sent.run_id = own.run_id and state <> 'skipped') = 0
+       -- It has started the run, or reached it under the rule of another version.
+       and not exists (select from baton.app_delivery as other
+                        where other.event_number = sent.event_number and other.run_id = ${runId} and other.state <> 'skipped'
+                          and not exists (select from baton.run_subscription as kept
+                                           where kept.run_id = other.run_id and kept.rule_id = other.subscription_id)
+                          and other.action in ('start', sent.action))`;
 }
 
 export async function missedCancelFind(
@@ -44,6 +50,19 @@ export async function missedCancelFind(
 /** Gives each a pending delivery, in order. @returns whether there were any */
 export function missedSignalsQueue(tx: Db, runId: string): Promise<boolean> {
   return missedQueue(tx, runId, sql`action = 'signal' and event_number > after_number`);
+}
+
+/** The same for the signals and cancels of rules that a run has just taken. */
+export function missedEventsQueue(
+  tx: Db,
+  runId: string,
+  ruleIds: readonly string[],
+): Promise<boolean> {
+  return missedQueue(
+    tx,
+    runId,
+    sql`rule_id = any(${ruleIds}::uuid[]) and event_number > after_number`,
+  );
 }
 
 /** The same for the events that have passed a run's start in an outbox. @param afterMs when that was written */

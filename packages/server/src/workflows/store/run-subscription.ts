@@ -25,13 +25,13 @@ export async function rulePut(
            program_ids = array_remove(old.program_ids, ${programId}::integer) || excluded.program_ids`);
 }
 
-type RunWithInput = Pick<RunRow, "id" | "namespace_id" | "program_id" | "workflow"> & {
+type RunWithInput = Pick<RunRow, "id" | "namespace_id" | "program_id" | "workflow" | "state"> & {
   readonly input: string;
 };
 
 export function runInputList(tx: Db, ids: readonly string[]): Promise<readonly RunWithInput[]> {
   return tx.query(
-    sql`select id, namespace_id, program_id, workflow, input from baton.run where id = any(${uuidArray(ids)}::uuid[])`,
+    sql`select id, namespace_id, program_id, workflow, state, input from baton.run where id = any(${uuidArray(ids)}::uuid[])`,
     "run_input_list",
   );
 }
@@ -42,10 +42,12 @@ export interface RunSubscription {
   readonly key: string | undefined;
 }
 
-/** The condition that a run's key for a rule is no longer this one. */
+/** The condition that a run's key for a rule is no longer this one. A deployment may have replaced the rule with one of the same `runKey`. */
 export function hasOtherKey(runId: Statement, rule: Statement, key: Statement): Statement {
   return sql`exists (select from baton.run_subscription as own
-                      where own.run_id = ${runId} and own.rule_id = ${rule} and own.key is distinct from ${key} offset 0)`;
+                      where own.run_id = ${runId} and own.key is distinct from ${key}
+                        and (select count(distinct pair.definition ->> 'runKey') = 1 from baton.run_rule as pair where pair.id in (own.rule_id, ${rule}))
+                     offset 0)`;
 }
 
 /** Replaces the keys of runs. One that has not changed keeps its place among the events. */

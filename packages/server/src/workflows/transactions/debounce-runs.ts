@@ -31,6 +31,8 @@ export async function replaceDebouncedRuns(
   runs: readonly DebouncedRun[],
 ): Promise<{
   readonly holderIds: ReadonlyMap<string, string>;
+  /** By id, before the change. */
+  readonly rows?: ReadonlyMap<string, RunRow>;
   readonly delays: ReadonlyMap<string, RunDelay>;
   readonly effects: Effects;
 }> {
@@ -55,6 +57,7 @@ export async function replaceDebouncedRuns(
       id: row.id,
       state: JSON.stringify({
         ...row.state,
+        mapping: start.mapping,
         delay: { untilMs, afterIds: row.state.delay?.afterIds },
       }),
     });
@@ -75,7 +78,7 @@ export async function replaceDebouncedRuns(
     if (afterIds !== undefined)
       delays.set(start.id, { forMs: Math.max(1, delayMsOf(start)), afterIds });
   }
-  return { holderIds, delays, effects: mergeEffects(effects) };
+  return { holderIds, rows, delays, effects: mergeEffects(effects) };
 }
 
 function delayMsOf({ delay }: RunStart): number {

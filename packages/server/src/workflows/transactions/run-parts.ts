@@ -21,6 +21,7 @@ import type { Journals } from "./journals.ts";
 import type { Programs } from "./programs.ts";
 import type { ValueCache } from "./read-values.ts";
 import type { NewRecord } from "../domain/functions/history.ts";
+import type { Mapping } from "../../engine/domain/manifests/templates.ts";
 
 /** The variables that clients of a compatibility API have stored. */
 export type ReadEnvironment = (
@@ -54,6 +55,8 @@ export interface RunParts extends Translations {
     isLimited: boolean,
     wants: string,
   ) => Promise<{ readonly id: number }>;
+  /** Makes the input of a run with another template. @returns undefined if its event is gone @throws AppError */
+  readonly mapInput: (db: Db, mapping: Mapping, template: string) => Promise<string | undefined>;
   /** See `RunHost`. */
   readonly epoch?: number | undefined;
   readonly readEnvironment: ReadEnvironment;
@@ -75,7 +78,7 @@ export interface RunParts extends Translations {
 }
 
 /** A run that starts. */
-export interface RunStart extends Inherited, Pick<RunState, "given" | "uniqueKey"> {
+export interface RunStart extends Inherited, Pick<RunState, "given" | "uniqueKey" | "mapping"> {
   readonly id: string;
   readonly namespaceId: number;
   readonly programId: number;

@@ -92,7 +92,7 @@ export async function startKeyedRuns(
   const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
   const renewed = runs.flatMap(({ start }) => {
     const id = replaced.holderIds.get(start.id);
-    return id === undefined ? [] : { ...start, id };
+    return id === undefined ? [] : { ...start, id, taken: replaced.rows?.get(id)?.state.taken };
   });
   await subscribeRuns(tx, parts, renewed);
   const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);

@@ -11,6 +11,7 @@ import { timerInsert } from "../store/timer.ts";
 import { workflowFind } from "../store/workflow.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
+import { runMapping } from "../../engine/domain/manifests/templates.ts";
 
 /**
  * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the
@@ -53,6 +54,7 @@ async function runsOf(
 ): Promise<ReadonlyMap<string, LimitedStart | AppError>> {
   const runs = new Map<string, LimitedStart | AppError>();
   const starts: RunStart[] = [];
+  const mappings = new Map(jobs.map(({ id, spec }) => [id, spec.mapping]));
   for (const job of jobs) {
     const name = workflowOf(job.spec);
     if (name === undefined) continue;
@@ -74,7 +76,8 @@ async function runsOf(
       else {
         const { limit, whenFull = "wait" } =
           (program && limitOfRun(program, start.workflow, input)) ?? {};
-        runs.set(start.id, { start: { ...start, input, limit }, whenFull });
+        const mapping = runMapping(mappings.get(start.id), input);
+        runs.set(start.id, { start: { ...start, input, limit, mapping }, whenFull });
       }
     }
   }

@@ -105,6 +105,8 @@ export interface AppEventDelivery {
 export interface AppEventRequest {
   name: string;
   id: string;
+  /** For Retry: replays the event if nothing took it. */
+  untaken?: boolean | undefined;
 }
 
 export interface ListAppEventsRequest {
@@ -942,7 +944,7 @@ export const AppEventDelivery: MessageFns<AppEventDelivery> = {
 };
 
 function createBaseAppEventRequest(): AppEventRequest {
-  return { name: "", id: "" };
+  return { name: "", id: "", untaken: undefined };
 }
 
 export const AppEventRequest: MessageFns<AppEventRequest> = {
@@ -952,6 +954,9 @@ export const AppEventRequest: MessageFns<AppEventRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(18).string(message.id);
+    }
+    if (message.untaken !== undefined) {
+      writer.uint32(24).bool(message.untaken);
     }
     return writer;
   },
@@ -985,6 +990,14 @@ export const AppEventRequest: MessageFns<AppEventRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.untaken = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1004,6 +1017,7 @@ export const AppEventRequest: MessageFns<AppEventRequest> = {
     const message = createBaseAppEventRequest();
     message.name = object.name ?? "";
     message.id = object.id ?? "";
+    message.untaken = object.untaken ?? undefined;
     return message;
   },
 };

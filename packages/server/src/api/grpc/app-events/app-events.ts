@@ -47,8 +47,8 @@ export function appEventMethods(
         return { ...page, events: page.items.map(eventMessage) };
       },
       get: async ({ name, id }, operations) => eventMessage(await operations.appEventGet(name, id)),
-      retry: async ({ name, id }, operations) =>
-        eventMessage(await operations.appEventRetry(name, id)),
+      retry: async ({ name, id, untaken }, operations) =>
+        eventMessage(await operations.appEventRetry(name, id, untaken)),
       dismiss: async ({ name, id }, operations) =>
         eventMessage(await operations.appEventDismiss(name, id)),
       listSubscriptions: async (_request, operations) => ({

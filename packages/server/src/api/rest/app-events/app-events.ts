@@ -73,8 +73,14 @@ export function appEventRoutes(app: HttpApp): void {
     operationId: "retryAppEvent",
     summary: "Retries the quarantined deliveries of an app event",
     calls: ["appEventRetry"],
+    query: {
+      untaken: Type.Optional(
+        Type.Boolean({ description: "Replays the event if nothing took it." }),
+      ),
+    },
     response,
-    handler: ({ params, operations }) => operations.appEventRetry(params.name, params.eventId),
+    handler: ({ params, query, operations }) =>
+      operations.appEventRetry(params.name, params.eventId, query.untaken),
   });
 
   route("POST /app-events/:name/:eventId/dismiss", {

@@ -26,7 +26,12 @@ export function createCommand(): Command {
     .description("Shows app events, repairs their deliveries, and manages subscriptions.")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(getCommand())
-    .addCommand(repairCommand("retry", "Retries quarantined deliveries."))
+    .addCommand(
+      repairCommand("retry", "Retries quarantined deliveries.").option(
+        "--untaken",
+        "replay events that nothing took",
+      ),
+    )
     .addCommand(repairCommand("dismiss", "Gives up quarantined deliveries."))
     .addCommand(
       tableCommand("subscriptions", "Lists subscriptions.", {
@@ -74,7 +79,8 @@ function getCommand(): Command {
 }
 
 const REPAIRS = {
-  retry: (client: Client, name: string, id: string) => client.appEvents.retry(name, id),
+  retry: (client: Client, name: string, id: string, untaken?: true) =>
+    client.appEvents.retry(name, id, { untaken }),
   dismiss: (client: Client, name: string, id: string) => client.appEvents.dismiss(name, id),
 };
 
@@ -83,14 +89,17 @@ function repairCommand(action: keyof typeof REPAIRS, description: string): Comma
     client: Client,
     name: string,
     id: string | undefined,
+    untaken: true | undefined,
   ): Promise<AppEvent[]> => {
     const events =
       id === undefined
-        ? await Array.fromAsync(client.appEvents.list({ name, only: "quarantined" }))
+        ? await Array.fromAsync(
+            client.appEvents.list({ name, only: untaken ? "untaken" : "quarantined" }),
+          )
         : [{ id }];
     const repaired: AppEvent[] = [];
     for (const event of events.toReversed())
-      repaired.push(await REPAIRS[action](client, name, event.id));
+      repaired.push(await REPAIRS[action](client, name, event.id, untaken));
     return repaired;
   };
   return clientCommand(action, description)
@@ -101,12 +110,18 @@ function repairCommand(action: keyof typeof REPAIRS, description: string): Comma
       async (
         name: string,
         id: string | undefined,
-        flags: ClientFlags & { readonly all?: true },
+        flags: ClientFlags & { readonly all?: true; readonly untaken?: true },
       ) => {
         if ((id === undefined) === (flags.all === undefined))
           throw new CliError("invalid_argument", "Give either an id or --all.");
-        const items = await useClient(flags, (client) => repair(client, name, id));
+        const items = await useClient(flags, (client) => repair(client, name, id, flags.untaken));
         await writeEvents(items, flags);
+        if (action === "retry" && items.some(({ subscriberCount }) => subscriberCount === 0))
+          note(
+            flags.untaken
+              ? "Events without subscribers were dismissed, or still match nothing."
+              : "Nothing took this event. To replay it, add --untaken.",
+          );
         const refused = items
           .flatMap(({ deliveries }) => deliveries)
           .find(({ state }) => state === "quarantined");
@@ -159,7 +174,7 @@ function unsubscribeCommand(): Command {
     .action(async (id: string, flags: ClientFlags) => {
       await useClient(flags, (client) => client.appEvents.unsubscribe(id));
       if (flags.json) return writeJson({ id });
-      note("The subscription is deleted. A worker that still declares it creates it again.");
+      note("The subscription is deleted. If code declares it, see: baton deployments");
     });
 }
 

@@ -12,6 +12,8 @@ import {
   type Problem,
   type SentDeclaration,
 } from "../../domain/manifests/manifest.ts";
+import type { Template } from "../../domain/manifests/templates.ts";
+import type { Db } from "../../../db/db.ts";
 
 export interface Wanted<Definition> extends Declaration {
   readonly definition: Definition;
@@ -52,6 +54,18 @@ export interface ManifestPart<Definition = unknown> {
   owned?(namespaceId: number): Promise<readonly Owned[]>;
   /** Must be safe to repeat. @throws AppError: then each change is tried alone */
   write(scope: Scope, manifest: Manifest, changes: readonly Change<Definition>[]): Promise<Written>;
+  /** Makes an input again. @param from see `Mapping` @returns undefined if that is gone @throws AppError */
+  fill?(db: Db, template: string, from: string, isForJob: boolean): Promise<string | undefined>;
+  /**
+   * A workflow and its triggers are written in separate commits, and a removed trigger lasts longer. So before the workflow is saved, those with
+   * other templates than the manifest's are bound to the present `version`. Afterwards, without one, those with equal templates are freed.
+   */
+  bindVersion?(
+    scope: Scope,
+    manifest: Manifest,
+    templates: readonly Template[],
+    bound: { readonly workflow: string; readonly version: number | undefined },
+  ): Promise<void>;
   /** Called at each connection, once the worker has its row. */
   connected?(scope: Scope, definition: Definition): Promise<void>;
 }

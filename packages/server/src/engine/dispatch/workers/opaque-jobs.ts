@@ -3,13 +3,12 @@ import { hasOpaque, unreadableDelayMs } from "@baton/sdk/internal";
 
 import { OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import type { Database } from "../../../db/db.ts";
-import { withRetry } from "../../../db/retry.ts";
 import type { AttemptRef } from "../../domain/job.ts";
-import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
-import { jobLaneSet } from "../../store/jobs/job-move.ts";
+import { VALUES_LABEL } from "../../domain/wants.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { JobDelivery, WorkerSession } from "./worker-session.ts";
+import { requireLabels } from "./require-labels.ts";
 
 interface Parts {
   readonly db: Database;
@@ -42,7 +41,7 @@ export function admits(
   return false;
 }
 
-/** Snoozes a job in a lane for workers that can read its values: in its own, the same idle worker could get it each time. Never rejects. */
+/** Snoozes a job in a lane for workers that can read its values. Never rejects. */
 export async function referToNewerWorker(
   { db, lanes, outcomes }: Parts,
   session: WorkerSession,
@@ -50,15 +49,7 @@ export async function referToNewerWorker(
 ): Promise<void> {
   const { lane } = session.find(ref.jobId, ref.attempt) ?? {};
   if (lane === undefined) return;
-  const wants = wantsText(
-    { requires: { ...lane.wants.requires, [VALUES_LABEL]: "true" } },
-    lane.wants,
-  );
-  await lanes
-    .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants)
-    .then(({ id }) => withRetry(db, () => jobLaneSet(db, ref, id)))
-    // The next such worker moves it.
-    .catch(() => undefined);
+  await requireLabels({ db, lanes }, ref, lane, { [VALUES_LABEL]: "true" });
   const held = session.find(ref.jobId, ref.attempt);
   if (held)
     outcomes.end(session, held, {

@@ -54,6 +54,8 @@ import { WorkerConnection } from "./worker-connection.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "./worker-session.ts";
 import type { Workers } from "./workers.ts";
+import { WorkerInputs } from "./worker-inputs.ts";
+import { WorkerTemplates } from "./worker-templates.ts";
 
 export interface WorkerDoorOptions extends RegisterParts {
   /** For what runs between two renewals of the server's lease, and must not wait for a connection. */
@@ -167,7 +169,12 @@ export class WorkerDoor {
     const tasks = [...new Set(hello.tasks.map((task) => task.name))];
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
     const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
-    const labels = hello.knowsValues === true ? { ...own, [VALUES_LABEL]: "true" } : own;
+    const templates = new WorkerTemplates(hello, now);
+    const labels = {
+      ...own,
+      ...templates.labels,
+      ...(hello.knowsValues === true && { [VALUES_LABEL]: "true" }),
+    };
     const { serverId } = this.#options;
     const bookedAt = serverId();
     const worker = {
@@ -207,6 +214,7 @@ export class WorkerDoor {
           this.#options.outcomes.end(session, held, { kind: "retry", error, isUnstarted: true });
       },
     });
+    const inputs = new WorkerInputs(this.#options, secrets, templates, () => session);
     const session: WorkerSession = new WorkerSession({
       key,
       namespaceId,
@@ -220,7 +228,7 @@ export class WorkerDoor {
       prefetched: hello.isPrefetchAutomatic === true ? new PrefetchBuffer(now) : undefined,
       leaseMs,
       isPolling: hello.isPolling,
-      sink: secrets,
+      sink: inputs,
       accessEnded: caller.ended,
       nowMs: now(),
     });
@@ -265,7 +273,7 @@ export class WorkerDoor {
       await withRetry(db, () => workerDetach(db, session.key, 0));
       throw error;
     }
-    return this.#connection(session, secrets, caller);
+    return this.#connection(session, secrets, inputs, caller);
   }
 
   async #makeLanes(
@@ -395,7 +403,12 @@ export class WorkerDoor {
     if (lost.length > 0) this.#onDetached();
   }
 
-  #connection(session: WorkerSession, secrets: WorkerSecrets, caller: Caller): WorkerConnection {
+  #connection(
+    session: WorkerSession,
+    secrets: WorkerSecrets,
+    inputs: WorkerInputs,
+    caller: Caller,
+  ): WorkerConnection {
     const { db, owners, outcomes, reports, workers, lease, now, announce } = this.#options;
     return new WorkerConnection({
       db,
@@ -412,6 +425,7 @@ export class WorkerDoor {
       onDrain: () => {
         session.isDraining = true;
         session.recall();
+        inputs.giveBack();
         session.group?.recount();
         // For people only; the session decides.
         void withRetry(db, () => workerDrain(db, session.id)).catch(() => undefined);

@@ -415,6 +415,7 @@ function toSpec(row: JobRow): JobSpec {
   const {
     traceParent: _trace,
     callerTasks: _tasks,
+    mapping: _mapping,
     effectKey: _key,
     hasStreams: _hasStreams,
     afterIds: _after,

@@ -14,6 +14,7 @@ import type { FunctionDraft } from "./function-draft.ts";
 import { FUNCTION_STEP, waitsOf, type FunctionState } from "./function-state.ts";
 import { repair, resolve, retryForParent } from "./repairs.ts";
 import { callEnded, checkpointed, signalled, timerDue } from "./waits.ts";
+import { currentMapping } from "../../../engine/domain/manifests/templates.ts";
 
 /** Of the JSON around the output in the result of an activation. */
 const ENVELOPE_BYTES = 128;
@@ -137,6 +138,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
   const spec = {
     ...action.job,
     input: JSON.stringify(told),
+    ...(state.mapping && { mapping: currentMapping(state.mapping, input) }),
     resultBytesMax: facts.payloadBytesMax + ENVELOPE_BYTES,
   };
   run.jobs.push({ id: job.id, step: job.step, branch: undefined, job: spec, delayMs: undefined });

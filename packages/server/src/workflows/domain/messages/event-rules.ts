@@ -12,7 +12,10 @@ import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, problemAt, show, type SpecProblem } from "../../../base/names.ts";
 import { approvedStep } from "../approvals/approval-link.ts";
 import type { StepDefinitions, WorkflowDefinition } from "../definition.ts";
-import type { EventRule } from "../program.ts";
+import type { EventRule, Program } from "../program.ts";
+import type { RunState } from "../run-state.ts";
+import { currentMapping } from "../../../engine/domain/manifests/templates.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
 
 export const EVENT_NAMES: TemplateNames = {
   example: "payload.id",
@@ -59,6 +62,56 @@ export function rulesBeyond(
   return rules.filter(
     ({ event, signal }) => !others.some((one) => one.event === event && one.signal === signal),
   );
+}
+
+/** The rules in force that other workers still declare, and that the new code has nothing in place of. */
+export function lingeringRules(
+  inForce: readonly EventRule[],
+  declared: readonly EventRule[],
+  ofWorkers: readonly (readonly EventRule[])[],
+): readonly EventRule[] {
+  return rulesBeyond(inForce, declared).filter((rule) =>
+    ofWorkers.some(
+      (theirs) =>
+        rulesBeyond([rule], theirs).length === 0 &&
+        !rulesBeyond(declared, theirs).some(
+          ({ event, signal }) => event === rule.event || signal === rule.signal,
+        ),
+    ),
+  );
+}
+
+export function rulesOfRun(
+  { taken }: Pick<RunState, "taken">,
+  { eventRules = [] }: Program,
+): readonly EventRule[] {
+  return taken?.rules ?? eventRules;
+}
+
+export interface KeyedRule {
+  readonly rule: EventRule;
+  readonly key: string | undefined;
+}
+
+/** @param input JSON text */
+export function keysOfRun(
+  state: Pick<RunState, "taken" | "mapping">,
+  program: Program,
+  input: string,
+): readonly KeyedRule[] {
+  const rules = rulesOfRun(state, program);
+  const mapped = state.taken?.mapped;
+  if (mapped !== undefined && mapped.from === currentMapping(state.mapping, input)?.from)
+    return rules.map((rule, index) => ({ rule, key: mapped.keys[index] ?? undefined }));
+  const value = rules.length === 0 ? null : readJson(input);
+  return rules.map((rule) => ({ rule, key: runKeyOf(rule, value) }));
+}
+
+/** A run whose input lacks the field of a new `runKey` keeps the rule that finds it. */
+export function usableRule(rule: EventRule, had: readonly KeyedRule[], input: unknown): KeyedRule {
+  const key = runKeyOf(rule, input);
+  const earlier = had.find((one) => rulesBeyond([rule], [one.rule]).length === 0);
+  return key === undefined && earlier !== undefined ? earlier : { rule, key };
 }
 
 export function ruleId(

@@ -103,7 +103,9 @@ export const FUNCTION_DECIDER: Decider = {
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
     if (run.anew?.input !== undefined)
-      await subscribeRuns(tx, parts, [{ id: row.id, programId: row.program_id }]);
+      await subscribeRuns(tx, parts, [
+        { id: row.id, programId: row.program_id, taken: row.state.taken },
+      ]);
     await writePin(tx, row, run);
     let effects = run.state.mailbox && (await settleMessages(tx, parts, row, run));
     for (const [id, request] of run.outgoing) {

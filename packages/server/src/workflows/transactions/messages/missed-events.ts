@@ -9,14 +9,37 @@ import { missedCancelFind, missedSignalsQueue, nameLock } from "../../store/miss
 import { runSubscriptionSetEnded } from "../../store/run-subscription.ts";
 import type { LockedRun } from "../deciders/decider.ts";
 import type { RunParts } from "../run-parts.ts";
+import { takeRules } from "./take-rules.ts";
+import type { EventRule } from "../../domain/program.ts";
 
 /** Lets events reach a run that goes on, beginning with the signals that it has missed. @returns why it must not go on */
 export async function resumeEvents(
   tx: Transaction,
   parts: RunParts,
-  { row, program: { eventRules } }: LockedRun,
+  { row, program }: LockedRun,
 ): Promise<string | undefined> {
-  if (eventRules === undefined) return undefined;
+  // First under the rules that it had: the events before a deployment have left their keys only for those.
+  const reason = await resumeUnder(tx, parts, row, [
+    ...(program.eventRules ?? []),
+    ...(row.state.taken?.rules ?? []),
+  ]);
+  if (reason !== undefined || program.isFunction !== true) return reason;
+  const name = { namespaceId: row.namespace_id, workflow: row.workflow };
+  const { changed } = await takeRules(tx, parts, name, [{ runId: row.id, afterNumber: 0 }]);
+  const taken = changed[0]?.state.taken;
+  if (taken === undefined) return undefined;
+  // The caller's decision writes the state that it has read.
+  row.state.taken = taken;
+  return resumeUnder(tx, parts, row, taken.rules);
+}
+
+async function resumeUnder(
+  tx: Transaction,
+  parts: RunParts,
+  row: LockedRun["row"],
+  eventRules: readonly EventRule[],
+): Promise<string | undefined> {
+  if (eventRules.length === 0) return undefined;
   await nameLock(
     tx,
     row.namespace_id,

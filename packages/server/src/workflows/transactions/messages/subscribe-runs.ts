@@ -1,24 +1,24 @@
 /** Keeps the keys by which app events find runs. Whatever creates or revives a run, or changes its input, calls one of these. */
-import { readJson } from "../../../base/json/exact-json.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { ruleId, runKeyOf } from "../../domain/messages/event-rules.ts";
+import { ruleId, keysOfRun, rulesOfRun } from "../../domain/messages/event-rules.ts";
 import { nameLock, passedEventsQueue } from "../../store/missed-event.ts";
 import * as store from "../../store/run-subscription.ts";
 import { programOf } from "../programs.ts";
 import type { DecidedRun, RunParts, RunStart } from "../run-parts.ts";
+import type { RunState } from "../../domain/run-state.ts";
 
 /** Sends no statement for runs without rules. @param runs that this transaction has written */
 export async function subscribeRuns(
   tx: Transaction,
   parts: RunParts,
-  runs: readonly (Pick<RunStart, "id" | "programId"> | RunStart)[],
+  runs: readonly ((Pick<RunStart, "id" | "programId"> & Pick<RunState, "taken">) | RunStart)[],
 ): Promise<void> {
   const programs = await parts.programs.read(
     tx,
     runs.map(({ programId }) => programId),
   );
   const own = runs.filter(
-    ({ programId }) => programOf(programs, programId).eventRules !== undefined,
+    (run) => rulesOfRun("taken" in run ? run : {}, programOf(programs, run.programId)).length > 0,
   );
   if (own.length > 0)
     await resubscribeRuns(
@@ -49,16 +49,13 @@ export async function resubscribeRuns(
     tx,
     runs.map((run) => run.program_id),
   );
-  const rows = runs.flatMap((run) => {
-    const { eventRules } = programOf(programs, run.program_id);
-    if (eventRules === undefined) return [];
-    const input = readJson(run.input);
-    return eventRules.map((rule) => ({
+  const rows = runs.flatMap((run) =>
+    keysOfRun(run.state, programOf(programs, run.program_id), run.input).map(({ rule, key }) => ({
       runId: run.id,
       ruleId: ruleId(run.namespace_id, run.workflow, rule),
-      key: runKeyOf(rule, input),
-    }));
-  });
+      key,
+    })),
+  );
   await store.runSubscriptionReplace(tx.unawaited(), ids, rows);
 }
 
@@ -67,7 +64,7 @@ export async function unsubscribeRuns(
   tx: Transaction,
   ended: readonly DecidedRun[],
 ): Promise<void> {
-  const own = ended.filter(({ program }) => program.eventRules !== undefined);
+  const own = ended.filter(({ state, program }) => rulesOfRun(state, program).length > 0);
   for (const [isKept, runs] of Map.groupBy(own, ({ end }) => end?.state !== "succeeded")) {
     const ids = runs.map(({ row }) => row.id);
     await (isKept

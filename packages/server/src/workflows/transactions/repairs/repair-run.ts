@@ -308,7 +308,10 @@ export async function lockRevived(
     wasOver = await store.runReopen(tx, namespaceId, runId);
   });
   await timerDeleteTimeouts(tx, runId);
-  if (wasOver) await subscribeRuns(tx, run.parts, [{ id: runId, programId: row.program_id }]);
+  if (wasOver)
+    await subscribeRuns(tx, run.parts, [
+      { id: runId, programId: row.program_id, taken: row.state.taken },
+    ]);
   return { row, wasOver };
 }
 

@@ -1,0 +1,61 @@
+/** Makes the input of a leased job anew, with the template of its worker. */
+import { AppError } from "../../../base/errors.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import { show } from "../../../base/names.ts";
+import { withoutReferences } from "../../../base/secret-text.ts";
+import type { Database } from "../../../db/db.ts";
+import type { Mapping, Template } from "../../domain/manifests/templates.ts";
+import { jobInputSet } from "../../store/manifests/mapped-input.ts";
+import { valuesOwn } from "../../store/value-owner.ts";
+import type { Lanes } from "../lanes.ts";
+import type { Manifests } from "../manifests/manifests.ts";
+import type { JobDelivery } from "./worker-session.ts";
+
+export interface MapParts {
+  readonly db: Database;
+  readonly lanes: Lanes;
+  readonly manifests: Manifests;
+}
+
+/** The row gets it too: a server that takes the worker over reads there which secrets to redact. @throws AppError */
+export async function mapAgain(
+  { db, lanes, manifests }: MapParts,
+  job: JobDelivery,
+  before: Mapping,
+  { text, hash }: Template,
+): Promise<JobDelivery> {
+  const { id, attempt, lane, owner } = job;
+  const own = await manifests.handlers[before.kind]?.fill?.(
+    db,
+    text,
+    before.from,
+    !lane.isFunction,
+  );
+  if (own === undefined) throw new AppError("app_event_not_found", "The event is no longer kept.");
+  const input = lane.isFunction
+    ? JSON.stringify(
+        Object.assign({}, readJson(job.input), { input: withoutReferences(readJson(own), own) }),
+      )
+    : own;
+  const mapping = { ...before, hash };
+  const mapped = { ...job, input, options: { ...job.options, mapping } };
+  // The limit in force may name a field that only one of the versions has. The job keeps its turn then.
+  const [had, has] = [job, mapped].map((one) => orderedKeysOf(lanes, one));
+  if (had && has && had.symmetricDifference(has).size > 0)
+    throw new AppError("change_refused", "This worker's template gives it another ordered key.");
+  await valuesOwn(db, [{ id: owner?.kind === "run" ? owner.id : id, input }]);
+  const message = `The input was made again, with this worker's template for ${show(mapping.name)}.`;
+  await jobInputSet(db, { jobId: id, attempt }, { input, mapping, message });
+  return mapped;
+}
+
+/** @returns undefined if it has none, or its input lacks them */
+export function orderedKeysOf(
+  { limits }: Lanes,
+  { lane: { namespaceId, queue, task }, input, tags }: JobDelivery,
+): ReadonlySet<string> | undefined {
+  const { orderedKeys, problem } = limits
+    .of(namespaceId, queue, task)
+    .permitsOf({ task, input, tags }, queue);
+  return problem === undefined ? orderedKeys && new Set(orderedKeys) : undefined;
+}

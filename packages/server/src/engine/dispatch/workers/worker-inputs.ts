@@ -1,0 +1,172 @@
+/**
+ * Stands between a worker's session and its secrets, so that no handler gets an input that the template of another version has made.
+ * Such a job is mapped again, or snoozed. Jobs keep their order, because the session counts on the worker starting them in it.
+ */
+import { unreadableDelayMs } from "@baton/sdk/internal";
+
+import { AppError } from "../../../base/errors.ts";
+import { show } from "../../../base/names.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { JobError } from "../../domain/job.ts";
+import { MISMATCH_CODE, RISKS } from "../../domain/risks.ts";
+import { incidentNote } from "../../store/risk.ts";
+import type { Outcomes } from "../outcomes/outcomes.ts";
+import { mapAgain, orderedKeysOf, type MapParts } from "./map-again.ts";
+import type { JobDelivery, WorkerSession, WorkerSink } from "./worker-session.ts";
+import type { WorkerTemplates } from "./worker-templates.ts";
+import { requireLabels } from "./require-labels.ts";
+import { TEMPLATES_LABEL } from "../../domain/wants.ts";
+
+/** Versions that one job stays away from. */
+const AVOIDED_MAX = 4;
+
+interface Parts extends MapParts {
+  readonly outcomes: Outcomes;
+  readonly onError: (error: unknown) => void;
+}
+
+export class WorkerInputs implements WorkerSink {
+  readonly #parts: Parts;
+  readonly #sink: WorkerSink;
+  readonly #templates: WorkerTemplates;
+  readonly #session: () => WorkerSession;
+  /** Held by the session, and not yet passed on. */
+  readonly #waiting = new Set<JobDelivery>();
+  #last: Promise<void> = Promise.resolve();
+
+  constructor(
+    parts: Parts,
+    sink: WorkerSink,
+    templates: WorkerTemplates,
+    session: () => WorkerSession,
+  ) {
+    this.#parts = parts;
+    this.#sink = sink;
+    this.#templates = templates;
+    this.#session = session;
+  }
+
+  get isFull(): boolean {
+    return this.#sink.isFull;
+  }
+
+  get isOver(): boolean {
+    return this.#sink.isOver;
+  }
+
+  jobs(jobs: readonly JobDelivery[]): void {
+    if (this.#waiting.size === 0 && jobs.every(this.#fits)) return this.#sink.jobs(jobs);
+    for (const job of jobs) this.#waiting.add(job);
+    // Not while the session is giving out jobs.
+    if (this.#session().isDraining) queueMicrotask(() => this.giveBack());
+    else this.#inTurn(() => this.#pass(jobs));
+  }
+
+  stop(...order: Parameters<WorkerSink["stop"]>): void {
+    if (this.#waiting.size === 0) return this.#sink.stop(...order);
+    // A worker forgets an order for a job that it does not have yet.
+    this.#inTurn(() => this.#sink.stop(...order));
+  }
+
+  drain(): void {
+    this.#sink.drain?.();
+  }
+
+  goodbye(reason: string): void {
+    this.#sink.goodbye(reason);
+  }
+
+  /** A worker that drains does not wait for jobs that it has not seen, and they would count as lost. */
+  giveBack(): void {
+    for (const job of this.#waiting) this.#snooze(job, 0);
+  }
+
+  readonly #fits = ({ lane, options }: JobDelivery): boolean =>
+    options?.mapping === undefined || this.#templates.known(lane.task, options.mapping) === "fits";
+
+  #inTurn(work: () => Promise<void> | void): void {
+    this.#last = this.#last.then(work).catch(this.#parts.onError);
+  }
+
+  async #pass(jobs: readonly JobDelivery[]): Promise<void> {
+    const { lanes, onError } = this.#parts;
+    const session = this.#session();
+    const ready = new Map<JobDelivery, JobDelivery>();
+    /** A batch can have several jobs of an ordered key, and none may overtake one that waits. */
+    const blocked = new Set<string>();
+    for (const job of jobs) {
+      if (session.isClosed || !this.#waiting.has(job)) continue;
+      const keys = job.batch
+        ? [...(orderedKeysOf(lanes, job) ?? Object.keys(job.permits ?? {}))]
+        : [];
+      const result = keys.some((key) => blocked.has(key))
+        ? undefined
+        : await this.#prepare(job).catch(onError);
+      if (result && "lane" in result) ready.set(job, result);
+      else {
+        for (const key of keys) blocked.add(key);
+        this.#snooze(job, unreadableDelayMs(job.attempt), result ?? undefined);
+      }
+    }
+    // The next connection of a worker delivers what the table says that it holds.
+    const held = jobs.filter(
+      (job) => this.#waiting.delete(job) && !session.isClosed && session.find(job.id, job.attempt),
+    );
+    this.#sink.jobs(held.flatMap((job) => ready.get(job) ?? []));
+    if (this.isFull) session.group?.recount();
+  }
+
+  /** @returns the job as the worker gets it, why it cannot, or undefined if that is not known yet */
+  async #prepare(job: JobDelivery): Promise<JobDelivery | JobError | undefined> {
+    const { db } = this.#parts;
+    const { task } = job.lane;
+    const mapping = job.options?.mapping;
+    if (mapping === undefined) return job;
+    const fit =
+      this.#templates.known(task, mapping) ??
+      (await withRetry(db, () => this.#templates.read(db, this.#session(), task, mapping)));
+    if (fit === "fits") return job;
+    if (fit === "unknown") return undefined;
+    let reason = "This worker has no template for it.";
+    try {
+      if (fit !== "lacking")
+        return await withRetry(db, () => mapAgain(this.#parts, job, mapping, fit));
+    } catch (error) {
+      if (!(error instanceof AppError) || error.code === "unavailable") throw error;
+      reason = error.message.replace(/\.?$/, ".");
+    }
+    await this.#avoidWorker(job);
+    return {
+      code: MISMATCH_CODE,
+      message: `Another version has made the input from ${show(mapping.name)}. ${reason} ${RISKS[MISMATCH_CODE].remedy}`,
+    };
+  }
+
+  async #avoidWorker({ id: jobId, attempt, lane }: JobDelivery): Promise<void> {
+    const own = this.#session().labels[TEMPLATES_LABEL];
+    const avoided = [lane.wants.requires?.[TEMPLATES_LABEL]?.split(" ") ?? [], own]
+      .flat()
+      .slice(-AVOIDED_MAX);
+    if (own !== undefined)
+      await requireLabels(this.#parts, { jobId, attempt }, lane, {
+        [TEMPLATES_LABEL]: avoided.join(" "),
+      });
+    await incidentNote(this.#parts.db, {
+      kind: MISMATCH_CODE,
+      namespaceId: lane.namespaceId,
+      subjects: [jobId],
+    });
+  }
+
+  #snooze(job: JobDelivery, delayMs: number, error?: JobError): void {
+    const session = this.#session();
+    const held = session.find(job.id, job.attempt);
+    if (this.#waiting.delete(job) && held && !session.isClosed)
+      this.#parts.outcomes.end(session, held, {
+        kind: "snoozed",
+        delayMs,
+        error,
+        isUnstarted: true,
+      });
+  }
+}

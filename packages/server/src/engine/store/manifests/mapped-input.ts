@@ -1,0 +1,23 @@
+import { sql, type Db } from "../../../db/sql.ts";
+import type { AttemptRef } from "../../domain/job.ts";
+import type { Mapping } from "../../domain/manifests/templates.ts";
+
+/** Stores what the handler of a running attempt gets, with a line in its log. Safe to repeat. */
+export async function jobInputSet(
+  db: Db,
+  { jobId, attempt }: AttemptRef,
+  {
+    input,
+    mapping,
+    message,
+  }: { readonly input: string; readonly mapping: Mapping; readonly message: string },
+): Promise<void> {
+  await db.query(sql`
+    with mapped as (
+      update baton.job set input = ${input}, options = options || ${JSON.stringify({ mapping })}::jsonb
+       where id = ${jobId} and attempt = ${attempt} and state = 'running' and options #>> '{mapping,hash}' <> ${mapping.hash}
+      returning id, attempt
+    )
+    insert into baton.log_line (job_id, attempt, at, level, message)
+    select id, attempt, baton.clock(), 'info', ${message} from mapped`);
+}

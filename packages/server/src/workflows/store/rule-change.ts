@@ -1,0 +1,182 @@
+/** Statements about the rules of a function's code, and about the runs that have yet to take them. */
+import { isAmong, type Among, type DueItem } from "../../db/among.ts";
+import { bigintArray, textArray, uuidArray } from "../../db/array-parameter.ts";
+import { sql, type Db, type Statement } from "../../db/sql.ts";
+import { ruleId } from "../domain/messages/event-rules.ts";
+import type { EventRule } from "../domain/program.ts";
+import type { Templates } from "../../engine/domain/manifests/templates.ts";
+
+/** Runs of any workflow that one statement looks at. */
+const SCANNED_MAX = 10_000;
+const BEFORE_ALL = "00000000-0000-0000-0000-000000000000";
+
+export interface FunctionName {
+  readonly namespaceId: number;
+  readonly workflow: string;
+}
+
+export interface DatedRule {
+  readonly rule: EventRule;
+  /** The last event before the code had it. */
+  readonly afterNumber: number;
+}
+
+export interface CodeRules {
+  readonly version: number;
+  readonly rules: readonly DatedRule[];
+  readonly templates: Templates;
+}
+
+function isOf({ namespaceId, workflow }: FunctionName): Statement {
+  return sql`namespace_id = ${namespaceId} and workflow = ${workflow}`;
+}
+
+export async function lastEventNumber(db: Db): Promise<number> {
+  const [row] = await db.query<{ number: number | null }>(
+    sql`select max(number) as number from baton.app_event`,
+  );
+  return row?.number ?? 0;
+}
+
+/** Those that any of its versions has had a rule for. */
+export async function ruleEvents(db: Db, name: FunctionName): Promise<readonly string[]> {
+  const rows = await db.query<{ event: string }>(
+    sql`select distinct event from baton.run_rule where ${isOf(name)}`,
+  );
+  return rows.map(({ event }) => event);
+}
+
+/** For code whose manifest may never have been in force. */
+export async function ruleEnsure(
+  tx: Db,
+  { namespaceId, workflow }: FunctionName,
+  rule: EventRule,
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.run_rule (id, namespace_id, event, workflow, definition, program_ids)
+    values (${ruleId(namespaceId, workflow, rule)}, ${namespaceId}, ${rule.event}, ${workflow}, ${JSON.stringify(rule)}, '{}')
+        on conflict do nothing`);
+}
+
+export async function codeRulesFind(db: Db, name: FunctionName): Promise<CodeRules | undefined> {
+  const [row] = await db.query<CodeRules>(
+    sql`select version, rules, templates from baton.function_rules where ${isOf(name)}`,
+  );
+  return row;
+}
+
+/** The trigger `note_rules` explains the lock. @param isChange whether live runs can have other rules */
+export async function codeRulesPut(
+  db: Db,
+  { namespaceId, workflow }: FunctionName,
+  { version, rules, templates }: CodeRules,
+  isChange: boolean,
+): Promise<void> {
+  await db.query(sql`
+    with put as (
+      insert into baton.function_rules (namespace_id, workflow, version, rules, templates)
+      values (${namespaceId}, ${workflow}, ${version}, ${JSON.stringify(rules)}, ${JSON.stringify(templates)})
+          on conflict (namespace_id, workflow) do update set version = excluded.version, rules = excluded.rules, templates = excluded.templates
+    ), noted as (
+      insert into baton.rule_change (namespace_id, workflow, after_id)
+      select ${namespaceId}, ${workflow}, ${BEFORE_ALL} where ${isChange}
+    )
+    select pg_advisory_xact_lock(hashtextextended('*rules ' || ${workflow}, ${namespaceId})) where ${isChange}`);
+}
+
+export function ruleChangeNext(
+  db: Db,
+  most: number,
+  among: Among,
+): Promise<readonly (DueItem & FunctionName)[]> {
+  const id = sql`(namespace_id || '/' || workflow)`;
+  return db.query(
+    sql`
+    select ${id} as id, namespace_id, namespace_id as "namespaceId", workflow, 0 as due_in_ms
+      from baton.rule_change
+     where ${isAmong(id, among)}
+     order by number
+     limit ${most}`,
+    "rule_change_next",
+  );
+}
+
+export interface RuleChange {
+  readonly runId: string;
+  readonly afterNumber: number;
+}
+
+/** Takes up to `most` single runs, and as many of a change of all. The rest of that goes to the end of the line. @returns undefined if there was none */
+export async function ruleChangeTake(
+  tx: Db,
+  name: FunctionName,
+  most: number,
+): Promise<readonly RuleChange[] | undefined> {
+  const rows = await tx.query<{
+    runId: string | null;
+    afterId: string | null;
+    afterNumber: number;
+  }>(sql`
+    delete from baton.rule_change
+     where number = any(array(select number from baton.rule_change where ${isOf(name)} order by number limit ${most}))
+    returning run_id as "runId", after_id as "afterId", after_number as "afterNumber"`);
+  if (rows.length === 0) return undefined;
+  const single = rows.flatMap(({ runId, afterNumber }) =>
+    runId === null ? [] : { runId, afterNumber },
+  );
+  const [afterId] = rows.flatMap((row) => row.afterId ?? []).sort();
+  if (afterId === undefined) return single;
+  const swept = await tx.query<RuleChange>(sql`
+    with scanned as materialized (
+      select id, workflow, pinned_version from baton.run
+       where namespace_id = ${name.namespaceId} and id > ${afterId}
+       order by id
+       limit ${SCANNED_MAX}
+    ), own as materialized (
+      select id from scanned where workflow = ${name.workflow} and pinned_version is null limit ${most}
+    ), rest as (
+      insert into baton.rule_change (namespace_id, workflow, after_id)
+      select ${name.namespaceId}, ${name.workflow}, id
+        from coalesce((select id from own offset ${most - 1}), (select id from scanned offset ${SCANNED_MAX - 1})) as id
+       where id is not null
+    )
+    select id as "runId", 0 as "afterNumber" from own`);
+  return [...swept, ...single];
+}
+
+/** Of locked runs. Their histories have nothing new, so they keep their revisions. */
+export async function runStatesSet(
+  tx: Db,
+  runs: readonly { readonly id: string; readonly state: object }[],
+): Promise<void> {
+  const ids = uuidArray(runs.map(({ id }) => id));
+  await tx.query(sql`
+    update baton.run set state = given.state::json
+      from unnest(${ids}::uuid[], ${textArray(runs.map(({ state }) => JSON.stringify(state)))}::text[]) as given(id, state)
+     where run.id = any(${ids}::uuid[]) and run.id = given.id`);
+}
+
+/** Lets new keys count from these events on, but not from before their runs. @returns the runs that may have missed events */
+export async function runSubscriptionBackdate(
+  tx: Db,
+  keys: readonly (RuleChange & { readonly ruleId: string })[],
+): Promise<readonly string[]> {
+  const ids = uuidArray(keys.map(({ runId }) => runId));
+  const rows = await tx.query<{ run_id: string }>(sql`
+    with dated as (
+      update baton.run_subscription as own
+         set after_number = greatest(given.number, (
+               select number from baton.app_event
+                where at <= (select created_at from baton.run where id = own.run_id)
+                order by at desc, number desc
+                limit 1))
+        from unnest(${ids}::uuid[], ${uuidArray(keys.map((one) => one.ruleId))}::uuid[],
+                    ${bigintArray(keys.map((one) => one.afterNumber))}::bigint[]) as given(run_id, rule_id, number)
+       where own.run_id = any(${ids}::uuid[]) and (own.run_id, own.rule_id) = (given.run_id, given.rule_id)
+      returning own.run_id, own.rule_id, key, after_number
+    )
+    select distinct run_id from dated
+     where exists (select from baton.app_delivery as sent
+                    where subscription_id = rule_id and sent.key = dated.key and event_number > after_number offset 0)`);
+  return rows.map((row) => row.run_id);
+}

@@ -1,0 +1,136 @@
+/** Live runs take the `cancelOn` and `signalOn` of their code, and events that nothing took can be replayed. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { durable, Fatal, task } from "@baton/sdk";
+
+import { TestedBaton } from "../functions/a-baton.ts";
+import { until } from "../until.ts";
+import { aNamespace } from "./a-namespace.ts";
+
+const KEYS = { key: "${payload.id}", runKey: "${input.id}" };
+const signalOn = { event: "paid", signal: "paid", ...KEYS };
+const cancelOn = { event: "cancelled", ...KEYS };
+const code = (codeVersion: string, options: object = {}, step = () => undefined) => ({
+  codeVersion,
+  tasks: [],
+  workflows: [
+    durable({
+      name: "order",
+      on: "placed",
+      ...options,
+      async run(_: unknown, ctx) {
+        await ctx.step("first", step);
+        return ctx.waitFor("paid");
+      },
+    }),
+  ],
+});
+
+describe("event rules across deployments", () => {
+  const baton = new TestedBaton();
+  const spread = () =>
+    until(async () => (await baton.pool.query("select from baton.rule_change")).rowCount === 0);
+
+  it("reach live runs, and last until their last worker has left", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    const reached = async (name: string, id: number) =>
+      (await client.emit(name, { id })).subscriberCount;
+    await deploy(code("1"));
+    const [paid = "", cancelled = ""] = await Promise.all(
+      [0, 1, 2, 3].map((id) => start("placed", { id })),
+    );
+    const second = await deploy(code("2", { signalOn, cancelOn }));
+    assert.deepEqual([await reached("paid", 0), await reached("cancelled", 1)], [1, 1]);
+    assert.equal((await client.runs.wait(paid)).state, "succeeded");
+    assert.equal((await client.runs.wait(cancelled)).state, "cancelled");
+    const third = await deploy(code("3", { signalOn }));
+    assert.equal(await reached("cancelled", 2), 1);
+    await second.drain();
+    await until(async () => (await client.appEvents.subscriptions()).length === 2);
+    await spread();
+    assert.equal(await reached("cancelled", 3), 0);
+    await third.drain();
+    await until(async () => (await client.appEvents.subscriptions()).length === 1);
+    await spread();
+    assert.equal(await reached("paid", 3), 0);
+  });
+
+  for (const [what, before] of [
+    ["added", {}],
+    ["changed", { signalOn: { ...signalOn, filter: "true" } }],
+  ] as const)
+    it(`signal each run once, also before its batch: ${what}`, async (t) => {
+      const { client, declare } = aNamespace(baton, t);
+      const count = 900;
+      await declare(code("1", before));
+      const begin = () => client.runs.start("order", { id: 1 }, { version: 1, delayMs: 3_600_000 });
+      await Promise.all(Array.from({ length: count - 1 }, begin));
+      await declare(code("2", { signalOn }));
+      await begin();
+      const { id } = await client.emit("paid", { id: 1 });
+      await begin();
+      await spread();
+      assert.equal((await client.appEvents.get("paid", id)).subscriberCount, count);
+    });
+
+  it("stay with a pinned run until it is moved", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    await deploy(code("1", { pin: true }));
+    const id = await start("placed", { id: 1 });
+    await until(async () => (await client.runs.get(id)).pinnedVersion === "1");
+    await deploy(code("2", { pin: true, signalOn }));
+    await deploy(code("3", { pin: true, signalOn, cancelOn }));
+    assert.equal((await client.emit("paid", { id: 1, isEarly: true })).subscriberCount, 0);
+    await client.runs.move(id, { to: "2" });
+    await client.emit("cancelled", { id: 1 });
+    await client.emit("paid", { id: 1 });
+    assert.deepEqual((await client.runs.wait(id)).output, { id: 1 });
+  });
+
+  it("give a retried run what it has missed", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    const broken = await deploy(
+      code("1", {}, () => {
+        throw new Fatal("no");
+      }),
+    );
+    const [paid, cancelled] = [await start("placed", { id: 1 }), await start("placed", { id: 2 })];
+    await Promise.all([client.runs.wait(paid), client.runs.wait(cancelled)]);
+    await broken.drain();
+    await deploy(code("2", { signalOn, cancelOn }));
+    await client.emit("paid", { id: 1 });
+    await client.emit("cancelled", { id: 2 });
+    await assert.rejects(client.runs.retry(cancelled), { code: "change_refused" });
+    await client.runs.retry(paid);
+    assert.deepEqual((await client.runs.wait(paid)).output, { id: 1 });
+  });
+
+  it("find a run by the input that the new template makes", async (t) => {
+    const { client, declare, deploy, start } = aNamespace(baton, t);
+    await declare(code("1", { on: { event: "placed", input: { id: "${payload.customer}" } } }));
+    const id = await start("placed", { id: 1, customer: 2 });
+    await deploy(code("2", { signalOn }));
+    await client.emit("paid", { id: 2 });
+    await client.emit("paid", { id: 1 });
+    assert.deepEqual((await client.runs.wait(id)).output, { id: 1 });
+  });
+
+  it("replay an event that nothing took: on request, once, and to earlier runs only", async (t) => {
+    const { client, declare, deploy, start } = aNamespace(baton, t);
+    await declare(code("1"));
+    const earlier = await start("placed", { id: 1 });
+    for (const id of ["kept", "dismissed"]) await client.emit("paid", { id: 1 }, { id });
+    await client.appEvents.dismiss("paid", "dismissed");
+    await start("placed", { id: 1 });
+    await deploy({
+      ...code("2", { signalOn }),
+      tasks: [task({ name: "mail", on: "paid", run: () => null })],
+    });
+    const retry = async (id: string, untaken?: true) =>
+      (await client.appEvents.retry("paid", id, { untaken })).deliveries.length;
+    assert.deepEqual([await retry("kept"), await retry("dismissed", true)], [0, 0]);
+    assert.deepEqual(await Promise.all([retry("kept", true), retry("kept", true)]), [2, 2]);
+    assert.equal((await client.runs.wait(earlier)).state, "succeeded");
+  });
+});
