@@ -66,6 +66,9 @@ bulk-changes stop unknown
 quota set --queued-max 1000000
 tasks
 tasks copy
+tasks delete unknown
+deployments reset task copy
+deployments list
 namespaces
 limits set few 1 --task fail --queue default --rate 10/1s
 limits list

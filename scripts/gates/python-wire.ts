@@ -15,6 +15,7 @@ const METHODS = [
   "AppEventService.ApplySubscriptions",
   "ValueService",
   // For `batonq workflows check`.
+  "DeploymentService.Check",
   "RunService.ListRecords",
   // For `embed_baton` with a separate server.
   "ServerService.List",

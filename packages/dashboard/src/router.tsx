@@ -165,6 +165,11 @@ const routes = [
   }),
   createRoute({
     getParentRoute,
+    path: "/deployments",
+    component: lazy(() => import("./screens/deployments/deployments.tsx"), "Deployments"),
+  }),
+  createRoute({
+    getParentRoute,
     path: "/cluster",
     component: lazy(() => import("./screens/cluster/cluster.tsx"), "Cluster"),
   }),

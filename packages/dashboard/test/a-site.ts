@@ -96,3 +96,19 @@ export async function assertAccessible(page: Page): Promise<void> {
     [],
   );
 }
+
+/** With SCREENSHOTS=folder, it also saves pictures of the screen. */
+export async function checkScreen(page: Page, name: string): Promise<void> {
+  await assertAccessible(page);
+  const folder = process.env["SCREENSHOTS"];
+  if (folder === undefined) return;
+  for (const colorScheme of ["dark", "light"] as const)
+    for (const width of [390, 1280]) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize({ width, height: 900 });
+      await page.screenshot({
+        path: join(folder, `${name}-${colorScheme}-${width}.png`),
+        fullPage: true,
+      });
+    }
+}

@@ -1,6 +1,5 @@
-/** App events and ordered limits in the dashboard. With SCREENSHOTS=folder, it saves a picture of each screen. */
+/** App events and ordered limits in the dashboard. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { before, describe, it } from "node:test";
 
 import { Fatal, task } from "@baton/sdk";
@@ -9,7 +8,7 @@ import type { Locator, Page } from "playwright-core";
 import { suiteCleanup } from "../../server/test/suite.ts";
 import type { Limit } from "../src/gen/api.ts";
 import { whyNoBrowser } from "./a-browser.ts";
-import { aSite, assertAccessible, type Site } from "./a-site.ts";
+import { aSite, checkScreen, type Site } from "./a-site.ts";
 
 const mail = task({ name: "mail", run: () => null });
 const refused = new Set(["A1", "B1"]);
@@ -29,16 +28,6 @@ const click = (within: Page | Locator, name: string) =>
 async function confirm(page: Page, name: string): Promise<void> {
   await click(page.getByRole("dialog"), name);
   await page.getByRole("dialog").waitFor({ state: "detached" });
-}
-
-async function checkScreen(page: Page, name: string): Promise<void> {
-  await assertAccessible(page);
-  const folder = process.env["SCREENSHOTS"];
-  if (folder === undefined) return;
-  for (const width of [390, 1280]) {
-    await page.setViewportSize({ width, height: 900 });
-    await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
-  }
 }
 
 describe("app events and ordered limits in the dashboard", { skip: whyNoBrowser() }, () => {

@@ -6,6 +6,7 @@ import type { BulkChanges } from "./jobs/bulk-changes.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import type { ExplainedKind, Explanation, Holds } from "./jobs/holds.ts";
 import type { JobBatch } from "./jobs/job-batch.ts";
+import type { Deployments } from "./deployments/deployments.ts";
 import type { JobHandle } from "./jobs/job-handle.ts";
 import type { JobLimits } from "./jobs/job-limits.ts";
 import type { JobRequest } from "./jobs/job-spec.ts";
@@ -190,6 +191,12 @@ export interface Client {
     get(name: string): Promise<TaskDefinition>;
     /** Creates or replaces a definition, so that jobs can be submitted before any worker has come. */
     put(task: Task | TaskDefinition): Promise<TaskDefinition>;
+    /**
+     * Deletes a task with its limits. Safe to repeat.
+     *
+     * @throws BatonError change_refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook
+     */
+    delete(name: string): Promise<{ readonly wasPresent: boolean }>;
   };
   readonly schedules: Schedules;
   readonly calendars: Calendars;
@@ -215,6 +222,7 @@ export interface Client {
   explain(kind: ExplainedKind, name: string): Promise<Explanation>;
   readonly holds: Holds;
   readonly secrets: Secrets;
+  readonly deployments: Deployments;
   readonly limits: JobLimits;
   readonly workflows: Workflows;
   readonly runs: Runs;

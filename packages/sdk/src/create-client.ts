@@ -46,6 +46,7 @@ import {
 } from "./jobs/from-wire.ts";
 import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "./jobs/holds.ts";
 import { SubmittedBatch, type BatchCalls, type JobBatch } from "./jobs/job-batch.ts";
+import { makeDeployments } from "./deployments/deployments.ts";
 import type { JobHandle } from "./jobs/job-handle.ts";
 import { makeJobLimits } from "./jobs/job-limits.ts";
 import { toJobSpec, toWireTaskDefinition, withSecrets, type JobRequest } from "./jobs/job-spec.ts";
@@ -189,6 +190,7 @@ export class BatonClient implements Client {
   readonly appEvents: Client["appEvents"];
   readonly holds: Client["holds"];
   readonly secrets: Client["secrets"];
+  readonly deployments: Client["deployments"];
   readonly limits: Client["limits"];
   readonly workflows: Client["workflows"];
   readonly runs: Client["runs"];
@@ -243,6 +245,7 @@ export class BatonClient implements Client {
     this.tasks = {
       list: async () => (await this.#ask(tasks.list, {})).tasks.map(toTask),
       get: async (name) => toTask(await this.#ask(tasks.get, { name })),
+      delete: (name) => this.#ask(tasks.delete, { name }),
       put: async (task) => toTask(await this.#ask(tasks.put, toWireTaskDefinition(task))),
     };
     const calls: Calls = {
@@ -263,6 +266,7 @@ export class BatonClient implements Client {
     this.appEvents = makeAppEvents(calls);
     this.holds = makeHolds(calls);
     this.secrets = makeSecrets(calls);
+    this.deployments = makeDeployments(calls);
     this.limits = makeJobLimits(calls);
     this.workflows = makeWorkflows(calls);
     this.runs = makeRuns(calls, this.#once);

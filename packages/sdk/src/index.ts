@@ -103,6 +103,12 @@ export type {
   Schedules,
   ScheduleSource,
 } from "./schedules/schedules.ts";
+export type {
+  DeclaredKind,
+  DeploymentCheck,
+  DeploymentList,
+  Deployments,
+} from "./deployments/deployments.ts";
 export type { JobLimit, JobLimits, JobLimitView, StepLimitUse } from "./jobs/job-limits.ts";
 export type { JobRate, TaskLimit, WhenFull } from "./jobs/task-limit.ts";
 export type {

@@ -5,6 +5,7 @@ export * from "./gen/baton/v1/app_event.ts";
 export * from "./gen/baton/v1/bulk_change.ts";
 export * from "./gen/baton/v1/call.ts";
 export * from "./gen/baton/v1/channel.ts";
+export * from "./gen/baton/v1/deployment.ts";
 export * from "./gen/baton/v1/function.ts";
 export * from "./gen/baton/v1/hold.ts";
 export * from "./gen/baton/v1/job.ts";

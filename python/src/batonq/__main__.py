@@ -10,7 +10,6 @@ from typing import Any
 from . import __version__
 from .dev import watched
 from .dev.starter import TASKS_FILE, write_starter
-from .discovery import members_of
 from .embed import process
 from .errors import BatonError, refuse
 
@@ -37,6 +36,11 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--around-step", metavar="PATH", help="middleware around each attempt of a step")
     add("--metrics-port", type=int, help="serves /metrics, /health and /ready; default: none")
     add("--metrics-host", help="default: BATON_METRICS_HOST, 127.0.0.1")
+    _add_application_arguments(parser)
+
+
+def _add_application_arguments(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument
     add("--source", help="the name of the application; default: worker")
     add("--source-version", help="the declarations of the newest running one are in force")
     add(
@@ -84,10 +88,11 @@ def _parser() -> argparse.ArgumentParser:
     worker = _add_command(commands, "worker", _work)
     worker.add_argument("modules", nargs="+", help=_MODULES)
     add_worker_arguments(worker)
-    workflows = commands.add_parser("workflows", help="Checks durable functions.")
+    workflows = commands.add_parser("workflows", help="Checks a deployment.")
     check = _add_command(workflows.add_subparsers(required=True), "check", _check)
     check.add_argument("modules", nargs="+", help=_MODULES)
     _add_server_arguments(check)
+    _add_application_arguments(check)
     check.add_argument("--url", help="of the server's REST API; default: BATON_URL")
     return parser
 
@@ -136,24 +141,12 @@ def _work(options: dict[str, Any]) -> None:
 
 
 def _check(options: dict[str, Any]) -> None:
-    """Replays the functions of these modules over all unfinished runs. Fails if one would pause."""
-    from .check import check_runs
-    from .functions.workflow import Workflow
+    """Shows what these modules would change. Fails for a danger, or a run that would pause."""
+    from .dev.check_command import run_check
 
-    members = (one for name in options.pop("modules") for one in members_of(_load(name)))
-    functions = {one.name: one for one in members if type(one) is Workflow}
-    if not functions:
-        refuse("the modules have no @durable function at their top level")
-    checks = check_runs(functions.values(), **options)
-    misfits = [one for one in checks if one.mismatch]
-    for workflow, run_id, mismatch, warnings in checks:
-        for finding in [mismatch] if mismatch else warnings:
-            text = f"{'mismatch' if mismatch else 'warning'}: {workflow} {run_id}: {finding}"
-            print("".join(one if one.isprintable() or one == "\n" else "?" for one in text))
-    runs = f"{len(checks)} unfinished run{'' if len(checks) == 1 else 's'}"
-    if misfits:
-        sys.exit(f"The code does not fit {len(misfits)} of {runs}.")
-    print(f"The code fits {runs}.")
+    modules = [_load(name) for name in options.pop("modules")]
+    options["version"] = options.pop("source_version")
+    run_check(modules, {name: value for name, value in options.items() if value is not None})
 
 
 def _prefetch(text: str) -> int | str:

@@ -1,17 +1,19 @@
-"""`batonq workflows check`: replays code over the unfinished runs of its function."""
+"""What deploying some code would change, and which unfinished runs it would pause."""
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable
-from contextlib import AsyncExitStack
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
 import grpc
+from typing_extensions import Unpack
 
 from .client import AsyncClient
 from .client.defaults import worker_options
 from .client.settings import default_url
-from .endpoint import read_endpoint
+from .endpoint import Endpoint, read_endpoint
+from .errors import BatonError
 from .functions.context import RunInfo
 from .functions.core.cursor import base_of
 from .functions.core.history import History
@@ -22,6 +24,7 @@ from .functions.workflow import Workflow
 from .gen import wire
 from .rpc import error_of_rpc, open_channel
 from .worker.outcome import Ended
+from .worker.settings import Settings, WorkerOptions
 
 _CALL_TIMEOUT_S = 60
 
@@ -35,6 +38,62 @@ class RunCheck(NamedTuple):
     warnings: tuple[str, ...] = ()
 
 
+class FieldChange(NamedTuple):
+    """The values are JSON for people. `None`: not set."""
+
+    path: str
+    before: str | None
+    after: str | None
+
+
+class Change(NamedTuple):
+    """`action` is `added`, `changed` or `removed`. It has the first 20 of its fields."""
+
+    action: str
+    kind: str
+    name: str
+    title: str
+    fields: tuple[FieldChange, ...]
+    field_count: int
+
+
+class Danger(NamedTuple):
+    kind: str
+    message: str
+
+
+class DeploymentCheck(NamedTuple):
+    """It has the first 1,000 of its changes."""
+
+    changes: tuple[Change, ...] = ()
+    change_count: int = 0
+    dangers: tuple[Danger, ...] = ()
+    notices: tuple[str, ...] = ()
+
+
+def check_deployment(tasks: Iterable[object], **options: Unpack[WorkerOptions]) -> DeploymentCheck:
+    """What a `Worker` with these arguments would change. Stores nothing. Raises `BatonError`."""
+    settings = Settings(tasks, options)
+    request = wire.CheckDeploymentRequest(
+        definitions=settings.hello.tasks, manifest=settings.hello.manifest
+    )
+
+    async def ask() -> bytes:
+        async with _calls(settings.endpoint, "DeploymentService/Check") as call:
+            return await call(request)
+
+    check = wire.DeploymentCheck.FromString(asyncio.run(ask()))
+    dangers = tuple(Danger(one.kind, one.message) for one in check.dangers)
+    return DeploymentCheck(
+        tuple(map(_change, check.changes)), check.change_count, dangers, tuple(check.notices)
+    )
+
+
+def _change(one: wire.DeclarationChange) -> Change:
+    fields = tuple(FieldChange(it.path, it.before or None, it.after or None) for it in one.fields)
+    return Change(one.action, one.kind, one.name, one.title, fields, one.field_count)
+
+
 def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> list[RunCheck]:
     """Runs no step. It takes the options of a worker's connection, and raises `BatonError`."""
 
@@ -43,24 +102,10 @@ def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> li
         endpoint = read_endpoint(options)
         options["url"] = options.get("url") or default_url(options.get("address"))
         options.pop("address", None)
-        routes = endpoint.routes()
-        async with AsyncClient(**options) as client, AsyncExitStack() as stack:
-            channels = {
-                route: await stack.enter_async_context(open_channel(grpc.aio, endpoint, route))
-                for route in routes.all()
-            }
-
-            async def list_records(request: wire.ListStepRecordsRequest) -> bytes:
-                data, metadata = request.SerializeToString(), endpoint.metadata()
-                for _ in range(len(routes)):
-                    call = channels[routes.current].unary_unary("/baton.v1.RunService/ListRecords")
-                    try:
-                        return bytes(await call(data, metadata=metadata, timeout=_CALL_TIMEOUT_S))
-                    except grpc.RpcError as cause:
-                        error = error_of_rpc(cause)
-                    routes.leave(routes.current)
-                raise error
-
+        async with (
+            AsyncClient(**options) as client,
+            _calls(endpoint, "RunService/ListRecords") as list_records,
+        ):
             await client._api.require_payloads()
             return [
                 _check_run(workflow, run, history)
@@ -69,6 +114,33 @@ def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> li
             ]
 
     return asyncio.run(check_all())
+
+
+@asynccontextmanager
+async def _calls(
+    endpoint: Endpoint, method: str
+) -> AsyncIterator[Callable[[Any], Awaitable[bytes]]]:
+    routes = endpoint.routes()
+    async with AsyncExitStack() as stack:
+        channels = {
+            route: await stack.enter_async_context(open_channel(grpc.aio, endpoint, route))
+            for route in routes.all()
+        }
+
+        async def ask(request: Any) -> bytes:
+            data, metadata = request.SerializeToString(), endpoint.metadata()
+            for _ in range(len(routes)):
+                call = channels[routes.current].unary_unary(f"/baton.v1.{method}")
+                try:
+                    return bytes(await call(data, metadata=metadata, timeout=_CALL_TIMEOUT_S))
+                except grpc.RpcError as cause:
+                    error = error_of_rpc(cause)
+                    if cause.code() == grpc.StatusCode.UNIMPLEMENTED:
+                        error = BatonError("route_not_found", "the server is too old; upgrade it")
+                routes.leave(routes.current)
+            raise error
+
+        yield ask
 
 
 async def _unfinished(

@@ -110,6 +110,26 @@ def test_check_fails_for_code_that_would_pause_a_run_and_runs_no_step(runs, tmp_
     assert code == 1 and f"order {run.id}: The code starts payment before" in text
 
 
+def test_check_shows_the_changes_of_tasks_and_fails_for_a_rename(baton, tmp_path):
+    def code(name, attempts):
+        return f"import batonq\n@batonq.task(on='placed', max_attempts={attempts})\ndef {name}(): 0"
+
+    def check(text, *flags):
+        (tmp_path / "shop.py").write_text(text)
+        command = [sys.executable, "-B", "-m", "batonq", "workflows", "check", "shop.py", *flags]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120)
+        return done.returncode, done.stdout + done.stderr
+
+    exec(code("send", 1), shop := {"__name__": __name__})
+    with Worker([shop["send"]], source="shop", version="2"):
+        status, text = check(code("send", 2), "--source-version", "1")
+        assert status == 0 and "maxAttempts: 1 -> 2" in text and "is older" in text
+        status, text = check(code("ship", 1), "--source", "shop")
+        assert status == 1 and "If that is a rename" in text
+        status, text = check(code("ship", 1), "--source", "shop", "--prune")
+        assert status == 0 and 'removed: task "send"' in text
+
+
 def test_check_leaves_out_pinned_runs(baton, runs):
     def version(step):
         @durable(pin=True)

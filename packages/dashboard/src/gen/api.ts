@@ -258,6 +258,20 @@ export type Channels = {
   })[];
 };
 
+/** An operator's change of what code declares. */
+export type DeclarationOverride = {
+  readonly kind: "task" | "workflow" | "subscription" | "schedule" | "limit";
+  /** Of a subscription: its id. */
+  readonly name: string;
+  readonly message: string;
+  /** Ends it. */
+  readonly command: string;
+  /** It ends when a worker that declares it connects. */
+  readonly isReset: boolean;
+  readonly by: string | null;
+  readonly at: string;
+};
+
 /** A delivery attempt. */
 export type Delivery = {
   readonly at: string;
@@ -272,6 +286,68 @@ export type Delivery = {
   readonly outcome: "delivered" | "retry" | "failed";
   readonly durationMs: number;
   readonly error: string | null;
+};
+
+export type DeploymentList = {
+  /** Those that have workers, then those that are only in force: by application, the newest first. At most 100. */
+  readonly manifests: readonly ({
+    readonly id: string;
+    /** The application. `worker` means unnamed. Empty if an earlier SDK does not say it. */
+    readonly source: string;
+    readonly version: string;
+    /** Of the whole project. */
+    readonly codeVersion: string;
+    readonly createdAt: string;
+    readonly workerCount: number;
+    /** The first 20. */
+    readonly workers: readonly ({
+      readonly id: string;
+      readonly name: string;
+    })[];
+    /** Those that follow it. */
+    readonly tasks: readonly (string)[];
+    /** Those that follow it. */
+    readonly workflows: readonly (string)[];
+    /** From what is in force to what it declares, if it has workers. The first 20. */
+    readonly differences: readonly ({
+      readonly action: "added" | "changed" | "removed";
+      readonly kind: "task" | "workflow" | "subscription" | "schedule" | "limit";
+      /** Of a subscription: its id. */
+      readonly name: string;
+      /** Names it for people. */
+      readonly title: string;
+      /** The first 20. */
+      readonly fields: readonly ({
+        readonly path: string;
+        /** JSON for people, cut to 200 characters. `(hidden)` for an input without `payloads:read`. */
+        readonly before: string | null;
+        /** JSON for people, cut to 200 characters. `(hidden)` for an input without `payloads:read`. */
+        readonly after: string | null;
+      })[];
+      readonly fieldCount: number;
+    })[];
+    readonly differenceCount: number;
+  })[];
+  /** The code versions that have workers or pinned runs. At most 1,000. */
+  readonly functions: readonly ({
+    readonly workflow: string;
+    readonly codeVersion: string;
+    /** Those that are connected and do not drain. */
+    readonly workerCount: number;
+    /** The manifests of those workers. */
+    readonly manifestIds: readonly (string)[];
+    /** Up to 10,000. Needs `runs:read`. */
+    readonly pinnedCount: number | null;
+    /** Runs of the workflow that any version can take, among the newest 100,000 unfinished runs. Needs `runs:read`. */
+    readonly unpinnedCount: number | null;
+  })[];
+  readonly notes: readonly ({
+    readonly risk: string;
+    readonly message: string;
+    /** Ends it. */
+    readonly command: string | null;
+  })[];
+  readonly overrides: readonly (DeclarationOverride)[];
 };
 
 export type Diagnosis = {

@@ -58,6 +58,8 @@ const LOOKS: Readonly<Record<string, Look>> = {
   dismissed: { icon: CircleSlash, colour: styles.grey },
   unmatched: { icon: CircleMinus, colour: styles.grey },
   untaken: { icon: CircleAlert, colour: styles.amber },
+  overridden: { icon: CircleAlert, colour: styles.amber },
+  no_worker: { icon: Unplug, colour: styles.red },
   undeclared: { icon: CircleAlert, colour: styles.amber },
 };
 const UNKNOWN: Look = { icon: CircleHelp, colour: styles.grey };

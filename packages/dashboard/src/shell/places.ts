@@ -100,6 +100,14 @@ export const PLACES = [
   },
   { to: "/tasks", name: "Tasks", icon: Inbox, key: "t", needs: ["tasks:read"] },
   { to: "/cluster", name: "Cluster", icon: Cpu, key: "w", isFirst: true, needs: ["workers:read"] },
+  {
+    to: "/deployments",
+    name: "Deployments",
+    icon: Cpu,
+    key: "m",
+    under: "/cluster",
+    needs: ["workers:read"],
+  },
   { to: "/settings", name: "Settings", icon: Settings, key: "c", needs: [] },
   {
     to: "/keys",

@@ -20,6 +20,7 @@ const SERVICES = {
   appEvents: wire.AppEventServiceService,
   calendars: wire.CalendarServiceService,
   channels: wire.ChannelServiceService,
+  deployments: wire.DeploymentServiceService,
   holds: wire.HoldServiceService,
   jobs: wire.JobServiceService,
   limits: wire.LimitServiceService,

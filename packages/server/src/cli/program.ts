@@ -62,6 +62,7 @@ const COMMANDS: Commands = {
   queues: () => import("./commands/jobs/queues.ts"),
   tasks: () => import("./commands/jobs/tasks.ts"),
   workers: () => import("./commands/jobs/workers.ts"),
+  deployments: () => import("./commands/deployments/deployments.ts"),
   servers: () => import("./commands/servers.ts"),
   limits: () => import("./commands/jobs/limits.ts"),
   secrets: () => import("./commands/access/secrets.ts"),

@@ -86,11 +86,13 @@ async function aBusyTenant(
 ): Promise<BusyTenant> {
   const worker = await aPlayedWorker(engine, {
     namespace,
-    tasks: [{ name: "t", description: SECRET }],
+    tasks: [{ name: "t", description: SECRET }, { name: "overridden" }],
     queues: ["q"],
     slots: 1,
   });
   const operations = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, namespace);
+  for (const name of ["overridden", "unused"])
+    await operations.taskPut({ name, description: SECRET });
   const submit = async (keys = {}): Promise<string> => {
     const input = JSON.stringify(marked("jobInput"));
     const job = { task: "t", queue: "q", input, maxAttempts: 1, ...keys };

@@ -10,6 +10,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import { actionText } from "./action-text.ts";
 
 /** What app events start, cancel and signal. */
@@ -49,7 +50,7 @@ function consequenceOf({ action }: AppSubscription): string {
     action === "start"
       ? "Later events will not start it."
       : "New runs will not get these events. Unfinished runs still do.";
-  return `${effect} If your code declares the subscription, remove it there first.`;
+  return `${effect} If your code declares the subscription, this overrides it.`;
 }
 
 const code = (text: string) => <code>{visibleText(text)}</code>;
@@ -78,9 +79,10 @@ const COLUMNS = {
       )}
     </>
   ),
-  Source: ({ source, isUndeclared }: AppSubscription) => (
+  Source: ({ id, source, isUndeclared }: AppSubscription) => (
     <>
       {source !== null && <div className={table.words}>{visibleText(source)}</div>}
+      <OverrideMark kind="subscription" name={id} />
       {isUndeclared && (
         <>
           <StateMark state="undeclared" />

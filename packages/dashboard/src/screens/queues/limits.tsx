@@ -13,6 +13,7 @@ import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { durationText } from "../../parts/time-text.ts";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
 import { BlockedKey } from "./blocked-key.tsx";
 import { CHOICES, type Edited, LimitDialog, ORDER_ENDS, WHEN_DEAD } from "./limit-dialog.tsx";
@@ -136,6 +137,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
         )}
         {sharedAs && <div className={table.small}>shares the order {visibleText(sharedAs)}</div>}
         {counts === "batches" && <div className={table.small}>counts batches</div>}
+        <OverrideMark kind="limit" name={name} />
       </td>
       <td data-label="in use">
         {keys.length === 0 && <span className={table.soft}>nothing</span>}

@@ -9,6 +9,7 @@ import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { durationText } from "../../parts/time-text.ts";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import { JobFlow } from "../jobs/job-flow.tsx";
 import { SchemaFields } from "../schema-fields.tsx";
 import { LatestJobs } from "./latest-jobs.tsx";
@@ -27,6 +28,7 @@ export function TaskScreen() {
     <Page
       title={name}
       above={<Link to="/tasks">Tasks</Link>}
+      beside={<OverrideMark kind="task" name={name} />}
       actions={
         task !== undefined && (
           <Guarded needs="jobs:submit">

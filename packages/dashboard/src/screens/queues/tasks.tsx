@@ -7,6 +7,7 @@ import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import { FirstTask } from "../jobs/first-task.tsx";
 
 export function Tasks() {
@@ -32,6 +33,7 @@ export function Tasks() {
                 <Link to="/tasks/$name" params={{ name }} className={table.rowLink} data-row>
                   {name}
                 </Link>
+                <OverrideMark kind="task" name={name} />
               </td>
               <td className={table.soft}>{description}</td>
               <td className={table.number} data-label="workers">

@@ -24,6 +24,7 @@ import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time, ZonedTime } from "../../parts/time.tsx";
 import { failureText } from "../../run/failure-text.ts";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import { PauseButton } from "../queues/pause-button.tsx";
 import { Backfill } from "./backfill.tsx";
 import styles from "./schedules.module.css";
@@ -40,6 +41,7 @@ export function ScheduleScreen() {
     <Page
       title={name}
       above={<Link to="/schedules">Schedules</Link>}
+      beside={<OverrideMark kind="schedule" name={name} />}
       actions={schedule !== undefined && <Actions schedule={schedule} />}
     >
       {schedule === undefined ? (

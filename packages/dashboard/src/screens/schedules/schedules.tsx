@@ -9,6 +9,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Unread, Page } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import styles from "./schedules.module.css";
 
 const EXAMPLE = "baton schedules put morning echo '\"Good morning\"' --cron '0 9 * * 1-5'";
@@ -51,6 +52,7 @@ export function Schedules() {
                   {schedule.name}
                 </Link>
                 <div className={table.small}>{visibleText(schedule.summary)}</div>
+                <OverrideMark kind="schedule" name={schedule.name} />
                 {schedule.failureCount > 0 && (
                   <div className={styles.failed}>
                     The last {schedule.failureCount === 1 ? "job" : `${schedule.failureCount} jobs`}{" "}

@@ -19,6 +19,7 @@ import { Select } from "../../parts/select.tsx";
 import { ExactTime } from "../../parts/time.tsx";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
 import { descriptionOf, isOfConductor } from "../../run/definition.ts";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import { Graph } from "./plain-graph.tsx";
 import { RunGrid } from "./run-grid.tsx";
 import { RunList } from "./run-list.tsx";
@@ -59,7 +60,12 @@ export function WorkflowScreen() {
     <Page
       title={visibleText(name)}
       above={<Link to="/workflows">Workflows</Link>}
-      beside={<Versions workflow={workflow} latest={latestVersion} />}
+      beside={
+        <>
+          <Versions workflow={workflow} latest={latestVersion} />
+          <OverrideMark kind="workflow" name={name} />
+        </>
+      }
       actions={
         <>
           {!isOfConductor(workflow.definition) && (

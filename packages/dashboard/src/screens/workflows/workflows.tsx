@@ -16,6 +16,7 @@ import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import { descriptionOf } from "../../run/definition.ts";
 import { shownCounts } from "../../run/run-counts.ts";
+import { OverrideMark } from "../deployments/override-mark.tsx";
 import { FirstWorkflow } from "./first-workflow.tsx";
 import styles from "./workflow.module.css";
 
@@ -52,6 +53,7 @@ export function Workflows() {
                   {visibleText(name)}
                 </Link>
                 <div className={table.soft}>{visibleText(descriptionOf(definition))}</div>
+                <OverrideMark kind="workflow" name={name} />
               </td>
               <td>
                 <Health counts={recent?.workflows.find(({ workflow }) => workflow === name)} />

@@ -19,6 +19,7 @@ import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/pr
 import { SearchPage } from "../../app/domain/search-view.ts";
 import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
 import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
+import { DeploymentList } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { REFERS_TO, type SchemaNode } from "../../base/schema.ts";
 import { BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
@@ -64,6 +65,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   StepLimitUse,
   Key,
   LogLine,
+  DeploymentList,
   Diagnosis,
   UndeliveredItem,
   Loop,
@@ -138,6 +140,7 @@ const ONLY_REST: Exceptions = {
   "the dashboard's editors and triage": [
     "calendarGet",
     "workflowCheck",
+    "overrideList",
     "errorMark",
     "errorUnmark",
     "stepExecutionList",
@@ -163,6 +166,7 @@ const ONLY_GRPC: Exceptions = {
     "stepRecordList",
   ],
   "calls that the SDK sends together": ["submitGroup", "runStartGroup", "appEventEmitGroup"],
+  "a manifest, which only an SDK can make": ["deploymentCheck"],
   "the relay of the outbox": ["receiptRelease", "orderKeysGet"],
   "the health service; HTTP has /ready": ["isReady"],
 };

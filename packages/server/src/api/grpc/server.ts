@@ -27,6 +27,7 @@ import { addHealth } from "./health.ts";
 import { holdMethods } from "./holds.ts";
 import { bulkChangeMethods } from "./jobs/bulk-changes.ts";
 import { jobMethods } from "./jobs/jobs.ts";
+import { deploymentMethods } from "./workers/deployments.ts";
 import { limitMethods } from "./limits.ts";
 import type { Method, MethodContext, WatchCall } from "./methods.ts";
 import { multiplexMethods } from "./multiplex.ts";
@@ -208,6 +209,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     webhookMethods(context),
     appEventMethods(context, payloadBytesMax),
     streamMethods(context),
+    deploymentMethods(context, payloadBytesMax),
     limitMethods(context),
     valueMethods(context),
     holdMethods(context),

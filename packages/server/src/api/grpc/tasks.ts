@@ -9,6 +9,7 @@ export function taskMethods(context: MethodContext): readonly Method[] {
     put: async (task, operations) =>
       taskDefinitionMessage(await operations.taskPut(taskDefinitionFromMessage(task))),
     get: async ({ name }, operations) => taskDefinitionMessage(await operations.taskGet(name)),
+    delete: ({ name = "" }, operations) => operations.taskDelete(name),
     list: async (_request, operations) => ({
       tasks: (await operations.taskList()).map(taskDefinitionMessage),
     }),

@@ -1,6 +1,10 @@
 import type { TSchema } from "@fastify/type-provider-typebox";
 
 import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
+import {
+  DeclarationOverride,
+  DeploymentList,
+} from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { SearchPage } from "../../app/domain/search-view.ts";
 import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
@@ -87,6 +91,8 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   AppSubscription,
   EmittedAppEvent,
   Delivery,
+  DeclarationOverride,
+  DeploymentList,
   Diagnosis,
   UndeliveredItem,
   AuditEntry,

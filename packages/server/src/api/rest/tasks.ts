@@ -44,6 +44,15 @@ export function taskRoutes(app: HttpApp): void {
     handler: ({ params, operations }) => operations.taskGet(params.name),
   });
 
+  route("DELETE /tasks/:name", {
+    operationId: "deleteTask",
+    summary: "Deletes a task with its limits",
+    description:
+      "Refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat.",
+    response: { 200: Type.Object({ wasPresent: Type.Boolean() }), ...refusals(400, 404, 409) },
+    handler: ({ params, operations }) => operations.taskDelete(params.name),
+  });
+
   route("PUT /tasks/:name", {
     operationId: "putTask",
     summary: "Defines a task, or replaces its definition",

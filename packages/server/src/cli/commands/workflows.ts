@@ -144,16 +144,20 @@ async function tellMissing(
 function checkCommand(): Command {
   return clientCommand(
     "check",
-    "Replays durable functions over their unfinished runs, and fails if the code does not fit one. No step runs.",
+    "Shows what deploying this code would change, and replays its functions over their unfinished runs. Fails for a danger, or a run that would pause. No step runs.",
   )
-    .argument("<files...>", "modules that export the functions")
+    .argument("<files...>", "modules that export the functions and tasks")
+    .option("--source <name>", "name of the application, as for its workers")
+    .option("--source-version <version>", "its version, as for its workers")
+    .option("--prune", "its workers prune, and these are all their files")
+    .option("--built-in", "its workers also run the built-in tasks and those of plugins")
     .option(
       "--fail-on-warnings",
       "also fail for changes with which runs would go on, such as added steps",
     )
     .action(async (files: readonly string[], flags: ClientFlags) => {
-      const { checkFunctions } = await import("./check-functions.ts");
-      await checkFunctions(files, flags);
+      const { checkCode } = await import("./deployments/check-code.ts");
+      await checkCode(files, flags);
     });
 }
 

@@ -4,6 +4,7 @@ import { ACCESS_CASES } from "./access.ts";
 import { APP_EVENT_CASES } from "./app-events.ts";
 import type { Case, Cases } from "./call.ts";
 import { JOURNAL_CASES } from "./conductor.ts";
+import { DEPLOYMENT_CASES } from "./deployments.ts";
 import { JOB_CASES } from "./jobs.ts";
 import { QUEUE_CASES } from "./queues.ts";
 import { RUN_TOKEN_CASES } from "./run-tokens.ts";
@@ -28,6 +29,7 @@ export const CAPABILITIES: Readonly<Record<string, Cases>> = {
   workflows: WORKFLOW_CASES,
   messages: MESSAGE_CASES,
   journals: JOURNAL_CASES,
+  deployments: DEPLOYMENT_CASES,
   workers: WORKER_CASES,
   "run tokens": RUN_TOKEN_CASES,
   access: ACCESS_CASES,
@@ -46,6 +48,7 @@ export const CASES: Readonly<Record<OperationName, Case>> = {
   ...WORKFLOW_CASES,
   ...MESSAGE_CASES,
   ...JOURNAL_CASES,
+  ...DEPLOYMENT_CASES,
   ...WORKER_CASES,
   ...RUN_TOKEN_CASES,
   ...ACCESS_CASES,

@@ -5,13 +5,14 @@ import type { Command } from "commander";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
 import { sheetText, tableText, type Column } from "../../output/table.ts";
-import { commandName } from "../../output/terminal.ts";
+import { commandName, printable } from "../../output/terminal.ts";
 import { durationText } from "../../output/time-text.ts";
 
 /** `baton tasks` */
 export function createCommand(): Command {
   return clientCommand("tasks", "Lists tasks, or shows one task with its input schema.")
     .argument("[task]", "name of a task")
+    .addCommand(deleteCommand())
     .action(async (name: string | undefined, flags: ClientFlags) => {
       if (name !== undefined) return printTask(name, flags);
       const tasks = await useClient(flags, (client) => client.tasks.list());
@@ -19,6 +20,20 @@ export function createCommand(): Command {
       if (tasks.length === 0)
         return note(`No tasks. "${commandName()} worker" starts a worker with some.`);
       await writeLine(tableText(COLUMNS, tasks));
+    });
+}
+
+function deleteCommand(): Command {
+  return clientCommand("delete", "Deletes a task that has left the code, with its limits.")
+    .argument("[name]", "name of the task")
+    .action(async (name: string | undefined, _flags: unknown, command: Command) => {
+      // `baton tasks` has the same options, and takes them wherever they stand.
+      const flags = command.optsWithGlobals<ClientFlags>();
+      // A task can have this name.
+      if (name === undefined) return printTask("delete", flags);
+      const { wasPresent } = await useClient(flags, (client) => client.tasks.delete(name));
+      if (flags.json) return writeView({ name, wasPresent });
+      note(`Task ${printable(name)} ${wasPresent ? "is deleted" : "does not exist"}.`);
     });
 }
 

@@ -8,8 +8,11 @@ import {
   keyOf,
   targetText,
   workflowOfTarget,
+  type DeclaredKind,
   type Manifest,
+  type Named,
   type Override,
+  type Problem,
   type Rollout,
 } from "./manifest.ts";
 
@@ -18,29 +21,45 @@ const NOTES_MAX = 1_000;
 export interface Note {
   /** Absent for an override, which is intended. */
   readonly risk?: RiskKind;
+  readonly kind: DeclaredKind;
   readonly subject: string;
   readonly target: string;
   /** The application whose code it has left. */
   readonly source?: string;
+  /** The key of a subscription or schedule that has left the code. */
+  readonly leftOver?: string;
   readonly message: string;
   /** Ends it. */
   readonly command?: string;
 }
 
 export function notesOf(rollout: Rollout, namespace: string): readonly Note[] {
-  const place =
-    namespace === DEFAULT_NAMESPACE.namespace ? "" : ` --namespace ${quoted(namespace)}`;
   const live = liveByTarget(rollout.manifests);
   return [
     ...overlaps(live),
     ...problems(rollout).filter(({ target }) => live.has(target)),
     ...leftOver(rollout, live),
-    ...rollout.overrides.filter(({ isReset }) => !isReset).map(overrideNote),
+    ...rollout.overrides
+      .filter(({ isReset }) => !isReset)
+      .map((one) => overrideNote(one, rollout.manifests)),
   ]
     .slice(0, NOTES_MAX)
     .map((note) =>
-      note.command === undefined ? note : { ...note, command: note.command + place },
+      note.command === undefined
+        ? note
+        : { ...note, command: inNamespace(note.command, namespace) },
     );
+}
+
+export function inNamespace(command: string, namespace: string): string {
+  return namespace === DEFAULT_NAMESPACE.namespace
+    ? command
+    : `${command} --namespace ${quoted(namespace)}`;
+}
+
+/** Whether what is stored stays because a person or another application has made it. */
+export function isForeign({ kind, code }: Problem): boolean {
+  return code === undefined && (kind === "subscription" || kind === "schedule");
 }
 
 export function noteText({ message, command }: Note): string {
@@ -56,6 +75,7 @@ function overlaps(live: Live): readonly Note[] {
     const message = `The applications ${sources.map((one) => show(one)).join(" and ")} declare the same ${targetText(target)}. Each runs the other's jobs on the queues that they share, under the declarations of the first to have it. Give each application a namespace of its own.`;
     return [
       {
+        kind: workflowOfTarget(target) === undefined ? "task" : "workflow",
         risk: "applications_overlap",
         subject: `${target} (${sources.join(", ")})`,
         target,
@@ -68,10 +88,12 @@ function overlaps(live: Live): readonly Note[] {
 function problems({ inForce }: Rollout): readonly Note[] {
   return inForce.flatMap(({ target, problems: own }) =>
     own.map((one): Note => ({
+      kind: one.kind,
       risk: "declaration_refused",
       subject: keyOf(one),
       target,
       message: one.message,
+      ...(isForeign(one) && { command: resetCommand(one) }),
     })),
   );
 }
@@ -111,6 +133,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
     const message = `The ${targetText(target)} is in no running code, but still accepts jobs.`;
     return [
       {
+        kind: "task",
         risk: "task_undeclared",
         subject: target,
         target,
@@ -136,6 +159,8 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
       const message = `The schedule ${show(name)} is in no running code, but still fires.`;
       return [
         {
+          kind: "schedule",
+          leftOver: keyOf(one),
           risk: "schedule_undeclared",
           subject: name,
           target,
@@ -148,6 +173,8 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
     const message = `The subscription of the ${targetText(target)} to ${show(event)} is in no running code, but still applies.`;
     return [
       {
+        kind: "subscription",
+        leftOver: keyOf(one),
         risk: "subscription_undeclared",
         subject: `${workflowOfTarget(target) ?? target} on ${event}`,
         target,
@@ -157,21 +184,33 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
       },
     ];
   });
-  return [...tasks, ...triggers];
+  // A task cannot be deleted before its triggers.
+  return [...triggers, ...tasks];
 }
 
-function overrideNote(override: Override): Note {
+/** @param manifests know the event of a subscription */
+export function overrideNote(
+  override: Override,
+  manifests: readonly Manifest[],
+): Note & { readonly command: string } {
   const { kind, name, target, ownHash } = override;
+  const declarations = manifests.values().flatMap((one) => one.declarations);
+  const event = kind === "subscription" && declarations.find((one) => one.name === name)?.event;
   const what =
     kind === "subscription"
-      ? `A subscription of the ${targetText(target)}`
+      ? `The subscription of the ${targetText(target)} to ${event ? show(event) : "an event"}`
       : `The ${kind} ${show(name)}`;
   return {
+    kind,
     subject: keyOf(override),
     target,
     message: `${what} was ${ownHash === undefined ? "deleted" : "changed"} by an operator, which overrides its code.`,
-    command: `baton deployments reset ${kind} ${quoted(name)}`,
+    command: resetCommand(override),
   };
+}
+
+function resetCommand({ kind, name }: Named): string {
+  return `baton deployments reset ${kind} ${quoted(name)}`;
 }
 
 /** The name of a task can be any text. */

@@ -53,6 +53,21 @@ export async function manifestIsKnown(
   return rows.length > 0;
 }
 
+/** Those that {@link manifestArrive} would give it, with an id above all others. */
+export async function manifestRanks(
+  db: Db,
+  namespaceId: number,
+  outline: Outline,
+): Promise<Pick<Manifest, "id" | "codeRank" | "contentRank">> {
+  const hashes = hashesOf(outline);
+  const id = Number.MAX_SAFE_INTEGER;
+  const [row] = await db.query<Readonly<Record<"code" | "content", number | null>>>(sql`
+    select min(coalesce(code_rank, id)) as code, min(coalesce(content_rank, id)) filter (where content_hash = ${hashes.content}) as content
+      from baton.manifest
+     where namespace_id = ${namespaceId} and code_hash = ${hashes.code}`);
+  return { id, codeRank: row?.code ?? id, contentRank: row?.content ?? id };
+}
+
 /** Stores a manifest, which counts as having a worker until {@link manifestLink}. @returns its id */
 export async function manifestArrive(
   db: Db,

@@ -2,7 +2,13 @@
 import type { Scope } from "../../../base/scope.ts";
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
-import { keyOf, partOf, type Named, type Override } from "../../domain/manifests/manifest.ts";
+import {
+  DECLARED_KINDS,
+  keyOf,
+  partOf,
+  type Named,
+  type Override,
+} from "../../domain/manifests/manifest.ts";
 
 type Place = Pick<Scope, "namespaceId">;
 
@@ -11,7 +17,8 @@ function revise(namespaceId: number): Statement {
 }
 
 /**
- * Records a change, if code declares that name. A change back to what it declares ends the override.
+ * Records a change, if code declares that name. A change back to what it declares ends the override. Deleting what is reported as
+ * left over is none, or a rollback would come back without its subscriptions and schedules.
  *
  * @param change `hash` is absent for a deletion
  */
@@ -31,6 +38,9 @@ export async function overridePut(
       select target, hashes ->> ${key}::text as hash
         from baton.manifest_target
        where namespace_id = ${namespaceId} and part = ${partOf(kind)} and hashes ? ${key}::text
+         and (${hash}::text is not null or not exists (
+               select from baton.manifest_state as state, json_array_elements(notes) as note
+                where state.namespace_id = ${namespaceId} and note ->> 'leftOver' = ${key}::text))
        order by signature is null, target
        limit 1
     ), restored as (
@@ -92,10 +102,11 @@ export async function targetForget(
   part: "task" | "workflow",
   target: string,
 ): Promise<void> {
-  const kinds = part === "task" ? ["task", "limit"] : [part];
+  // A task is deleted only after its subscriptions and schedules.
+  const kinds = part === "task" ? DECLARED_KINDS : [part];
   await db.query(sql`
     with overrides as (
       delete from baton.manifest_override where namespace_id = ${namespaceId} and target = ${target} and kind = any(${kinds}::text[])
     ), revised as (${revise(namespaceId)})
-    delete from baton.manifest_target where namespace_id = ${namespaceId} and part = ${part} and target = ${target}`);
+    delete from baton.manifest_target where namespace_id = ${namespaceId} and part = any(${kinds}::text[]) and target = ${target}`);
 }

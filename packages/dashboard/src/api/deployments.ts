@@ -1,0 +1,38 @@
+/** Manifests, code versions and overrides. */
+import { queryOptions } from "@tanstack/react-query";
+
+import type { DeclarationOverride, DeploymentList, RunChanges } from "../gen/api.ts";
+import { call, get, parse } from "./client.ts";
+import { list } from "./queries.ts";
+
+/** Each read compares all running code with what is stored. */
+const POLL_MS = 10_000;
+
+export type FunctionVersion = DeploymentList["functions"][number];
+
+export const deployments = queryOptions({
+  queryKey: ["deployments"],
+  queryFn: ({ signal }) => get<DeploymentList>("deployments", { signal }),
+  refetchInterval: POLL_MS,
+});
+
+export const overrides = list<DeclarationOverride>("overrides");
+
+export function resetOverride({ kind, name }: DeclarationOverride): Promise<string> {
+  return call("DELETE", `overrides/${kind}/${encodeURIComponent(name)}`);
+}
+
+interface Move {
+  readonly to: string;
+  readonly isDryRun: boolean;
+  readonly cursor: string | undefined;
+}
+
+/** One page of the runs that are pinned to a version. */
+export async function moveRuns(
+  { workflow, codeVersion }: FunctionVersion,
+  move: Move,
+): Promise<RunChanges> {
+  const body = JSON.stringify({ filter: { workflow, pinnedVersion: codeVersion }, ...move });
+  return parse<RunChanges>(await call("POST", "runs/moves", { body }));
+}

@@ -1,0 +1,118 @@
+/** Code versions and overrides in the dashboard. */
+import assert from "node:assert/strict";
+import { before, describe, it } from "node:test";
+
+import { createWorker, durable, task } from "@baton/sdk";
+
+import { suiteCleanup } from "../../server/test/suite.ts";
+import { until } from "../../server/test/until.ts";
+import { whyNoBrowser } from "./a-browser.ts";
+import { aSite, checkScreen, type Site } from "./a-site.ts";
+
+describe("deployments in the dashboard", { skip: whyNoBrowser() }, () => {
+  const cleanup = suiteCleanup();
+  let site: Site;
+  before(async () => {
+    site = await aSite(cleanup, [task({ name: "mail", run: () => null })]);
+  });
+
+  const deploy = async (version: number) => {
+    const charge = task({
+      name: "charge",
+      maxAttempts: version,
+      limits: [{ count: 2 }],
+      on: "placed",
+      run: () => null,
+    });
+    const order = durable({
+      name: "order",
+      pin: true,
+      async run({ isLarge }: { isLarge: boolean }, ctx) {
+        await ctx.step(isLarge ? `review ${version}` : "book", () => 1);
+        await ctx.waitFor("packed");
+      },
+    });
+    const worker = createWorker({
+      ...{ address: site.address, apiKey: site.apiKey, name: `shop-${version}`, source: "shop" },
+      version: `1.${version}`,
+      codeVersion: `commit-${version}`,
+      tasks: [
+        charge.schedule({ cron: "0 3 29 2 *" }),
+        ...(version === 1 ? [task({ name: "fax", run: () => null })] : []),
+      ],
+      workflows: [order],
+    });
+    cleanup.after(() => worker.stop());
+    await worker.start();
+    return worker;
+  };
+
+  it("shows versions, moves the runs of one without a worker, and resets an override", async (test) => {
+    const { client } = site;
+    const first = await deploy(1);
+    const runs = await Promise.all(
+      [false, false, true].map((isLarge) => client.runs.start("order", { isLarge })),
+    );
+    const views = () => Promise.all(runs.map(({ id }) => client.runs.get(id)));
+    const pins = async () =>
+      (await views()).map(({ pinnedVersion }) => pinnedVersion?.at(-1)).join();
+    await until(async () => (await views()).every(({ steps }) => steps.length === 3));
+    await first.drain();
+    await deploy(2);
+    await deploy(3);
+    await client.limits.set({ name: "charge/limit", task: "charge", count: 9 });
+
+    const page = await site.visit(test, "deployments");
+    const dialog = page.getByRole("dialog");
+    const press = (name: string) => dialog.getByRole("button", { name }).click();
+    await page.getByText("baton tasks delete fax").waitFor();
+    await page.getByRole("article", { name: "shop 1.2" }).getByText("2 differences").click();
+    await page.getByText("maxAttempts: 2 here, 3 in force").waitFor();
+    await checkScreen(page, "deployments");
+
+    await page
+      .getByRole("row", { name: /commit-1 no worker 3 pinned/ })
+      .getByRole("button")
+      .click();
+    await press("Dry run");
+    await dialog.getByText("2 would move, 1 would stay.", { exact: true }).waitFor();
+    await dialog.getByText(/review 3/).waitFor();
+    assert.equal(await pins(), "1,1,1");
+    await checkScreen(page, "move");
+    await press("Move");
+    await dialog.getByText("2 moved, 1 stayed.").waitFor();
+    assert.equal(await pins(), "3,3,1");
+    await press("Close");
+
+    await page.getByRole("button", { name: "Reset the limit charge/limit" }).click();
+    await press("Reset");
+    await page.getByRole("heading", { name: "Overrides" }).waitFor({ state: "detached" });
+    assert.equal((await client.limits.list())[0]?.count, 2);
+  });
+
+  it("marks overrides where the things themselves are shown", async (test) => {
+    const { client, api } = site;
+    await deploy(3);
+    await api("PUT", "tasks/charge", { maxAttempts: 9 });
+    await client.limits.set({ name: "charge/limit", task: "charge", count: 9 });
+    await api("PUT", "app-subscriptions", { event: "placed", task: "charge", filter: "false" });
+    await client.schedules.put({ name: "charge", task: "charge", cron: "0 4 29 2 *" });
+    await client.workflows.put({ name: "order", steps: { one: { pass: 1 } } });
+
+    const page = await site.visit(test, "deployments");
+    for (const path of [
+      "tasks",
+      "tasks/charge",
+      "subscriptions",
+      "schedules",
+      "schedules/charge",
+      "workflows",
+      "workflows/order",
+      "limits",
+    ]) {
+      await page.goto(`${site.origin}/ui/${path}`);
+      await page.getByText("overridden by ada").waitFor();
+    }
+    await checkScreen(page, "overridden");
+  });
+});

@@ -1,0 +1,58 @@
+/** The part of the client that is about what code declares. */
+import { toView, type View } from "../base/view.ts";
+import type * as wire from "../gen/baton/v1/deployment.ts";
+import { toWireTaskDefinition } from "../jobs/job-spec.ts";
+import type { Calls } from "../transport/services.ts";
+import { manifestOf } from "../worker/manifest.ts";
+import {
+  resolveWorkerOptions,
+  type FunctionWorkerOptions,
+  type WorkerOptions,
+} from "../worker/options.ts";
+
+/** The manifests of a namespace, the code versions of its functions, and where they differ from what is in force. */
+export interface DeploymentList extends View<wire.DeploymentList> {}
+
+/** What a deployment would change, and why it may be unsafe. */
+export interface DeploymentCheck extends View<wire.DeploymentCheck> {}
+
+/** What code can declare. */
+export type DeclaredKind = "task" | "limit" | "workflow" | "subscription" | "schedule";
+
+/** What the running code declares, and what is in force. */
+export interface Deployments {
+  /** Without the kinds that the caller may not read. */
+  list(): Promise<DeploymentList>;
+  /**
+   * What would change once workers with these options have replaced the others of their application. It stores nothing.
+   * `workflows.check` finds the runs that would pause.
+   */
+  check(worker: WorkerOptions | FunctionWorkerOptions): Promise<DeploymentCheck>;
+  /**
+   * Ends an override, or hands a subscription or schedule to the code that declares it. It is pending until such code has a worker.
+   *
+   * @param name of a subscription: its id
+   */
+  reset(kind: DeclaredKind, name: string): Promise<{ readonly isPending: boolean }>;
+}
+
+export function makeDeployments({ services: { deployments }, ask }: Calls): Deployments {
+  return {
+    list: async () => toView(await ask(deployments.list, {})),
+    check: async (worker) => {
+      const settings = resolveWorkerOptions(worker);
+      // A worker logs what it cannot encode, and goes on without it.
+      const refused: wire.DeploymentDanger[] = [];
+      const error = (message: string): void => void refused.push({ kind: "refused", message });
+      const manifest = await manifestOf({
+        ...settings,
+        logger: { ...settings.logger, error },
+        onError: () => undefined,
+      });
+      const definitions = [...settings.tasks.values()].map(toWireTaskDefinition);
+      const check = await ask(deployments.check, { definitions, manifest });
+      return toView({ ...check, dangers: [...refused, ...check.dangers] });
+    },
+    reset: (kind, name) => ask(deployments.reset, { kind, name }),
+  };
+}

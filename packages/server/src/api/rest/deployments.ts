@@ -1,0 +1,44 @@
+/** Manifests, code versions and overrides. */
+import { Type } from "@fastify/type-provider-typebox";
+
+import {
+  DeclarationOverride,
+  DeploymentList,
+} from "../../app/domain/deployments/deployment-view.ts";
+import type { HttpApp } from "../http/app.ts";
+import { listOf, viewOf } from "../http/view-json.ts";
+import { refusals } from "./refusals.ts";
+import { routesOf } from "./route.ts";
+
+export function deploymentRoutes(app: HttpApp): void {
+  const route = routesOf(app, "workers");
+  route("GET /deployments", {
+    operationId: "listDeployments",
+    summary: "Manifests, code versions, notes and overrides",
+    description: "Without the kinds that the caller may not read.",
+    response: { 200: viewOf(DeploymentList), ...refusals(404) },
+    handler: ({ operations }) => operations.deploymentList(),
+  });
+
+  route("GET /overrides", {
+    operationId: "listOverrides",
+    summary: "Operators' changes of what code declares",
+    description: "The first 1,000 of the kinds that the caller may read.",
+    response: { 200: listOf(DeclarationOverride), ...refusals(404) },
+    handler: async ({ operations }) => ({ items: await operations.overrideList() }),
+  });
+
+  const { kind, name } = DeclarationOverride.properties;
+  const isPending = Type.Boolean({
+    description: "No connected worker declares it, so it stays until one connects.",
+  });
+  route("DELETE /overrides/:kind/:name", {
+    operationId: "resetOverride",
+    summary: "Puts the declaration of the code back in force",
+    description:
+      "Also hands a subscription or schedule to the code that declares it. Needs the permission to change that kind.",
+    params: Type.Object({ kind, name }),
+    response: { 200: Type.Object({ isPending }), ...refusals(400, 404, 409) },
+    handler: ({ params, operations }) => operations.overrideReset(params),
+  });
+}

@@ -1,0 +1,187 @@
+/** What would change once workers with a hello have replaced the others of their application. It stores nothing. */
+import { AppError } from "../../../base/errors.ts";
+import { COUNT_MAX } from "../../../base/limits.ts";
+import { show } from "../../../base/names.ts";
+import { refuse } from "../../../base/pages.ts";
+import { limitsOfTask, requireOrderKept } from "../../../engine/dispatch/job-limits.ts";
+import {
+  checkManifest,
+  type CheckedManifest,
+} from "../../../engine/dispatch/manifests/check-manifest.ts";
+import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";
+import { manifestOf } from "../../../engine/dispatch/manifests/register-worker.ts";
+import { requireTaskRoom } from "../../../engine/dispatch/manifests/task-part.ts";
+import type { Election } from "../../../engine/domain/manifests/elect.ts";
+import {
+  keyOf,
+  targetText,
+  workflowOfTarget,
+  type Manifest,
+} from "../../../engine/domain/manifests/manifest.ts";
+import { renamedOrders } from "../../../engine/domain/orders/renamed-order.ts";
+import { sharedOrderName } from "../../../engine/domain/orders/shared-order.ts";
+import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
+import { checkHello, type WorkerHello } from "../../../engine/domain/worker-hello.ts";
+import { limitList } from "../../../engine/store/limits/job-limit.ts";
+import { manifestRanks } from "../../../engine/store/manifests/manifest.ts";
+import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
+import type { Danger, DeploymentCheckView } from "../../domain/deployments/deployment-view.ts";
+import { changeView, titleOf, type Difference } from "../../domain/deployments/difference.ts";
+import {
+  electionsWon,
+  endingOverrides,
+  isOtherApplication,
+  olderNotices,
+  overlaps,
+  renames,
+} from "../../domain/deployments/forecast.ts";
+import { openJobCount, openRunCount, turnCounts } from "../../store/deployment.ts";
+import { openComparison } from "./compare.ts";
+
+const ITEMS_MAX = 1_000;
+
+export async function checkDeployment(
+  context: ScheduleContext,
+  hello: WorkerHello,
+): Promise<DeploymentCheckView> {
+  const { reads, namespaceId, manifests } = context;
+  const checked = await admit(context, hello).catch((error: unknown) => {
+    if (error instanceof AppError) return error;
+    throw error;
+  });
+  if (checked instanceof AppError) {
+    const message = `The worker would be refused: ${checked.message}`;
+    return { changes: [], changeCount: 0, dangers: [{ kind: "refused", message }], notices: [] };
+  }
+  const { outline, definitions, refusals } = checked;
+  const rollout = await readRollout({ db: reads, handlers: manifests.handlers }, namespaceId);
+  const own: Manifest = {
+    ...outline,
+    ...(await manifestRanks(reads, namespaceId, outline)),
+    createdAt: new Date(),
+    presence: "open",
+  };
+  const elections = electionsWon(rollout, own, (other) => isOtherApplication(own, other));
+  const compare = await openComparison(context, rollout);
+  const forced = new Set(elections.flatMap(({ ended }) => ended.map(keyOf)));
+  const { changes = [], foreign = [] } = Object.groupBy(
+    await compare(own, elections, () => Promise.resolve(definitions)),
+    (one) => (isForeign(own, one) && !forced.has(keyOf(one)) ? "foreign" : "changes"),
+  );
+  const renamed = renames(rollout, own, changes);
+  const dangers: readonly Danger[] = [
+    ...refusals.map((one): Danger => ({
+      kind: "refused",
+      message: `The ${titleOf(one)} would be refused: ${one.message}`,
+    })),
+    ...foreign.map((one): Danger => ({
+      kind: "refused",
+      message: `The ${titleOf(one)} differs from this code, and would stay as it is: it ${one.source === undefined ? "was made by hand" : `belongs to ${show(one.source)}`}.`,
+    })),
+    ...overlaps(rollout, own),
+    ...(await endingOrders(context, hello, changes)),
+    ...renamed
+      .filter(({ isProbable }) => isProbable)
+      .map(({ message }): Danger => ({ kind: "probable_rename", message })),
+    ...(await workLeft(context, elections, changes)),
+    ...endingOverrides(elections, changes),
+  ];
+  const notices = [
+    ...(changes.length > 0 ? olderNotices(rollout, own) : []),
+    ...renamed.filter(({ isProbable }) => !isProbable).map(({ message }) => message),
+  ];
+  return {
+    changes: changes.slice(0, ITEMS_MAX).map(changeView),
+    changeCount: changes.length,
+    dangers: dangers.slice(0, ITEMS_MAX),
+    notices: notices.slice(0, ITEMS_MAX),
+  };
+}
+
+/** @throws AppError what the worker would get */
+async function admit(context: ScheduleContext, hello: WorkerHello): Promise<CheckedManifest> {
+  const { reads, lanes, namespaceId, namespace, caller, manifests } = context;
+  refuse(checkHello(hello));
+  await requireTaskRoom(context, namespaceId, hello.tasks);
+  await requireOrderKept(reads, hello.tasks.flatMap(limitsOfTask));
+  if (hello.tasks.some(isAtMostOnce)) await lanes.requireAtMostOnce();
+  // The worker will have another key than the check, which only reads.
+  const scope = {
+    namespaceId,
+    namespace,
+    caller: { name: caller.name, permissions: "all" },
+  } as const;
+  return checkManifest(manifests.handlers, scope, manifestOf(hello));
+}
+
+function isForeign(own: Manifest, { kind, action, source }: Difference): boolean {
+  return (
+    action === "changed" &&
+    (kind === "subscription" || kind === "schedule") &&
+    (source === undefined || isOtherApplication(own, { source }))
+  );
+}
+
+async function endingOrders(
+  { reads, namespaceId }: ScheduleContext,
+  { tasks }: WorkerHello,
+  changes: readonly Difference[],
+): Promise<readonly Danger[]> {
+  const names = new Set(changes.filter(({ kind }) => kind === "limit").map(({ name }) => name));
+  const stored = await limitList(reads, namespaceId);
+  const before = stored.filter(({ name, ordered }) => ordered && names.has(name));
+  const after = tasks
+    .flatMap(limitsOfTask)
+    .filter(({ name, ordered }) => ordered && names.has(name));
+  const moved = new Map(renamedOrders(before, after).map(({ from, to }) => [from, to]));
+  const dangers: Danger[] = [];
+  for (const { id, name, sharedAs, whenDead } of before) {
+    const heir = after.find((one) => one.name === (moved.get(name) ?? name));
+    const change =
+      (heir === undefined && "end") ||
+      (heir?.whenDead === "skip" && whenDead !== "skip" && "skip dead jobs") ||
+      (heir?.sharedAs === undefined && sharedAs !== undefined && "no longer be shared");
+    if (change === false) continue;
+    const shared =
+      sharedAs === undefined
+        ? undefined
+        : stored.find((one) => one.name === sharedOrderName(sharedAs));
+    const { open, dead } = await turnCounts(reads, shared?.id ?? id);
+    if (open + dead === 0) continue;
+    const message = `The order of the limit ${show(name)} would ${change}, while it has ${counted(open, "unfinished job")} and ${counted(dead, "dead job")}. Later jobs could pass them.`;
+    dangers.push({ kind: "order_ends", message });
+  }
+  return dangers;
+}
+
+async function workLeft(
+  { reads, namespaceId }: ScheduleContext,
+  elections: readonly Election[],
+  changes: readonly Difference[],
+): Promise<readonly Danger[]> {
+  const dangers: Danger[] = [];
+  const add = (title: string, count: number, noun: string): void => {
+    const message = `The code lacks the ${title}, which has ${counted(count, noun)}. Keep an old worker until that work is done.`;
+    if (count > 0) dangers.push({ kind: "work_left", message });
+  };
+  for (const one of changes) {
+    const { action, kind, name, target } = one;
+    if (action === "removed" && (kind === "task" || kind === "subscription"))
+      add(
+        titleOf(one),
+        await openJobCount(reads, namespaceId, target, kind === "task" ? undefined : name),
+        "unfinished job",
+      );
+  }
+  for (const { part, target, manifest, before } of elections) {
+    const workflow = workflowOfTarget(target);
+    const hadFunction = part === "task" && Object.keys(before?.hashes ?? {}).length > 0;
+    if (workflow !== undefined && hadFunction && !manifest.targets.includes(target))
+      add(targetText(target), await openRunCount(reads, namespaceId, workflow), "unfinished run");
+  }
+  return dangers;
+}
+
+function counted(count: number, noun: string): string {
+  return `${count >= COUNT_MAX ? "at least " : ""}${count} ${noun}${count === 1 ? "" : "s"}`;
+}

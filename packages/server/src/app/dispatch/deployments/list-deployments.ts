@@ -1,0 +1,97 @@
+/** Reads the manifests of a namespace, with the kinds that the caller may read. */
+import { readJson } from "../../../base/json/exact-json.ts";
+import { isPermitted, type Scope } from "../../../base/scope.ts";
+import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";
+import { newestFirst } from "../../../engine/domain/manifests/elect.ts";
+import { workflowOfTarget, type Rollout } from "../../../engine/domain/manifests/manifest.ts";
+import { inNamespace, notesOf, overrideNote } from "../../../engine/domain/manifests/notes.ts";
+import { manifestDefinitions } from "../../../engine/store/manifests/manifest.ts";
+import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
+import type {
+  DeploymentListView,
+  ManifestView,
+  OverrideView,
+} from "../../domain/deployments/deployment-view.ts";
+import { changeView, mayRead } from "../../domain/deployments/difference.ts";
+import { electionsWon } from "../../domain/deployments/forecast.ts";
+import { functionVersions, manifestWorkers } from "../../store/deployment.ts";
+import { openComparison } from "./compare.ts";
+
+const MANIFESTS_MAX = 100;
+const DIFFERENCES_MAX = 20;
+const OVERRIDES_MAX = 1_000;
+
+export async function listDeployments(context: ScheduleContext): Promise<DeploymentListView> {
+  const { reads, namespaceId, namespace, caller } = context;
+  const rollout = await readRollout(
+    { db: reads, handlers: context.manifests.handlers },
+    namespaceId,
+  );
+  const compare = await openComparison(context, rollout);
+  const linked = await manifestWorkers(reads, namespaceId);
+  const inForce = Map.groupBy(
+    rollout.inForce.filter(({ hashes }) => Object.keys(hashes).length > 0),
+    ({ manifestId }) => manifestId,
+  );
+  const shown = rollout.manifests
+    // The worker of a released SDK has one for each of its calls.
+    .filter(
+      ({ id, origin, presence }) => inForce.has(id) || (origin !== "call" && presence !== "gone"),
+    )
+    .sort(
+      (one, other) =>
+        Number(one.presence === "gone") - Number(other.presence === "gone") ||
+        one.source.localeCompare(other.source, "en") ||
+        newestFirst(one, other),
+    );
+  const manifests: ManifestView[] = [];
+  for (const manifest of shown.slice(0, MANIFESTS_MAX)) {
+    const { id, source, version, codeVersion, createdAt, presence } = manifest;
+    const { workers = [], workerCount = 0 } = linked.find((one) => one.id === id) ?? {};
+    const targets = [...new Set(inForce.get(id)?.map(({ target }) => target))].sort();
+    const elections =
+      presence === "gone" ? [] : electionsWon({ ...rollout, overrides: [] }, manifest);
+    const all = await compare(manifest, elections, async () =>
+      (await manifestDefinitions(reads, id)).map(readJson),
+    );
+    const differences = all.filter(({ kind }) => mayRead(caller, kind));
+    manifests.push({
+      ...{ id: String(id), source, version, codeVersion, createdAt, workers, workerCount },
+      tasks: mayRead(caller, "task")
+        ? targets.filter((one) => workflowOfTarget(one) === undefined)
+        : [],
+      workflows: mayRead(caller, "workflow")
+        ? targets.flatMap((one) => workflowOfTarget(one) ?? [])
+        : [],
+      differences: differences.slice(0, DIFFERENCES_MAX).map(changeView),
+      differenceCount: differences.length,
+    });
+  }
+  const functions = await functionVersions(reads, namespaceId);
+  return {
+    manifests,
+    functions: isPermitted(caller, "runs:read")
+      ? functions
+      : functions
+          .filter(({ workerCount }) => workerCount > 0)
+          .map((one) => ({ ...one, pinnedCount: undefined, unpinnedCount: undefined })),
+    notes: notesOf(rollout, namespace).flatMap(({ kind, risk, message, command }) =>
+      risk !== undefined && mayRead(caller, kind) ? { risk, message, command } : [],
+    ),
+    overrides: overrideViews(context, rollout),
+  };
+}
+
+export function overrideViews(
+  { caller, namespace }: Scope,
+  { overrides, manifests }: Pick<Rollout, "overrides" | "manifests">,
+): readonly OverrideView[] {
+  return overrides
+    .filter(({ kind }) => mayRead(caller, kind))
+    .slice(0, OVERRIDES_MAX)
+    .map((override) => {
+      const { kind, name, isReset, by, at } = override;
+      const { message, command } = overrideNote(override, manifests);
+      return { kind, name, message, command: inNamespace(command, namespace), isReset, by, at };
+    });
+}

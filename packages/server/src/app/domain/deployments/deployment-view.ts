@@ -1,0 +1,117 @@
+/** Manifests, code versions and overrides, as callers see them. */
+import { Type } from "typebox";
+
+import { instant, optional, refTo, resource, type View } from "../../../base/schema.ts";
+import { DECLARED_KINDS } from "../../../engine/domain/manifests/manifest.ts";
+
+const named = {
+  kind: Type.Enum(DECLARED_KINDS, { type: "string" }),
+  name: Type.String({ description: "Of a subscription: its id." }),
+};
+const value = optional(
+  Type.String({
+    description:
+      "JSON for people, cut to 200 characters. `(hidden)` for an input without `payloads:read`.",
+  }),
+);
+
+const DeclarationChange = resource({
+  action: Type.Enum(["added", "changed", "removed"], { type: "string" }),
+  ...named,
+  title: Type.String({ description: "Names it for people." }),
+  fields: Type.Array(resource({ path: Type.String(), before: value, after: value }), {
+    description: "The first 20.",
+  }),
+  fieldCount: Type.Integer(),
+});
+export type ChangeView = View<typeof DeclarationChange>;
+
+export const DeclarationOverride = resource(
+  {
+    ...named,
+    message: Type.String(),
+    command: Type.String({ description: "Ends it." }),
+    isReset: Type.Boolean({ description: "It ends when a worker that declares it connects." }),
+    by: optional(Type.String()),
+    at: instant(),
+  },
+  { $id: "DeclarationOverride", description: "An operator's change of what code declares." },
+);
+export type OverrideView = View<typeof DeclarationOverride>;
+
+const DeployedManifest = resource({
+  id: Type.String(),
+  source: Type.String({
+    description:
+      "The application. `worker` means unnamed. Empty if an earlier SDK does not say it.",
+  }),
+  version: Type.String(),
+  codeVersion: Type.String({ description: "Of the whole project." }),
+  createdAt: instant(),
+  workerCount: Type.Integer(),
+  workers: Type.Array(resource({ id: Type.String(), name: Type.String() }), {
+    description: "The first 20.",
+  }),
+  tasks: Type.Array(Type.String(), { description: "Those that follow it." }),
+  workflows: Type.Array(Type.String(), { description: "Those that follow it." }),
+  differences: Type.Array(DeclarationChange, {
+    description: "From what is in force to what it declares, if it has workers. The first 20.",
+  }),
+  differenceCount: Type.Integer(),
+});
+export type ManifestView = View<typeof DeployedManifest>;
+
+const FunctionVersion = resource({
+  workflow: Type.String(),
+  codeVersion: Type.String(),
+  workerCount: Type.Integer({ description: "Those that are connected and do not drain." }),
+  manifestIds: Type.Array(Type.String(), { description: "The manifests of those workers." }),
+  pinnedCount: optional(Type.Integer({ description: "Up to 10,000. Needs `runs:read`." })),
+  unpinnedCount: optional(
+    Type.Integer({
+      description:
+        "Runs of the workflow that any version can take, among the newest 100,000 unfinished runs. Needs `runs:read`.",
+    }),
+  ),
+});
+export type FunctionVersionView = View<typeof FunctionVersion>;
+
+export const DeploymentList = resource(
+  {
+    manifests: Type.Array(DeployedManifest, {
+      description:
+        "Those that have workers, then those that are only in force: by application, the newest first. At most 100.",
+    }),
+    functions: Type.Array(FunctionVersion, {
+      description: "The code versions that have workers or pinned runs. At most 1,000.",
+    }),
+    notes: Type.Array(
+      resource({
+        risk: Type.String(),
+        message: Type.String(),
+        command: optional(Type.String({ description: "Ends it." })),
+      }),
+    ),
+    overrides: Type.Array(refTo(DeclarationOverride)),
+  },
+  { $id: "DeploymentList" },
+);
+export type DeploymentListView = View<typeof DeploymentList>;
+
+export interface Danger {
+  readonly kind:
+    | "refused"
+    | "order_ends"
+    | "probable_rename"
+    | "work_left"
+    | "override_ends"
+    | "other_application";
+  readonly message: string;
+}
+
+export interface DeploymentCheckView {
+  readonly changes: readonly ChangeView[];
+  readonly changeCount: number;
+  readonly dangers: readonly Danger[];
+  readonly notices: readonly string[];
+}

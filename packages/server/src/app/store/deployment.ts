@@ -1,0 +1,124 @@
+/** Statements about the workers and the work that depend on deployed code. */
+import { COUNT_MAX } from "../../base/limits.ts";
+import { sql, type Db, type Statement } from "../../db/sql.ts";
+import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/domain/workers/code-versions.ts";
+import { isOpen } from "../../engine/store/hold.ts";
+import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
+
+const WORKERS_MAX = 20;
+const VERSIONS_MAX = 1_000;
+const RUNS_READ_MAX = 100_000;
+
+export function manifestWorkers(
+  db: Db,
+  namespaceId: number,
+): Promise<readonly (Pick<ManifestView, "workers" | "workerCount"> & { readonly id: number })[]> {
+  return db.query(sql`
+    select manifest_id as id, count(*) as "workerCount",
+           to_json((array_agg(json_build_object('id', instance, 'name', name) order by name, worker.id))[1:${WORKERS_MAX}]) as workers
+      from baton.worker
+      join baton.manifest_worker on worker_id = worker.id
+     where namespace_id = ${namespaceId} and gone_at is null
+     group by manifest_id`);
+}
+
+/** Those without a worker first. It skips through the index of pinned runs from version to version. */
+export function functionVersions(
+  db: Db,
+  namespaceId: number,
+): Promise<readonly FunctionVersionView[]> {
+  const pinned = sql`select workflow, pinned_version from baton.run where namespace_id = ${namespaceId} and pinned_version is not null`;
+  const first = sql`order by workflow, pinned_version limit 1`;
+  return db.query(sql`
+    with recursive pin(workflow, version) as (
+      (${pinned} ${first})
+      union all
+      select next.* from pin cross join lateral (${pinned} and (workflow, pinned_version) > (pin.workflow, pin.version) ${first}) as next
+    ), served as (
+      select substr(key, ${CODE_LABEL_PREFIX.length + 1}::integer) as workflow, substr(value, ${CODE_VALUE_PREFIX.length + 1}::integer) as version,
+             count(distinct worker.id) as workers, array_remove(array_agg(distinct manifest_id::text), null) as manifests
+        from baton.worker
+       cross join jsonb_each_text(labels::jsonb)
+        left join baton.manifest_worker on worker_id = worker.id
+       where namespace_id = ${namespaceId} and ${isOpen} and starts_with(key, ${CODE_LABEL_PREFIX})
+       group by 1, 2
+    ), unpinned as (
+      select workflow, count(*) as runs
+        from (select workflow, pinned_version from baton.run where namespace_id = ${namespaceId} order by id desc limit ${RUNS_READ_MAX}) as run
+       where pinned_version is null
+       group by workflow
+    ), code as (
+      select * from pin full join served using (workflow, version) order by workers is not null, workflow, version limit ${VERSIONS_MAX}
+    )
+    select workflow, version as "codeVersion", coalesce(workers, 0) as "workerCount", to_json(coalesce(manifests, '{}')) as "manifestIds",
+           ${bounded(sql`${pinned} and workflow = code.workflow and pinned_version = code.version`)} as "pinnedCount",
+           coalesce(runs, 0) as "unpinnedCount"
+      from code
+      left join unpinned using (workflow)
+     order by workers is not null, workflow, version`);
+}
+
+/** @param subscriptionId counts only the jobs that it has started */
+export function openJobCount(
+  db: Db,
+  namespaceId: number,
+  task: string,
+  subscriptionId?: string,
+): Promise<number> {
+  return count(
+    db,
+    sql`
+    select from baton.job
+     where lane_id in (select id from baton.lane where namespace_id = ${namespaceId} and task = ${task})
+       ${subscriptionId === undefined ? sql`` : sql`and id in (select job_id from baton.app_delivery where subscription_id = ${subscriptionId})`}`,
+  );
+}
+
+export function openRunCount(db: Db, namespaceId: number, workflow: string): Promise<number> {
+  return count(
+    db,
+    sql`select from baton.run where namespace_id = ${namespaceId} and workflow = ${workflow}`,
+  );
+}
+
+/** The jobs that have a place in the order of a limit. */
+export async function turnCounts(
+  db: Db,
+  limitId: number,
+): Promise<{ readonly open: number; readonly dead: number }> {
+  const turns = sql`select from baton.job_turn where key >= ${`${limitId}:`} and key < ${`${limitId};`}`;
+  return {
+    open: await count(db, sql`${turns} and not is_dead`),
+    dead: await count(db, sql`${turns} and is_dead`),
+  };
+}
+
+export interface Feeder {
+  readonly kind: "subscription" | "schedule" | "webhook";
+  readonly name: string;
+}
+
+/** One of the things that start jobs of a task. */
+export async function taskFeeder(
+  db: Db,
+  namespaceId: number,
+  task: string,
+): Promise<Feeder | undefined> {
+  const [row] = await db.query<Feeder>(sql`
+    select 'subscription' as kind, id::text as name from baton.app_subscription where namespace_id = ${namespaceId} and definition ->> 'task' = ${task}
+     union all
+    select 'schedule', name from baton.schedule where namespace_id = ${namespaceId} and target -> 'job' ->> 'task' = ${task}
+     union all
+    select 'webhook', name from baton.webhook where namespace_id = ${namespaceId} and definition ->> 'task' = ${task}
+     limit 1`);
+  return row;
+}
+
+function bounded(rows: Statement): Statement {
+  return sql`(select count(*) from (${rows} limit ${COUNT_MAX}) as counted)`;
+}
+
+async function count(db: Db, rows: Statement): Promise<number> {
+  const [row] = await db.query<{ readonly count: number }>(sql`select ${bounded(rows)} as count`);
+  return row?.count ?? 0;
+}

@@ -1,0 +1,102 @@
+import type { DeclaredKind, DeploymentList } from "@baton/sdk";
+import { Argument, Command } from "commander";
+
+import { COUNT_MAX } from "../../../base/limits.ts";
+import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
+import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
+import { sheetText, tableText, type Column } from "../../output/table.ts";
+import { paint, printable, withCommandName } from "../../output/terminal.ts";
+import { agoText } from "../../output/time-text.ts";
+import { changeLines } from "./change-text.ts";
+
+const KINDS: readonly DeclaredKind[] = ["task", "limit", "workflow", "subscription", "schedule"];
+
+/** `baton deployments` */
+export function createCommand(): Command {
+  return new Command("deployments")
+    .description("Shows which code is in force, and ends overrides.")
+    .addCommand(listCommand(), { isDefault: true })
+    .addCommand(resetCommand());
+}
+
+function listCommand(): Command {
+  return clientCommand("list", "Lists manifests, code versions, notes and overrides.").action(
+    async (flags: ClientFlags) => {
+      const list = await useClient(flags, (client) => client.deployments.list());
+      if (flags.json) return writeView(list);
+      const blocks = [
+        ...list.manifests.map(manifestText),
+        ...(list.functions.length > 0 ? [tableText(FUNCTION_COLUMNS, list.functions)] : []),
+        ...list.notes.map(({ message, command }) => noteText("note:", message, command)),
+        ...list.overrides.map(({ message, command, isReset, by = "unknown", at }) =>
+          noteText(
+            "override:",
+            `${message} By ${by}, ${agoText(at)}.`,
+            isReset ? "It is reset, and ends with its next worker." : command,
+          ),
+        ),
+      ];
+      if (blocks.length === 0) return note("No worker has connected.");
+      await writeLine(blocks.join("\n\n"));
+    },
+  );
+}
+
+function resetCommand(): Command {
+  return clientCommand(
+    "reset",
+    "Ends an override, or hands a subscription or schedule to the code that declares it.",
+  )
+    .addArgument(new Argument("<kind>", "what it is").choices(KINDS))
+    .argument("<name>", "its name, or the id of a subscription")
+    .action(async (kind: DeclaredKind, name: string, flags: ClientFlags) => {
+      const { isPending } = await useClient(flags, (client) =>
+        client.deployments.reset(kind, name),
+      );
+      if (flags.json) return writeJson({ kind, name, isPending });
+      note(
+        `The ${kind} ${printable(name)} ${isPending ? "stays as it is until a worker that declares it connects" : "follows its code"}.`,
+      );
+    });
+}
+
+function manifestText(manifest: DeploymentList["manifests"][number]): string {
+  const { source, version, codeVersion, workers, workerCount, differences, differenceCount } =
+    manifest;
+  const names = workers.map(({ name }) => name);
+  if (workerCount > names.length) names.push(`${workerCount - names.length} more`);
+  const sheet = sheetText([
+    ["application", source || "(earlier SDK)", "bold"],
+    ["version", version || undefined],
+    ["code version", codeVersion || undefined],
+    ["first seen", agoText(manifest.createdAt)],
+    ["workers", names.join(", ") || "none"],
+    ["in force for", [...manifest.tasks, ...manifest.workflows].join(", ") || "nothing"],
+  ]);
+  if (differenceCount === 0) return sheet;
+  return [
+    `${sheet}\nFrom what is in force to this code:`,
+    ...changeLines(differences, differenceCount),
+  ].join("\n  ");
+}
+
+function noteText(label: string, message: string, command: string | undefined): string {
+  const text = `${paint("yellow", label)} ${printable(message)}`;
+  return command === undefined ? text : `${text}\n  ${withCommandName(printable(command))}`;
+}
+
+function runsText(count: number | undefined): string {
+  return count !== undefined && count >= COUNT_MAX ? `${COUNT_MAX}+` : String(count ?? "");
+}
+
+const FUNCTION_COLUMNS: readonly Column<DeploymentList["functions"][number]>[] = [
+  { head: "FUNCTION", cell: ({ workflow }) => workflow },
+  { head: "CODE VERSION", cell: ({ codeVersion }) => codeVersion },
+  { head: "WORKERS", cell: ({ workerCount }) => String(workerCount), align: "right" },
+  { head: "PINNED RUNS", cell: ({ pinnedCount }) => runsText(pinnedCount), align: "right" },
+  {
+    head: "RUNS ON ANY VERSION",
+    cell: ({ unpinnedCount }) => runsText(unpinnedCount),
+    align: "right",
+  },
+];

@@ -1,0 +1,68 @@
+"""`batonq workflows check`"""
+
+import sys
+from collections.abc import Iterator
+from types import ModuleType
+from typing import Any
+
+from ..check import DeploymentCheck, check_deployment, check_runs
+from ..discovery import members_of
+from ..errors import BatonError
+from ..functions.workflow import Workflow
+
+_CONNECTION = {"address", "namespace", "url"}
+
+
+def run_check(modules: list[ModuleType], options: dict[str, Any]) -> None:
+    members = (one for module in modules for one in members_of(module))
+    functions = {one.name: one for one in members if type(one) is Workflow}
+    connection = {name: options.get(name) for name in _CONNECTION}
+    checks = check_runs(functions.values(), **connection) if functions else []
+    try:
+        deployment = check_deployment(modules, **options)
+    except BatonError as error:
+        # Without a source the modules may be those of several workers, which cannot make one.
+        is_no_worker = error.code == "invalid_argument" and options.keys() <= _CONNECTION
+        is_skipped = is_no_worker or error.code in ("permission_denied", "route_not_found")
+        # Without functions, nothing at all would have been checked.
+        if not (functions and is_skipped):
+            raise
+        print(f"Only the runs are checked, not the declarations: {error}", file=sys.stderr)
+        deployment = DeploymentCheck()
+    for line in _lines(deployment):
+        _show(line)
+    for workflow, run_id, mismatch, warnings in checks:
+        for finding in [mismatch] if mismatch else warnings:
+            _show(f"{'mismatch' if mismatch else 'warning'}: {workflow} {run_id}: {finding}")
+    runs = _counted(len(checks), "unfinished run")
+    if misfits := [one for one in checks if one.mismatch]:
+        sys.exit(f"The code does not fit {len(misfits)} of {runs}.")
+    if deployment.dangers:
+        sys.exit(f"The deployment has {_counted(len(deployment.dangers), 'danger')}.")
+    if deployment.changes or not functions:
+        declarations = _counted(deployment.change_count, "declaration")
+        print(f"The deployment changes {declarations}, without danger.")
+    if functions:
+        print(f"The code fits {runs}.")
+
+
+def _lines(deployment: DeploymentCheck) -> Iterator[str]:
+    for change in deployment.changes:
+        yield f"{change.action}: {change.title}"
+        for path, before, after in change.fields:
+            both = f"{before or 'not set'} -> {after or 'not set'}"
+            yield f"  {path}: {both if change.action == 'changed' else after or before}"
+        if more := change.field_count - len(change.fields):
+            yield f"  and {more} more"
+    if more := deployment.change_count - len(deployment.changes):
+        yield f"and {more} more"
+    yield from (f"notice: {text}" for text in deployment.notices)
+    yield from (f"danger: {one.message}" for one in deployment.dangers)
+
+
+def _show(text: str) -> None:
+    print("".join(one if one.isprintable() or one == "\n" else "?" for one in text))
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'' if count == 1 else 's'}"
