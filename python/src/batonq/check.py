@@ -9,6 +9,7 @@ from urllib.parse import urlencode
 import grpc
 from typing_extensions import Unpack
 
+from .app_events.subscriptions import Subscriptions
 from .client import AsyncClient
 from .client.defaults import worker_options
 from .client.settings import default_url
@@ -24,6 +25,7 @@ from .functions.workflow import Workflow
 from .gen import wire
 from .rpc import error_of_rpc, open_channel
 from .worker.outcome import Ended
+from .worker.registration import schedule_message
 from .worker.settings import Settings, WorkerOptions
 
 _CALL_TIMEOUT_S = 60
@@ -110,7 +112,7 @@ def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> li
             return [
                 _check_run(workflow, run, history)
                 for workflow in workflows
-                async for run, history in _unfinished(client, list_records, workflow.name)
+                async for run, history in _unfinished(client, list_records, workflow)
             ]
 
     return asyncio.run(check_all())
@@ -144,9 +146,10 @@ async def _calls(
 
 
 async def _unfinished(
-    client: AsyncClient, list_records: Any, workflow: str
+    client: AsyncClient, list_records: Any, workflow: Workflow[..., Any]
 ) -> AsyncIterator[tuple[dict[str, Any], History]]:
-    api, query = client._api, {"workflow": workflow, "state": "running"}
+    api, query = client._api, {"workflow": workflow.name, "state": "running"}
+    code = _templates(workflow)
     while True:
         page = await api.get(f"/runs?{urlencode(query)}")
         for listed in page["items"]:
@@ -154,9 +157,18 @@ async def _unfinished(
             if listed.get("pinnedVersion") is not None:
                 continue
             history, part = History(), wire.ListStepRecordsResponse(has_more=True)
+            mapped: dict[str, Any] = {}
             while part.has_more:
-                request = wire.ListStepRecordsRequest(run_id=listed["id"], revision=part.revision)
+                request = wire.ListStepRecordsRequest(
+                    run_id=listed["id"],
+                    revision=part.revision,
+                    code=None if part.revision else code,
+                )
                 part = wire.ListStepRecordsResponse.FromString(await list_records(request))
+                if part.input:
+                    mapped["input"] = await api.parse(part.input.encode())
+                if part.input_problem:
+                    mapped["inputProblem"] = part.input_problem
                 for record in part.records:
                     if record.output:
                         record.output = await api.open(record.output)
@@ -165,14 +177,30 @@ async def _unfinished(
             # It may have ended or begun again meanwhile, and an earlier version may be a graph.
             is_same = run["state"] == "running" and run["generation"] == listed["generation"]
             if is_same and run["steps"] and run["steps"][0]["name"] == "(function)":
-                yield run, history
+                yield run | mapped, history
         if not page.get("nextCursor"):
             return
         query["cursor"] = page["nextCursor"]
 
 
+def _templates(workflow: Workflow[..., Any]) -> wire.InputTemplates:
+    starts = Subscriptions([workflow], "", "").request.subscriptions
+    schedules = [schedule_message(*named) for named in workflow.schedules.items()]
+    templates = [
+        wire.InputTemplate(kind="subscription", name=one.event, text=one.input or None)
+        for one in starts
+    ]
+    templates += [
+        wire.InputTemplate(kind="schedule", name=one.name, text=one.job.input or b"null")
+        for one in schedules
+    ]
+    return wire.InputTemplates(templates=templates)
+
+
 def _check_run(workflow: Workflow[..., Any], run: dict[str, Any], history: History) -> RunCheck:
     info = RunInfo(run["id"], run["generation"])
+    if "inputProblem" in run:
+        return RunCheck(workflow.name, info.id, run["inputProblem"])
     options = ProgramOptions(f"{info.id}:{info.generation}", lambda _step="": True)
     try:
         program = open_program(workflow, info, run.get("input"), history, options)

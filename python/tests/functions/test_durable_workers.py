@@ -4,6 +4,7 @@ import asyncio
 import base64
 import subprocess
 import sys
+import threading
 from contextlib import asynccontextmanager, suppress
 from decimal import Decimal
 
@@ -128,6 +129,25 @@ def test_check_shows_the_changes_of_tasks_and_fails_for_a_rename(baton, tmp_path
         assert status == 1 and "If that is a rename" in text
         status, text = check(code("ship", 1), "--source", "shop", "--prune")
         assert status == 0 and 'removed: task "send"' in text
+
+
+def test_check_replays_with_the_input_of_its_own_template(baton):
+    def version(template):
+        @durable(on={"event": "placed", "input": {"step": template}})
+        async def mapped(ctx, step: str):
+            await ctx.step(step, lambda: 1)
+            await ctx.step("next", recorded.set)
+            await ctx.wait_for("go")
+
+        return mapped
+
+    recorded = threading.Event()
+    with Worker([version("${payload.a}")]):
+        Client().emit("placed", {"a": "book", "same": "book", "other": "ship"})
+        assert recorded.wait(60)
+
+    same, other = (check_runs([version(f"${{payload.{one}}}")])[0] for one in ("same", "other"))
+    assert same.mismatch is None and "ship" in other.mismatch
 
 
 def test_check_leaves_out_pinned_runs(baton, runs):

@@ -1,8 +1,12 @@
 /** `client.workflows.check`: reads the unfinished runs of a function, and replays its code over them. */
+import { toWireSubscription } from "../app-events/app-events.ts";
+import { subscriptionsOf } from "../app-events/subscriptions-of.ts";
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
+import type { InputTemplate, ListStepRecordsResponse } from "../gen/baton/v1/workflow.ts";
 import { FUNCTION_STEP } from "../portable/run-text.ts";
+import { schedulesOf, toWireSchedule } from "../schedules/schedule-message.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter } from "./run-filter.ts";
@@ -20,6 +24,7 @@ export async function* checkRuns(
       "invalid_argument",
       `check needs a workflow with run(input, ctx), got ${shown(workflow)}`,
     );
+  const code = { templates: await templatesOf(workflow) };
   const filter = toWireRunFilter({ workflow: workflow.name, states: ["running"] });
   const pages = pagesOf((cursor) => ask(runs.list, { ...filter, cursor }));
   for await (const page of pages) {
@@ -27,19 +32,49 @@ export async function* checkRuns(
       // A deployment does not reach it.
       if (pinnedVersion !== undefined) continue;
       const records: StepRecord[] = [];
+      let first: ListStepRecordsResponse | undefined;
       for (let revision = 0, hasMore = true; hasMore;) {
-        const part = await ask(runs.listRecords, { runId, revision });
+        const part = await ask(runs.listRecords, {
+          runId,
+          revision,
+          code: first ? undefined : code,
+        });
+        first ??= part;
         for (const record of part.records) records.push(record);
         ({ revision, hasMore } = part);
       }
-      const run = toRun(await ask(runs.get, { runId }));
+      const stored = await ask(runs.get, { runId });
+      const run = toRun({ ...stored, input: first?.input ?? stored.input });
+      const mismatch = first?.inputProblem;
       // It may have ended or begun again meanwhile, and an earlier version may have been a graph.
       if (
         run.state === "running" &&
         run.generation === generation &&
         run.steps[0]?.name === FUNCTION_STEP
       )
-        yield await check(run, records);
+        yield mismatch === undefined
+          ? await check(run, records)
+          : { runId, mismatch, newSteps: [], unusedSteps: [] };
     }
   }
+}
+
+async function templatesOf(workflow: Workflow): Promise<InputTemplate[]> {
+  const subscriptions = subscriptionsOf([], [workflow]).map(({ spec }) => toWireSubscription(spec));
+  // A worker too goes on without a schedule that it cannot encode.
+  const schedules = await Promise.all(
+    schedulesOf(workflow).map((one) => toWireSchedule(one, true).catch(() => [])),
+  );
+  return [
+    ...subscriptions.map(({ event, input }) => ({
+      kind: "subscription",
+      name: event,
+      text: input,
+    })),
+    ...schedules.flat().map(({ name, job }) => ({
+      kind: "schedule",
+      name,
+      text: job?.input.length ? job.input : Buffer.from("null"),
+    })),
+  ];
 }

@@ -4,7 +4,7 @@ import { every, unlessIdle, provide, type Module } from "../engine/server-module
 import type { Schedules } from "../schedules/module.ts";
 import type { Workflows } from "../workflows/module.ts";
 import { INDEX_INTERVAL_MS, SearchIndexer } from "./dispatch/search-indexer.ts";
-import { DEPLOYMENTS } from "./operations/deployments.ts";
+import { DEPLOYMENTS } from "./operations/deployments/deployments.ts";
 import { EXPLANATIONS } from "./operations/explanations.ts";
 import { HOLDS } from "./operations/holds.ts";
 import { KEY_ROTATION } from "./operations/key-rotation.ts";

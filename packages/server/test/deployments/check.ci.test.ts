@@ -1,8 +1,11 @@
 /** The check of a deployment, judged by what the deployment then does. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { promisify } from "node:util";
 
 import { durable, Fatal, type Client, type Worker, type WorkerOptions } from "@baton/sdk";
+import { RunServiceService } from "@baton/sdk/contract";
+import { Server, ServerCredentials, type sendUnaryData } from "@grpc/grpc-js";
 import fc from "fast-check";
 import { z } from "zod";
 
@@ -172,6 +175,35 @@ describe("the check of a deployment", () => {
     assert.equal(await dangers([aTask("a")]), "");
     await client.emit("placed", {});
     assert.equal(await dangers([aTask("a")]), "work_left");
+    assert.equal(await dangers([aTask("a", { on: { event: "paid", input: { n: 1 } } })]), "");
+  });
+
+  it("replays a run with the input that the new template makes", async (t) => {
+    const { client, deploy, dangers } = aCheckedShop(t);
+    const recorded = Promise.withResolvers<void>();
+    const code = (field: string, template: string, event = "placed") =>
+      durable({
+        name: "f",
+        on: { event, input: { [field]: template } },
+        async run(input: Record<string, string>, ctx) {
+          await ctx.step(input[field] ?? "none", () => 1);
+          await ctx.step("next", () => recorded.resolve());
+          await ctx.waitFor("go");
+        },
+      });
+    const mismatch = async (field: string, template: string) =>
+      (await Array.fromAsync(client.workflows.check(code(field, template))))
+        .map((one) => one.mismatch ?? "fits")
+        .join();
+    await deploy([], { workflows: [code("step", "${payload.a}")] });
+    await client.emit("placed", { a: "book", b: "ship" });
+    await recorded.promise;
+
+    assert.equal(await mismatch("renamed", "${payload.a}"), "fits");
+    assert.match(await mismatch("step", "${payload.b}"), /ship/);
+    for (const bad of ["${payload.c.d}", "${1 +}"])
+      assert.match(await mismatch("step", bad), /would wait/);
+    assert.equal(await dangers([], { workflows: [code("step", "book", "paid")] }), "work_left");
   });
 
   it("fails for refusals, a lost override and another application's task", async (t) => {
@@ -191,6 +223,23 @@ describe("the check of a deployment", () => {
       "override_ends",
       "",
     ]);
+  });
+
+  it("checks only the runs on a server without that service", async (t) => {
+    const server = new Server();
+    const list = (_call: unknown, answer: sendUnaryData<object>) =>
+      answer(null, RunServiceService.list.responseDeserialize(Buffer.alloc(0)));
+    server.addService({ list: RunServiceService.list }, { list });
+    const port = await promisify(server.bindAsync.bind(server))(
+      "127.0.0.1:0",
+      ServerCredentials.createInsecure(),
+    );
+    t.after(() => server.forceShutdown());
+    const { exitCode, stdout, stderr } = await aShop(baton, t).run(
+      `baton workflows check ${import.meta.dirname}/shop-functions.ts --address 127.0.0.1:${port}`,
+    );
+    assert.deepEqual([exitCode, stdout], [0, "The code fits 0 unfinished runs.\n"]);
+    assert.match(stderr, /Only the runs are checked/);
   });
 
   it("is one command, which checks only the runs with a key of before", async (t) => {

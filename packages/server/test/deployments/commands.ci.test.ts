@@ -43,13 +43,15 @@ describe("baton deployments", () => {
         ),
         ...(await client.limits.list()).map(({ count }) => count),
         ...(await client.appEvents.subscriptions()).map(({ source, filter }) => filter ?? source),
-        ...(await Array.fromAsync(client.schedules.list())).map(({ summary }) => summary.includes("3:00")),
+        ...(await Array.fromAsync(client.schedules.list())).map(({ summary }) =>
+          summary.includes("3:00"),
+        ),
       ],
       ["edited", "function:order", "taken", 1, 1, "shop", "shop", true, true],
     );
     await until(async () => {
       const { rowCount } = await baton.pool.query(
-        "select from baton.audit where operation = 'overrideReset' and object = 'limit taken/limit'",
+        "select from baton.audit where audit::text ~ 'overrideReset.*limit taken/limit'",
       );
       return rowCount !== 0;
     });

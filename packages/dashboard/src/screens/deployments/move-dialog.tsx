@@ -127,7 +127,7 @@ function Result({
         {staying.map(({ runId, refusal }) => (
           <li key={runId}>
             <WorkLink jobId={null} runId={runId} />
-            <div>{visibleText(refusal ?? "")}</div>
+            <div className={styles.reason}>{visibleText(refusal ?? "")}</div>
           </li>
         ))}
         {stayCount > staying.length && <li>and {numberText(stayCount - staying.length)} more</li>}

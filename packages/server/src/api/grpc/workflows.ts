@@ -175,8 +175,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         operations.runRerun(runId, step, newInput(input)),
       skip: ({ runId, step }, operations) => operations.runSkip(runId, step),
       listApprovals: (request, operations) => operations.approvalList(request),
-      listRecords: async ({ runId, revision }, operations) => {
-        const page = await operations.stepRecordList(runId, revision);
+      listRecords: async ({ runId, revision, code }, operations) => {
+        const page = await operations.stepRecordList(runId, revision, code?.templates);
         return { ...page, records: page.records.map(recordMessage) };
       },
       getHistory: ({ runId }, operations) => operations.runHistoryGet(runId),

@@ -33,7 +33,7 @@ import { jobRoutes } from "../rest/jobs/jobs.ts";
 import { allowOrigins, corsHeadersFor } from "../rest/live/cors.ts";
 import { liveRoutes } from "../rest/live/live-routes.ts";
 import { tokenRoutes } from "../rest/live/token-routes.ts";
-import { deploymentRoutes } from "../rest/deployments.ts";
+import { deploymentRoutes } from "../rest/deployments/deployments.ts";
 import { limitRoutes } from "../rest/limits.ts";
 import { namespaceRoutes } from "../rest/namespaces.ts";
 import { queueRoutes } from "../rest/queues.ts";

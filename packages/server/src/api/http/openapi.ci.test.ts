@@ -342,6 +342,15 @@ function fullOperations(): Operations {
       ],
       arePayloadsSearched: true,
     }),
+    deploymentList: async () => ({
+      manifests: [],
+      functions: [{ workflow: "w", codeVersion: "1", workerCount: 1, manifestIds: [] }],
+      notes: [{ risk: "r", message: "m" }],
+      overrides: [],
+    }),
+    overrideList: async () => [
+      { kind: "task", name: "t", message: "m", command: "c", isReset: false, at: AT },
+    ],
     stepLimitList: async () => [{ name: "t", count: 1, inUse: 1, waitingCount: 2 }],
     limitList: async () => [
       { name: "l", count: 1, updatedAt: AT, keys: [{ key: "k", inUse: 1, waitingCount: 0 }] },

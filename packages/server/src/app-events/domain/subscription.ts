@@ -11,6 +11,7 @@ import type { SubscriptionSpec } from "./app-event.ts";
 import { checkStartOptions } from "./start-options.ts";
 import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
 import { templateHash } from "../../engine/domain/manifests/templates.ts";
+import { inNamespace } from "../../engine/domain/manifests/notes.ts";
 
 export interface Subscription {
   readonly id: string;
@@ -110,8 +111,12 @@ export function maybeRenamed(
   );
 }
 
-export function renamedWarning(id: string, spec: SubscriptionSpec): string {
-  return `${subscriptionText(spec)} stays in force beside the new one of this worker. If its target was renamed, each event starts both: run \`baton app-events unsubscribe ${id}\`.`;
+export function unsubscribeCommand(id: string, namespace: string): string {
+  return inNamespace(`baton app-events unsubscribe ${id}`, namespace);
+}
+
+export function renamedWarning(id: string, spec: SubscriptionSpec, namespace: string): string {
+  return `${subscriptionText(spec)} stays in force beside the new one of this worker. If its target was renamed, each event starts both: run \`${unsubscribeCommand(id, namespace)}\`.`;
 }
 
 export function withDeclared(

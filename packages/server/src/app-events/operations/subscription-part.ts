@@ -2,6 +2,7 @@
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkName, checkText, show } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
+import type { Scope } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import {
   mayReplace,
@@ -95,17 +96,17 @@ export function subscriptionPart(
         if (fits === (version === undefined)) await subscriptionBindVersion(db, one.id, version);
       }
     },
-    write: ({ namespaceId }, manifest, changes) =>
+    write: (scope, manifest, changes) =>
       withRetry(db, () =>
-        changeSubscriptions(db, namespaceId, (stored) =>
-          decide(namespaceId, stored, manifest, changes),
+        changeSubscriptions(db, scope.namespaceId, (stored) =>
+          decide(scope, stored, manifest, changes),
         ),
       ),
   };
 }
 
 function decide(
-  namespaceId: number,
+  { namespaceId, namespace }: Scope,
   stored: readonly Subscription[],
   manifest: Manifest,
   changes: readonly Change<SubscriptionSpec>[],
@@ -143,10 +144,10 @@ function decide(
     edited,
     problems: foreign.map(({ kind, name, target, definition, old }) => ({
       ...{ kind, name, target },
-      message: `${subscriptionText(definition)} differs from this code, and stays as it is: it ${old?.source === undefined ? "was made by hand" : `belongs to ${show(old.source)}`}. Run \`baton deployments reset subscription ${name}\` to replace it.`,
+      message: `${subscriptionText(definition)} differs from this code, and stays as it is: it ${old?.source === undefined ? "was made by hand" : `belongs to ${show(old.source)}`}.`,
     })),
     warnings: maybeRenamed(namespaceId, stored, code)
       .filter((one) => !deleted.includes(one))
-      .map((one) => renamedWarning(one.id, one.definition)),
+      .map((one) => renamedWarning(one.id, one.definition, namespace)),
   };
 }

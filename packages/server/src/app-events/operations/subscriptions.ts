@@ -27,6 +27,7 @@ import {
   renamedWarning,
   subscriptionId,
   subscriptionText,
+  unsubscribeCommand,
   type Declarations,
   type Subscription,
   hashesBeforeEdit,
@@ -213,13 +214,14 @@ async function apply(context: EngineContext, code: Declarations): Promise<Applie
     })),
   );
   const warnings = (await listAll(context)).flatMap((one) => {
-    if (renamed.some(({ id }) => id === one.id)) return renamedWarning(one.id, one);
+    if (renamed.some(({ id }) => id === one.id))
+      return renamedWarning(one.id, one, context.namespace);
     if (governed?.has(targetOf(one)) === true) return [];
     const differs = hashes.has(one.id)
       ? hashes.get(one.id) !== hashOf(one)
       : one.isUndeclared && hasTarget(code, one);
     return differs
-      ? `${subscriptionText(one)} stays as it is, although this code declares it differently or not at all. If this code is current, run \`baton app-events unsubscribe ${one.id}\` to remove it, or see docs/app-events.md#deployments to replace it.`
+      ? `${subscriptionText(one)} stays as it is, although this code declares it differently or not at all. If this code is current, run \`${unsubscribeCommand(one.id, context.namespace)}\` to remove it, or see docs/app-events.md#deployments to replace it.`
       : [];
   });
   return { warnings, hasWritten: written.length > 0 };

@@ -1,6 +1,9 @@
 /** Statements about the workers and the work that depend on deployed code. */
 import { COUNT_MAX } from "../../base/limits.ts";
-import { sql, type Db, type Statement } from "../../db/sql.ts";
+import { textArray } from "../../db/array-parameter.ts";
+import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
+import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
+import type { Mapping } from "../../engine/domain/manifests/templates.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/domain/workers/code-versions.ts";
 import { isOpen } from "../../engine/store/hold.ts";
 import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
@@ -58,20 +61,42 @@ export function functionVersions(
      order by workers is not null, workflow, version`);
 }
 
-/** @param subscriptionId counts only the jobs that it has started */
-export function openJobCount(
-  db: Db,
-  namespaceId: number,
-  task: string,
-  subscriptionId?: string,
-): Promise<number> {
+export function openJobCount(db: Db, namespaceId: number, task: string): Promise<number> {
   return count(
     db,
-    sql`
-    select from baton.job
-     where lane_id in (select id from baton.lane where namespace_id = ${namespaceId} and task = ${task})
-       ${subscriptionId === undefined ? sql`` : sql`and id in (select job_id from baton.app_delivery where subscription_id = ${subscriptionId})`}`,
+    sql`select from baton.job where lane_id in (select id from baton.lane where namespace_id = ${namespaceId} and task = ${task})`,
   );
+}
+
+export interface TemplateUse extends Omit<Mapping, "from"> {
+  readonly target: string;
+  readonly count: number;
+}
+
+/** The templates that have made the inputs of the unfinished jobs and unpinned runs of these targets. */
+export function templateUses(
+  db: Db,
+  namespaceId: number,
+  targets: readonly string[],
+): Promise<readonly TemplateUse[]> {
+  // As `currentMapping`: after `continueAsNew`, the input is no longer that of a template.
+  const inputHash = sql`translate(encode(sha256(convert_to(input, 'utf8')), 'base64'), '+/=', '-_')`;
+  const names = sql`${textArray(targets)}::text[]`;
+  return db.query(sql`
+    select target, mapping ->> 'kind' as kind, mapping ->> 'name' as name, mapping ->> 'hash' as hash, count(*) as count
+      from (select lane.task as target, options -> 'mapping' as mapping, null as input
+              from baton.job
+              join baton.lane on lane.id = lane_id
+             where lane.namespace_id = ${namespaceId} and lane.task = any(${names}) and run_id is null
+             union all
+            select ${FUNCTION_TASK_PREFIX}::text || workflow, (${readableJson(sql`state`)} -> 'mapping')::jsonb, input
+              from baton.run
+             where namespace_id = ${namespaceId} and ${FUNCTION_TASK_PREFIX}::text || workflow = any(${names}) and pinned_version is null) as work
+     where mapping ->> 'kind' = 'subscription'
+       and (input is null or mapping ->> 'inputHash' = ${inputHash})
+     group by 1, 2, 3, 4
+     order by 1, 3, 4
+     limit ${COUNT_MAX}`);
 }
 
 export function openRunCount(db: Db, namespaceId: number, workflow: string): Promise<number> {

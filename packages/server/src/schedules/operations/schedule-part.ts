@@ -59,7 +59,7 @@ export function schedulePart(
           declareSchedule(scopeOf(scope), program, definition, { isOwn, isForced }),
         );
         announce(effects);
-        const message = `The schedule ${show(name)} belongs to another source, and stays as it is. Run \`baton deployments reset schedule ${name}\` to replace it.`;
+        const message = `The schedule ${show(name)} belongs to another source, and stays as it is.`;
         if (result === "foreign") problems.push({ kind, name, target, message });
       }
       if (!manifest.prunes.includes("schedule")) return { problems };

@@ -21,6 +21,7 @@ import { claimUse } from "../store/step-claim.ts";
 import { wakeFunction } from "../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
+import { replayInput, type ReplayInput, type SentTemplate } from "./replay-input.ts";
 
 /** A limit can have a key for each customer. */
 const LISTED_KEYS_MAX = 100;
@@ -98,14 +99,24 @@ export const FUNCTIONS = {
     alsoNeeds: () => ["runs:read"],
     object: itself,
     payloads: "none",
-    run: async (context: WorkflowContext, runId: string, from: number): Promise<HistoryPage> => {
+    run: async (
+      context: WorkflowContext,
+      runId: string,
+      from: number,
+      templates: readonly SentTemplate[] = [],
+    ): Promise<HistoryPage & ReplayInput> => {
       const { db } = context;
       const row = await requireRun(context, runId, false);
       const [page] = await withRetry(db, () =>
         recordPages(db, [{ runId, from, to: row.revision }]),
       );
       const { records = [], revision = row.revision } = page ?? {};
-      return { records, revision, hasMore: revision < row.revision };
+      return {
+        records,
+        revision,
+        hasMore: revision < row.revision,
+        ...(await replayInput(context, row, templates)),
+      };
     },
   }),
 };

@@ -743,12 +743,33 @@ export interface ListStepRecordsRequest {
   runId: string;
   /** From the previous page; 0 for the first. */
   revision: number;
+  /** Of the code that will replay them. Those of subscriptions count only with app_events:read. */
+  code?: InputTemplates | undefined;
+}
+
+export interface InputTemplates {
+  templates: InputTemplate[];
+}
+
+export interface InputTemplate {
+  /** subscription or schedule. */
+  kind: string;
+  /** Of the event or schedule. */
+  name: string;
+  /** JSON. Absent: the whole payload. */
+  text?: Buffer | undefined;
 }
 
 export interface ListStepRecordsResponse {
   records: StepRecord[];
   revision: number;
   hasMore: boolean;
+  /** JSON: what that code would get, if another template has made the run's input. */
+  input?:
+    | string
+    | undefined;
+  /** Why it would get none. */
+  inputProblem?: string | undefined;
 }
 
 export interface GetRunHistoryRequest {
@@ -7387,7 +7408,7 @@ export const WaitingApproval: MessageFns<WaitingApproval> = {
 };
 
 function createBaseListStepRecordsRequest(): ListStepRecordsRequest {
-  return { runId: "", revision: 0 };
+  return { runId: "", revision: 0, code: undefined };
 }
 
 export const ListStepRecordsRequest: MessageFns<ListStepRecordsRequest> = {
@@ -7397,6 +7418,9 @@ export const ListStepRecordsRequest: MessageFns<ListStepRecordsRequest> = {
     }
     if (message.revision !== 0) {
       writer.uint32(16).int32(message.revision);
+    }
+    if (message.code !== undefined) {
+      InputTemplates.encode(message.code, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -7430,6 +7454,14 @@ export const ListStepRecordsRequest: MessageFns<ListStepRecordsRequest> = {
             message.revision = reader.int32();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.code = InputTemplates.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7449,12 +7481,149 @@ export const ListStepRecordsRequest: MessageFns<ListStepRecordsRequest> = {
     const message = createBaseListStepRecordsRequest();
     message.runId = object.runId ?? "";
     message.revision = object.revision ?? 0;
+    message.code = (object.code !== undefined && object.code !== null)
+      ? InputTemplates.fromPartial(object.code)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseInputTemplates(): InputTemplates {
+  return { templates: [] };
+}
+
+export const InputTemplates: MessageFns<InputTemplates> = {
+  encode(message: InputTemplates, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.templates ?? []) {
+      InputTemplate.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InputTemplates {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInputTemplates();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.templates.push(InputTemplate.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<InputTemplates>, I>>(base?: I): InputTemplates {
+    return InputTemplates.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<InputTemplates>, I>>(object: I): InputTemplates {
+    const message = createBaseInputTemplates();
+    message.templates = object.templates?.map((e) => InputTemplate.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseInputTemplate(): InputTemplate {
+  return { kind: "", name: "", text: undefined };
+}
+
+export const InputTemplate: MessageFns<InputTemplate> = {
+  encode(message: InputTemplate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.text !== undefined) {
+      writer.uint32(26).bytes(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InputTemplate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInputTemplate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.text = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<InputTemplate>, I>>(base?: I): InputTemplate {
+    return InputTemplate.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<InputTemplate>, I>>(object: I): InputTemplate {
+    const message = createBaseInputTemplate();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? "";
+    message.text = object.text ?? undefined;
     return message;
   },
 };
 
 function createBaseListStepRecordsResponse(): ListStepRecordsResponse {
-  return { records: [], revision: 0, hasMore: false };
+  return { records: [], revision: 0, hasMore: false, input: undefined, inputProblem: undefined };
 }
 
 export const ListStepRecordsResponse: MessageFns<ListStepRecordsResponse> = {
@@ -7467,6 +7636,12 @@ export const ListStepRecordsResponse: MessageFns<ListStepRecordsResponse> = {
     }
     if (message.hasMore !== false) {
       writer.uint32(24).bool(message.hasMore);
+    }
+    if (message.input !== undefined) {
+      writer.uint32(34).string(message.input);
+    }
+    if (message.inputProblem !== undefined) {
+      writer.uint32(42).string(message.inputProblem);
     }
     return writer;
   },
@@ -7508,6 +7683,22 @@ export const ListStepRecordsResponse: MessageFns<ListStepRecordsResponse> = {
             message.hasMore = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.input = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.inputProblem = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7528,6 +7719,8 @@ export const ListStepRecordsResponse: MessageFns<ListStepRecordsResponse> = {
     message.records = object.records?.map((e) => StepRecord.fromPartial(e)) || [];
     message.revision = object.revision ?? 0;
     message.hasMore = object.hasMore ?? false;
+    message.input = object.input ?? undefined;
+    message.inputProblem = object.inputProblem ?? undefined;
     return message;
   },
 };

@@ -18,6 +18,7 @@ import {
   workflowOfTarget,
   type Manifest,
 } from "../../../engine/domain/manifests/manifest.ts";
+import { fitOf, templatesIn } from "../../../engine/domain/manifests/templates.ts";
 import { renamedOrders } from "../../../engine/domain/orders/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/domain/orders/shared-order.ts";
 import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
@@ -35,7 +36,7 @@ import {
   overlaps,
   renames,
 } from "../../domain/deployments/forecast.ts";
-import { openJobCount, openRunCount, turnCounts } from "../../store/deployment.ts";
+import { openJobCount, openRunCount, templateUses, turnCounts } from "../../store/deployment.ts";
 import { openComparison } from "./compare.ts";
 
 const ITEMS_MAX = 1_000;
@@ -84,6 +85,7 @@ export async function checkDeployment(
       .filter(({ isProbable }) => isProbable)
       .map(({ message }): Danger => ({ kind: "probable_rename", message })),
     ...(await workLeft(context, elections, changes)),
+    ...(await lackingTemplates(context, checked)),
     ...endingOverrides(elections, changes),
   ];
   const notices = [
@@ -164,15 +166,9 @@ async function workLeft(
     const message = `The code lacks the ${title}, which has ${counted(count, noun)}. Keep an old worker until that work is done.`;
     if (count > 0) dangers.push({ kind: "work_left", message });
   };
-  for (const one of changes) {
-    const { action, kind, name, target } = one;
-    if (action === "removed" && (kind === "task" || kind === "subscription"))
-      add(
-        titleOf(one),
-        await openJobCount(reads, namespaceId, target, kind === "task" ? undefined : name),
-        "unfinished job",
-      );
-  }
+  for (const { action, kind, target } of changes)
+    if (action === "removed" && kind === "task")
+      add(targetText(target), await openJobCount(reads, namespaceId, target), "unfinished job");
   for (const { part, target, manifest, before } of elections) {
     const workflow = workflowOfTarget(target);
     const hadFunction = part === "task" && Object.keys(before?.hashes ?? {}).length > 0;
@@ -180,6 +176,24 @@ async function workLeft(
       add(targetText(target), await openRunCount(reads, namespaceId, workflow), "unfinished run");
   }
   return dangers;
+}
+
+async function lackingTemplates(
+  { reads, namespaceId }: ScheduleContext,
+  { outline, definitions }: CheckedManifest,
+): Promise<readonly Danger[]> {
+  const served = outline.declarations
+    .filter(({ kind }) => kind === "task")
+    .map(({ target }) => target);
+  return (await templateUses(reads, namespaceId, served)).flatMap((use): Danger[] => {
+    const own = outline.declarations.flatMap(({ kind, target }, index) =>
+      kind === use.kind && target === use.target ? templatesIn(definitions[index]) : [],
+    );
+    if (fitOf(use, own) !== "lacking") return [];
+    const work = counted(use.count, workflowOfTarget(use.target) === undefined ? "job" : "run");
+    const message = `The ${targetText(use.target)} has no template for ${show(use.name)}, so ${work} of that event would wait. Keep its entry of \`on\` with filter "false" until that work is done.`;
+    return [{ kind: "work_left", message }];
+  });
 }
 
 function counted(count: number, noun: string): string {

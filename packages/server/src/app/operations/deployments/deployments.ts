@@ -1,36 +1,36 @@
 /** Operations on what code declares, across its kinds. */
-import { AppError } from "../../base/errors.ts";
-import { checkWorkName, show } from "../../base/names.ts";
-import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import { isPermittedForAll } from "../../base/scope.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import { deleteTask } from "../../engine/dispatch/manifests/task-part.ts";
+import { AppError } from "../../../base/errors.ts";
+import { checkWorkName, show } from "../../../base/names.ts";
+import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import { isPermittedForAll } from "../../../base/scope.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { deleteTask } from "../../../engine/dispatch/manifests/task-part.ts";
 import {
   keyOf,
   partOf,
   workflowOfTarget,
   type Named,
-} from "../../engine/domain/manifests/manifest.ts";
-import { isForeign } from "../../engine/domain/manifests/notes.ts";
-import type { WorkerHello } from "../../engine/domain/worker-hello.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
-import { taskList } from "../../engine/store/lane.ts";
-import { manifestList } from "../../engine/store/manifests/manifest.ts";
+} from "../../../engine/domain/manifests/manifest.ts";
+import { isForeign } from "../../../engine/domain/manifests/notes.ts";
+import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
+import type { EngineContext } from "../../../engine/operations/context.ts";
+import { taskList } from "../../../engine/store/lane.ts";
+import { manifestList } from "../../../engine/store/manifests/manifest.ts";
 import {
   overrideList,
   overridePut,
   overrideReset,
   targetForget,
-} from "../../engine/store/manifests/override.ts";
-import { inForceList } from "../../engine/store/manifests/state.ts";
-import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";
-import { workflowFind } from "../../workflows/store/workflow.ts";
-import { checkDeployment } from "../dispatch/deployments/check-deployment.ts";
-import { listDeployments, overrideViews } from "../dispatch/deployments/list-deployments.ts";
-import { CHANGE_PAYLOADS, NEEDS } from "../domain/deployments/difference.ts";
-import { openJobCount, openRunCount, taskFeeder } from "../store/deployment.ts";
+} from "../../../engine/store/manifests/override.ts";
+import { inForceList } from "../../../engine/store/manifests/state.ts";
+import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
+import { workflowFind } from "../../../workflows/store/workflow.ts";
+import { checkDeployment } from "./check-deployment.ts";
+import { listDeployments, overrideViews } from "./list-deployments.ts";
+import { CHANGE_PAYLOADS, NEEDS } from "../../domain/deployments/difference.ts";
+import { openJobCount, openRunCount, taskFeeder } from "../../store/deployment.ts";
 
 export const DEPLOYMENTS = {
   /** Without the kinds that the caller may not read. */

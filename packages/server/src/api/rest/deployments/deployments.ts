@@ -4,11 +4,11 @@ import { Type } from "@fastify/type-provider-typebox";
 import {
   DeclarationOverride,
   DeploymentList,
-} from "../../app/domain/deployments/deployment-view.ts";
-import type { HttpApp } from "../http/app.ts";
-import { listOf, viewOf } from "../http/view-json.ts";
-import { refusals } from "./refusals.ts";
-import { routesOf } from "./route.ts";
+} from "../../../app/domain/deployments/deployment-view.ts";
+import type { HttpApp } from "../../http/app.ts";
+import { listOf, viewOf } from "../../http/view-json.ts";
+import { refusals } from "../refusals.ts";
+import { routesOf } from "../route.ts";
 
 export function deploymentRoutes(app: HttpApp): void {
   const route = routesOf(app, "workers");
