@@ -52,7 +52,7 @@ const node = (tree: string) => [
 async function play(t: TestContext, start: Start, own = plans(SEED, sized({ usual: 2, full: 6 }))) {
   const stage = aStage(t);
   // A lease that ends while its server restarts repeats a job, whatever is deployed.
-  const environment = { BATON_WORKER_LEASE_MS: "30000" };
+  const environment = { BATON_CLUSTER_WORKER_LEASE_MS: "30000" };
   const first = await aServerInProcess(stage, environment);
   const second = await aServer(stage, first.databaseUrl, { environment });
   for (const plan of own)

@@ -90,6 +90,21 @@ def test_an_event_starts_each_subscriber_once(baton, client):
     assert {one.task for one in events.subscriptions()} == {"whole", "named", "lenient"}
 
 
+def test_an_event_that_nothing_took_is_replayed_on_request_and_once(baton, client):
+    @task
+    def late(id: int) -> None:
+        pass
+
+    baton.worker([late])
+    events = client.app_events
+    client.emit("earlier", {"id": 7}, id="7")
+    events.subscribe("earlier", task=late)
+
+    replays = [events.retry("earlier", "7", untaken=flag) for flag in (False, True, True)]
+
+    assert [one.subscriber_count for one in replays] == [0, 1, 1]
+
+
 def test_events_cancel_with_compensation_and_signal_before_the_wait(baton):
     client, charged, refunded = baton.client, [], []
 

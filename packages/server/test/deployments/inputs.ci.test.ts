@@ -138,6 +138,33 @@ describe("inputs across deployments", () => {
     assert.equal(await firstStep(), "euros");
   });
 
+  it("keep the order of a batch behind an item that waits", async (t) => {
+    const { client, declare, deploy, start } = aNamespace(baton, t);
+    const booked: unknown[] = [];
+    const book = (unit: string) => ({
+      tasks: [
+        task({
+          name: "book",
+          on: on(unit),
+          limits: [{ key: "${task}", ordered: true }],
+          batch: { size: 3 },
+          run: (items: readonly { input: { amount: number } }[]) =>
+            items.map(({ input }) => booked.push(input.amount)),
+        }),
+      ],
+    });
+    await declare(book("cents"));
+    const first = await start("placed", { euros: 1, cents: 100 });
+    await start("placed", { cents: 200 });
+    const last = await start("placed", { euros: 3, cents: 300 });
+    const next = await deploy(book("euros"));
+    await client.job(first).result();
+    await next.drain();
+    await deploy(book("cents"));
+    await client.job(last).result();
+    assert.deepEqual(booked, [1, 200, 300]);
+  });
+
   it("keep their event beyond its retention", async (t) => {
     const { client, declare, deploy, start } = aNamespace(baton, t);
     const db: Db = {
