@@ -148,8 +148,8 @@ describe("inputs across deployments", () => {
           on: on(unit),
           limits: [{ key: "${task}", ordered: true }],
           batch: { size: 3 },
-          run: (items: readonly { input: { amount: number } }[]) =>
-            items.map(({ input }) => booked.push(input.amount)),
+          run: (items: readonly { input: { amount: number }; succeed(count: number): void }[]) =>
+            items.forEach((item) => item.succeed(booked.push(item.input.amount))),
         }),
       ],
     });
