@@ -51,6 +51,8 @@ create table baton.manifest_override (
   -- Null: it was deleted.
   own_hash text,
   changed_by text,
+  -- Of a deleted leftover: a task or workflow of the code that it has left.
+  successor text,
   -- Of a task: those that were stated. The others follow the code.
   fields json,
   primary key (namespace_id, kind, name)

@@ -89,7 +89,7 @@ describe("manifests", () => {
       const { client, deploy } = aPlace(t);
       const booked: number[] = [];
       let isClosed = true;
-      const book = (own: typeof limits) =>
+      const book = (own: readonly object[]) =>
         task({
           name: "book",
           limits: own,
@@ -161,6 +161,19 @@ describe("manifests", () => {
     assert.deepEqual(await risks(), []);
   });
 
+  it("keep a deleted leftover out through a restart, but not through a rollback", async (t) => {
+    const { client, deploy, stored } = aPlace(t);
+    const named = (name: string) => deploy([aTask(name, { on: "placed" })]);
+    await (await named("a")).drain();
+    const next = await named("b");
+    const [left] = await client.appEvents.subscriptions();
+    await client.appEvents.unsubscribe(left?.id ?? "");
+    await named("a");
+    assert.equal(await stored(), "a -, b -, b on placed");
+    await next.drain();
+    assert.match(await stored(), /a on placed/);
+  });
+
   it("give an event to one name of a task that is renamed under prune", async (t) => {
     const { deploy, stored } = aPlace(t);
     const named = (name: string) =>
@@ -185,6 +198,12 @@ describe("manifests", () => {
       deploy([aTask("a")], { source: "preview", databaseSchema: "preview" }),
       /another schema/,
     );
+  });
+
+  it("keep doctor working whatever an application is called", async (t) => {
+    const { deploy, risks } = aPlace(t);
+    for (const source of ["a\0", "b".repeat(100_000)]) await deploy([aTask("a")], { source });
+    assert.deepEqual(await risks(), ["risk: applications_overlap"]);
   });
 
   it("apply nothing of a worker whose subscription is refused", async (t) => {

@@ -14,7 +14,7 @@ import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts
 import * as change from "../transactions/change-schedules.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
-import { targetOf } from "../../engine/domain/manifests/manifest.ts";
+import { keyOf, targetOf } from "../../engine/domain/manifests/manifest.ts";
 import { scheduleTemplateSet } from "../store/declared-input.ts";
 
 export interface ApplyOptions {
@@ -104,7 +104,8 @@ export const SCHEDULE_CHANGES = {
           read: () => one,
         })),
       });
-      const isElected = (task: string): boolean => governed?.has(targetOf({ task })) === true;
+      const inForce = new Set(governed?.values().flatMap(({ hashes }) => Object.keys(hashes)));
+      const isElected = (name: string): boolean => inForce.has(keyOf({ kind: "schedule", name }));
       const { applied } = await apply(context, withRetry, (scope) =>
         change.applySchedules(scope, { name: source, version }, requests, isPruning, isElected),
       );

@@ -114,7 +114,7 @@ export interface ScheduleProgram {
  * until the program says something new. Pauses stay. May be repeated.
  *
  * @param isPruning whether schedules of this program that are not among the given ones are deleted
- * @param isElected whether manifests decide about the schedules of a task, so this call must leave them
+ * @param isElected whether a manifest in force has a schedule, so this call must leave it
  * @throws AppError invalid_argument: then nothing was changed
  */
 export async function applySchedules(
@@ -122,7 +122,7 @@ export async function applySchedules(
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
   isPruning: boolean,
-  isElected: (task: string) => boolean = () => false,
+  isElected: (name: string) => boolean = () => false,
 ): Promise<{ readonly applied: readonly AppliedSchedule[]; readonly effects: Effects }> {
   const sent = requests.map((request) => ({ request, source: sourceOf(program, request) }));
   // Most programs say the same as the last time they started: that takes two statements, and no lock.
@@ -144,14 +144,17 @@ export async function applySchedules(
       row.source_version === source.version
     );
   };
-  const news = sent.filter((one) => !isKnown(one) && !isElected(one.request.job.task));
+  const news = sent.filter((one) => !isKnown(one) && !isElected(one.request.name));
   const checked = await checkAll(
     scope.db,
     scope,
     news.map(({ request }) => request),
   );
 
-  const results = new Map<string, ApplyResult>();
+  const outvoted = sent.filter((one) => !isKnown(one) && isElected(one.request.name));
+  const results = new Map<string, ApplyResult>(
+    outvoted.map(({ request }) => [request.name, "newer"]),
+  );
   const effects: Effects[] = [];
   // Each in a transaction of its own: none waits for a lock while it holds another one.
   for (const [index, { request, source }] of news.entries()) {
@@ -267,7 +270,7 @@ function prune(
   scope: ScheduleScope,
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
-  isElected: (task: string) => boolean,
+  isElected: (name: string) => boolean,
 ): Promise<readonly AppliedSchedule[]> {
   return scope.db.transaction(async (tx) => {
     const names = new Set(requests.map(({ name }) => name));
@@ -279,8 +282,7 @@ function prune(
       .map(({ row }) => row)
       .filter(
         (row) =>
-          !isElected(row.target.job.task) &&
-          compareVersions(row.source_version ?? "", program.version) <= 0,
+          !isElected(row.name) && compareVersions(row.source_version ?? "", program.version) <= 0,
       );
     await store.scheduleDelete(
       tx,

@@ -61,8 +61,10 @@ export const DEPLOYMENTS = {
     run: async (context: EngineContext) => {
       const { reads, namespaceId } = context;
       const overrides = await read(reads, () => overrideList(reads, namespaceId));
-      const needsEvents = overrides.some(({ kind }) => kind === "subscription");
-      const manifests = needsEvents
+      const needsManifests = overrides.some(
+        ({ kind, successor }) => kind === "subscription" || successor !== undefined,
+      );
+      const manifests = needsManifests
         ? await read(reads, () => manifestList(reads, namespaceId))
         : [];
       return overrideViews(context, { overrides, manifests });

@@ -2,7 +2,7 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import { isPermitted, type Scope } from "../../../base/scope.ts";
 import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";
-import { newestFirst } from "../../../engine/domain/manifests/elect.ts";
+import { newestFirst, shownOverrides } from "../../../engine/domain/manifests/elect.ts";
 import { workflowOfTarget, type Rollout } from "../../../engine/domain/manifests/manifest.ts";
 import { inNamespace, notesOf, overrideNote } from "../../../engine/domain/manifests/notes.ts";
 import { manifestDefinitions } from "../../../engine/store/manifests/manifest.ts";
@@ -86,7 +86,7 @@ export function overrideViews(
   { caller, namespace }: Scope,
   { overrides, manifests }: Pick<Rollout, "overrides" | "manifests">,
 ): readonly OverrideView[] {
-  return overrides
+  return shownOverrides({ overrides, manifests })
     .filter(({ kind }) => mayRead(caller, kind))
     .slice(0, OVERRIDES_MAX)
     .map((override) => {

@@ -62,6 +62,12 @@ export async function checkManifest(
   };
   const outlineOf = (items: readonly Checked[]): Outline => ({
     ...head,
+    ...{
+      source: storable(head.source),
+      version: storable(head.version),
+      codeVersion: storable(head.codeVersion),
+    },
+    databaseSchema: head.databaseSchema && storable(head.databaseSchema),
     // Without the whole list, a renamed schedule would fire twice or not at all.
     parts: parts.filter(
       (part) =>
@@ -129,10 +135,7 @@ function readOne(
   sent: SentDeclaration,
   index: number,
 ): Checked {
-  // The names of one that is refused are stored too, and can be any text.
-  const [name = "", target = ""] = [sent.name, sent.target].map((text) =>
-    storableText(cutText(text, 2 * KEY_CHARACTERS_MAX)),
-  );
+  const [name, target] = [storable(sent.name), storable(sent.target)];
   const named = {
     kind: sent.kind,
     name,
@@ -166,4 +169,9 @@ function requireAll({ caller }: Scope, permissions: readonly Permission[]): void
   throw new AppError("permission_denied", `${JSON.stringify(caller.name)} ${reason}.`, {
     permission,
   });
+}
+
+/** The names of a refused declaration can be any text, and so can the source of a worker that has only tasks. */
+function storable(text: string): string {
+  return storableText(cutText(text, 2 * KEY_CHARACTERS_MAX));
 }

@@ -8,6 +8,7 @@ import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { withRetry } from "../../../db/retry.ts";
 import {
   definitionHash,
+  type InForce,
   type Named,
   type Override,
   type Part,
@@ -120,7 +121,10 @@ export class Manifests {
    * @param call which its operation has checked
    * @returns the targets that follow manifests, and which the call must leave alone; undefined if no worker can have made it
    */
-  async noteCall(scope: Scope, call: ReleasedCall): Promise<ReadonlySet<string> | undefined> {
+  async noteCall(
+    scope: Scope,
+    call: ReleasedCall,
+  ): Promise<ReadonlyMap<string, InForce> | undefined> {
     const { db } = this.#options;
     const { namespaceId } = scope;
     const { part, source = "", version, tasks, targets = [], declarations } = call;
@@ -141,13 +145,14 @@ export class Manifests {
     });
     const id = await this.arrive(namespaceId, checked);
     try {
-      const inForce = await withRetry(db, () => inForceList(db, namespaceId));
-      const governed = new Set(
-        inForce.filter((one) => one.part === part).map(({ target }) => target),
-      );
-      if (checked.outline.targets.some((target) => governed.has(target)))
-        await this.settle(namespaceId);
-      return governed;
+      const read = async (): Promise<ReadonlyMap<string, InForce>> => {
+        const inForce = await withRetry(db, () => inForceList(db, namespaceId));
+        return new Map(inForce.filter((one) => one.part === part).map((one) => [one.target, one]));
+      };
+      const governed = await read();
+      if (!checked.outline.targets.some((target) => governed.has(target))) return governed;
+      await this.settle(namespaceId);
+      return await read();
     } finally {
       // Without tasks it may be from any program, whose workers would keep it alive for ever.
       await this.link(id, tasks.length === 0 ? [] : workerIds);

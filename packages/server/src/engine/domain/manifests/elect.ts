@@ -105,7 +105,9 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
       const own = overrides.filter(
         (one) => one.target === target || declared.some((it) => keyOf(it) === keyOf(one)),
       );
-      const ended = own.filter((one) => hasEnded(one, manifest, declared));
+      const ended = own.filter(
+        (one) => hasEnded(one, manifest, declared) || isRolledBack(one, live),
+      );
       const lasting = own.filter((one) => !ended.includes(one));
       const kept = [
         ...withheld,
@@ -136,13 +138,20 @@ function winnerAmong(
   incumbent: Manifest | undefined,
 ): Manifest | undefined {
   // Or stopping all workers would leave the declarations of the one that happens to end last.
-  const eligible = rivals.filter((one) => one.presence === "open" || one === incumbent);
+  const eligible = rivals
+    .filter((one) => one.presence === "open" || one === incumbent)
+    .filter((one) => !mayBeOfClient(one) || !isNamed(one) || one.source === incumbent?.source);
   // The versions of two applications cannot be compared, so the one that has the target keeps it.
   const named = eligible.filter(isNamed).sort((one, other) => one.id - other.id);
   const owner = named.find(({ source }) => source === incumbent?.source) ?? named[0];
   return eligible.find(
     ({ source }) => owner === undefined || source === owner.source || source === "",
   );
+}
+
+/** Clients apply schedules of their own sources with the same call as released workers. */
+export function mayBeOfClient({ origin, parts }: Manifest): boolean {
+  return origin === "call" && parts.includes("schedule");
 }
 
 /** The targets of an application that its newest manifest lacks, if that one prunes. */
@@ -223,4 +232,23 @@ function hasEnded(
     (now !== undefined && now.hash === override.ownHash) ||
     (manifest.contentRank > override.lastManifestId && now?.hash !== override.declaredHash)
   );
+}
+
+function isRolledBack(
+  { successor, target }: Override,
+  live: ReturnType<typeof liveByTarget>,
+): boolean {
+  return (
+    successor !== undefined &&
+    (live.get(successor) ?? []).every(({ targets }) => targets.includes(target))
+  );
+}
+
+/** Without the deleted leftovers that no running code misses. */
+export function shownOverrides({
+  overrides,
+  manifests,
+}: Pick<Rollout, "overrides" | "manifests">): readonly Override[] {
+  const live = liveByTarget(manifests);
+  return overrides.filter(({ successor, target }) => successor === undefined || live.has(target));
 }

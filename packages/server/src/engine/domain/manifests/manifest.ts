@@ -104,6 +104,11 @@ export interface Override extends Named {
   readonly declaredHash: string;
   readonly lastManifestId: number;
   readonly isReset: boolean;
+  /**
+   * Of a leftover that was deleted: a target of the code that it has left. The deletion lasts while that code runs, so an old worker's
+   * restart does not bring a renamed subscriber back, and a rollback does.
+   */
+  readonly successor?: string | undefined;
   /** Absent: it was deleted. */
   readonly ownHash?: string | undefined;
   /** Of a task. Producers put tasks by name before they submit, which must not drop what the code declares for good. */

@@ -2,7 +2,7 @@
 import { show } from "../../../base/names.ts";
 import { DEFAULT_NAMESPACE } from "../../../base/scope.ts";
 import type { RiskKind } from "../risks.ts";
-import { isSibling, liveByTarget } from "./elect.ts";
+import { isSibling, liveByTarget, mayBeOfClient, shownOverrides } from "./elect.ts";
 import {
   isNamed,
   keyOf,
@@ -28,6 +28,8 @@ export interface Note {
   readonly source?: string;
   /** The key of a subscription or schedule that has left the code. */
   readonly leftOver?: string;
+  /** With it, see `Override.successor`. */
+  readonly successor?: string | undefined;
   readonly message: string;
   /** Ends it. */
   readonly command?: string;
@@ -39,7 +41,7 @@ export function notesOf(rollout: Rollout, namespace: string): readonly Note[] {
     ...overlaps(live),
     ...problems(rollout).filter(({ target }) => live.has(target)),
     ...leftOver(rollout, live),
-    ...rollout.overrides
+    ...shownOverrides(rollout)
       .filter(({ isReset }) => !isReset)
       .map((one) => overrideNote(one, rollout.manifests)),
   ]
@@ -70,7 +72,11 @@ type Live = ReturnType<typeof liveByTarget>;
 
 function overlaps(live: Live): readonly Note[] {
   return [...live].flatMap(([target, manifests]): Note[] => {
-    const sources = [...new Set(manifests.filter(isNamed).map(({ source }) => source))].sort();
+    const sources = [
+      ...new Set(
+        manifests.filter((one) => isNamed(one) && !mayBeOfClient(one)).map(({ source }) => source),
+      ),
+    ].sort();
     if (sources.length < 2) return [];
     const message = `The applications ${sources.map((one) => show(one)).join(" and ")} declare the same ${targetText(target)}. Each runs the other's jobs on the queues that they share, under the declarations of the first to have it. Give each application a namespace of its own.`;
     return [
@@ -155,12 +161,16 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
       successorOf(target, source) === undefined
     )
       return [];
+    const { targets = [] } = successorOf(target, source) ?? {};
+    const successor =
+      targets.find((own) => lastOf.get(target)?.targets.includes(own) !== true) ?? targets[0];
     if (event === undefined) {
       const message = `The schedule ${show(name)} is in no running code, but still fires.`;
       return [
         {
           kind: "schedule",
           leftOver: keyOf(one),
+          successor,
           risk: "schedule_undeclared",
           subject: name,
           target,
@@ -175,6 +185,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
       {
         kind: "subscription",
         leftOver: keyOf(one),
+        successor,
         risk: "subscription_undeclared",
         subject: `${workflowOfTarget(target) ?? target} on ${event}`,
         target,

@@ -17,8 +17,7 @@ function revise(namespaceId: number): Statement {
 }
 
 /**
- * Records a change, if code declares that name. A change back to what it declares ends the override. Deleting what is reported as
- * left over is none, or a rollback would come back without its subscriptions and schedules.
+ * Records a change, if code declares that name. A change back to what it declares ends the override.
  *
  * @param change `hash` is absent for a deletion
  */
@@ -38,22 +37,21 @@ export async function overridePut(
       select target, hashes ->> ${key}::text as hash
         from baton.manifest_target
        where namespace_id = ${namespaceId} and part = ${partOf(kind)} and hashes ? ${key}::text
-         and (${hash}::text is not null or not exists (
-               select from baton.manifest_state as state, json_array_elements(notes) as note
-                where state.namespace_id = ${namespaceId} and note ->> 'leftOver' = ${key}::text))
        order by signature is null, target
        limit 1
     ), restored as (
       delete from baton.manifest_override
        where namespace_id = ${namespaceId} and kind = ${kind} and name = ${name} and (select hash from declared) is not distinct from ${hash}::text
     ), changed as (
-      insert into baton.manifest_override (namespace_id, kind, name, target, declared_hash, own_hash, fields, changed_by, last_manifest_id)
-      select ${namespaceId}, ${kind}, ${name}, target, hash, ${hash}::text, ${fields ? JSON.stringify(fields) : null}::json, ${by}, (select max(id) from baton.manifest)
+      insert into baton.manifest_override (namespace_id, kind, name, target, declared_hash, own_hash, fields, changed_by, last_manifest_id, successor)
+      select ${namespaceId}, ${kind}, ${name}, target, hash, ${hash}::text, ${fields ? JSON.stringify(fields) : null}::json, ${by}, (select max(id) from baton.manifest),
+             (select min(note ->> 'successor') from baton.manifest_state as state, json_array_elements(notes) as note
+               where ${hash === null} and state.namespace_id = ${namespaceId} and note ->> 'leftOver' = ${key}::text)
         from declared
        where hash is distinct from ${hash}::text
           on conflict (namespace_id, kind, name) do update
          set target = excluded.target, declared_hash = excluded.declared_hash, own_hash = excluded.own_hash, fields = excluded.fields, is_reset = false,
-             changed_by = excluded.changed_by, last_manifest_id = excluded.last_manifest_id, at = excluded.at
+             changed_by = excluded.changed_by, last_manifest_id = excluded.last_manifest_id, at = excluded.at, successor = excluded.successor
     )
     ${revise(namespaceId)} and (exists (select from declared) or strpos(notes::text, ${name}) > 0)`);
 }
@@ -77,7 +75,7 @@ export function overrideList(db: Db, namespaceId: number): Promise<readonly Over
     db,
     sql`
     select kind, name, target, declared_hash as "declaredHash", last_manifest_id as "lastManifestId", is_reset as "isReset",
-           own_hash as "ownHash", fields, changed_by as "by", at
+           own_hash as "ownHash", fields, successor, changed_by as "by", at
       from baton.manifest_override
      where namespace_id = ${namespaceId}
      order by kind, name`,
@@ -106,7 +104,7 @@ export async function targetForget(
   const kinds = part === "task" ? DECLARED_KINDS : [part];
   await db.query(sql`
     with overrides as (
-      delete from baton.manifest_override where namespace_id = ${namespaceId} and target = ${target} and kind = any(${kinds}::text[])
+      delete from baton.manifest_override where namespace_id = ${namespaceId} and target = ${target} and kind = any(${kinds}::text[]) and successor is null
     ), revised as (${revise(namespaceId)})
     delete from baton.manifest_target where namespace_id = ${namespaceId} and part = any(${kinds}::text[]) and target = ${target}`);
 }
