@@ -450,6 +450,50 @@ begin
   end loop;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.run_note_pin()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  insert into baton.rule_change (namespace_id, workflow, run_id, after_number)
+  select namespace_id, workflow, new.id,
+         case when old.pinned_version is null then 0 else (select coalesce(max(number), 0) from baton.app_event) end
+    from baton.function_rules
+   where namespace_id = new.namespace_id and workflow = new.workflow;
+  return null;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.run_note_rules()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  perform pg_advisory_xact_lock_shared(hashtextextended('*rules ' || workflow, namespace_id)) from added;
+  insert into baton.rule_change (namespace_id, workflow, run_id)
+  select namespace_id, workflow, id
+    from added
+    join baton.function_rules using (namespace_id, workflow)
+   where workflow_version < version or revision > 1;
+  return null;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.server_require_admission()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  shared text := (select min(name) from baton.job_limit where definition->>'sharedAs' is not null);
+  subscribed text := (select min(event) from baton.app_subscription where definition->>'options' is not null);
+begin
+  if shared is not null then
+    raise exception 'This server is too old for the shared order of the limit "%". Upgrade it, or delete the limit.', shared;
+  end if;
+  if subscribed is not null then
+    raise exception 'This server is too old for the options of a subscription to "%". Upgrade it, or subscribe without them.', subscribed;
+  end if;
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.server_require_order()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -459,32 +503,6 @@ declare
 begin
   if ordered is not null then
     raise exception 'This server is too old for the ordered limit "%". Upgrade it, or delete the limit.', ordered;
-  end if;
-  return new;
-end $function$;
-
-CREATE OR REPLACE FUNCTION baton.server_require_shared_order()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-declare
-  shared text := (select min(name) from baton.job_limit where definition->>'sharedAs' is not null);
-begin
-  if shared is not null then
-    raise exception 'This server is too old for the shared order of the limit "%". Upgrade it, or delete the limit.', shared;
-  end if;
-  return new;
-end $function$;
-
-CREATE OR REPLACE FUNCTION baton.server_require_start_options()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-declare
-  subscribed text := (select min(event) from baton.app_subscription where definition->>'options' is not null);
-begin
-  if subscribed is not null then
-    raise exception 'This server is too old for the options of a subscription to "%". Upgrade it, or subscribe without them.', subscribed;
   end if;
   return new;
 end $function$;
@@ -567,6 +585,8 @@ create table baton.app_event (
   emitted_by text not null,
   trace_parent text,
   payload text not null,
+  tags json,
+  written_at_ms double precision,
   constraint app_event_pkey PRIMARY KEY (number),
   constraint app_event_namespace_id_name_id_key UNIQUE (namespace_id, name, id),
   constraint app_event_uuid_key UNIQUE (uuid)
@@ -585,6 +605,7 @@ create table baton.app_subscription (
   source text,
   source_version text not null,
   source_hashes text[] not null,
+  bound_version integer,
   constraint app_subscription_pkey PRIMARY KEY (id)
 );
 CREATE INDEX app_subscription_event ON baton.app_subscription USING btree (namespace_id, event);
@@ -801,6 +822,15 @@ create table baton.function_rollout (
   earlier_worker_ids bigint[] default '{}'::bigint[] not null,
   worker_ids bigint[] default '{}'::bigint[] not null,
   constraint function_rollout_pkey PRIMARY KEY (namespace_id, workflow)
+);
+
+create table baton.function_rules (
+  namespace_id integer not null,
+  version integer not null,
+  workflow text not null,
+  rules json not null,
+  templates json not null,
+  constraint function_rules_pkey PRIMARY KEY (namespace_id, workflow)
 );
 
 create table baton.idempotency (
@@ -1144,6 +1174,68 @@ create table baton.loop_report (
   constraint loop_report_pkey PRIMARY KEY (server_id)
 );
 
+create table baton.manifest (
+  id bigint generated always as identity not null,
+  code_rank bigint,
+  content_rank bigint,
+  created_at timestamp with time zone default baton.clock() not null,
+  seen_at timestamp with time zone default baton.clock() not null,
+  arriving_until timestamp with time zone,
+  namespace_id integer not null,
+  origin text not null,
+  code_hash text not null,
+  content_hash text not null,
+  sender_hash text not null,
+  outline json not null,
+  definitions text[] not null,
+  constraint manifest_pkey PRIMARY KEY (id),
+  constraint manifest_namespace_id_content_hash_sender_hash_key UNIQUE (namespace_id, content_hash, sender_hash)
+);
+CREATE INDEX manifest_arriving ON baton.manifest USING btree (namespace_id) WHERE (arriving_until IS NOT NULL);
+
+create table baton.manifest_override (
+  at timestamp with time zone default baton.clock() not null,
+  last_manifest_id bigint not null,
+  namespace_id integer not null,
+  is_reset boolean default false not null,
+  kind text not null,
+  name text not null,
+  target text not null,
+  declared_hash text not null,
+  own_hash text,
+  changed_by text,
+  successor text,
+  fields json,
+  constraint manifest_override_pkey PRIMARY KEY (namespace_id, kind, name)
+);
+
+create table baton.manifest_state (
+  server_id bigint,
+  revision bigint default 0 not null,
+  reconciled_revision bigint default 0 not null,
+  namespace_id integer not null,
+  stamp text,
+  notes json default '[]'::json not null,
+  constraint manifest_state_pkey PRIMARY KEY (namespace_id)
+);
+
+create table baton.manifest_target (
+  manifest_id bigint not null,
+  namespace_id integer not null,
+  part text not null,
+  target text not null,
+  signature text,
+  hashes jsonb not null,
+  problems json not null,
+  constraint manifest_target_pkey PRIMARY KEY (namespace_id, part, target)
+);
+
+create table baton.manifest_worker (
+  worker_id bigint not null,
+  manifest_id bigint not null,
+  constraint manifest_worker_pkey PRIMARY KEY (worker_id, manifest_id)
+);
+
 create table baton.migration (
   number integer not null,
   name text not null,
@@ -1319,6 +1411,18 @@ create table baton.role (
   updated_at timestamp with time zone default baton.clock() not null,
   constraint role_pkey PRIMARY KEY (name)
 );
+
+create table baton.rule_change (
+  number bigint generated always as identity not null,
+  after_number bigint default 0 not null,
+  run_id uuid,
+  after_id uuid,
+  namespace_id integer not null,
+  workflow text not null,
+  constraint rule_change_pkey PRIMARY KEY (number),
+  constraint one_run_or_all CHECK ((run_id IS NULL) <> (after_id IS NULL))
+);
+CREATE INDEX rule_change_workflow ON baton.rule_change USING btree (namespace_id, workflow, number);
 
 create table baton.run (
   id uuid not null,
@@ -1541,6 +1645,8 @@ create table baton.schedule (
   pause_reason text,
   paused_until timestamp with time zone,
   target_bytes integer generated always as (octet_length((target)::text)) stored,
+  bound_version integer,
+  declared_template text,
   constraint schedule_pkey PRIMARY KEY (id),
   constraint schedule_name UNIQUE (namespace_id, name),
   constraint only_paused_schedules_have_a_pause CHECK (paused_at IS NOT NULL OR paused_by IS NULL AND pause_reason IS NULL AND paused_until IS NULL),
@@ -2027,8 +2133,10 @@ CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.n
 
 CREATE TRIGGER delete_entry BEFORE INSERT ON baton.receipt FOR EACH ROW WHEN ((new.request_id >= 'ffffffff-0000-0000-0000-000000000000'::uuid)) EXECUTE FUNCTION baton.outbox_delete_entry();
 
+CREATE TRIGGER note_pin AFTER UPDATE OF pinned_version ON baton.run FOR EACH ROW WHEN ((old.pinned_version IS DISTINCT FROM new.pinned_version)) EXECUTE FUNCTION baton.run_note_pin();
+
+CREATE TRIGGER note_rules AFTER INSERT ON baton.run REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION baton.run_note_rules();
+
+CREATE TRIGGER require_admission BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_admission();
+
 CREATE TRIGGER require_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.keeps_order)) EXECUTE FUNCTION baton.server_require_order();
-
-CREATE TRIGGER require_shared_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_shared_order();
-
-CREATE TRIGGER require_start_options BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_start_options();

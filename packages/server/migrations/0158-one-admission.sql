@@ -3,8 +3,6 @@
 -- Of a signal from an app event. A run that has got another key for this rule must not read it.
 alter table baton.run_message add column rule_id uuid, add column rule_key text collate "C";
 
-alter table baton.app_event add column tags json;
-
 -- Sessions compress with lz4. A PostgreSQL without it has only pglz, which takes longer than the write.
 do $$
 begin
@@ -33,3 +31,17 @@ begin
 end $$;
 create trigger pass_turn before update on baton.app_delivery
   for each row when (old.state = 'quarantined' and old.job_id is not null) execute function baton.delivery_pass_turn();
+
+-- An older server would start jobs without their keys and delays.
+create function baton.server_require_start_options() returns trigger
+  language plpgsql as $$
+declare
+  subscribed text := (select min(event) from baton.app_subscription where definition->>'options' is not null);
+begin
+  if subscribed is not null then
+    raise exception 'This server is too old for the options of a subscription to "%". Upgrade it, or subscribe without them.', subscribed;
+  end if;
+  return new;
+end $$;
+create trigger require_start_options before insert on baton.server
+  for each row when (not new.has_at_most_once) execute function baton.server_require_start_options();

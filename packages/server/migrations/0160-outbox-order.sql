@@ -87,6 +87,3 @@ begin
     into namespaces, due_in_ms;
   return next;
 end $$;
-
--- Its place among the entries of an outbox, by that database's clock. A run whose start it has passed gets it later.
-alter table baton.app_event add column written_at_ms float8;

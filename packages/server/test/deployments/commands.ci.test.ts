@@ -61,11 +61,12 @@ describe("baton deployments", () => {
     const { client, deploy, run } = aShop(baton, t);
     const code = [aTask("a", { on: "placed" }).schedule(RARELY)];
     await (await deploy(code)).drain();
-    await deploy([aTask("b")]);
+    const next = await deploy([aTask("b")]);
     for (const { risk, command } of (await client.deployments.list()).notes)
       if (risk !== "task_undeclared") await run(command);
     assert.deepEqual(await client.appEvents.subscriptions(), []);
     await deploy(code);
+    await next.drain();
     assert.equal((await client.appEvents.subscriptions()).length, 1);
     assert.equal((await client.schedules.get("a")).name, "a");
   });
