@@ -65,7 +65,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["test/deployments/*.slow.test.ts"],
     inputs: [
       `${SERVER}/{engine/*/manifests/**,*/operations/*-part.ts,app-events/**}`,
-      `${SDK}/worker/manifest.ts`,
+      `${SDK}/worker/declare/manifest.ts`,
       "python/src/batonq/worker/{registration,settings}.py",
       "test/deployments/*.py",
     ],

@@ -3,7 +3,7 @@ import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/deployment.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import type { Calls } from "../transport/services.ts";
-import { manifestOf } from "../worker/manifest.ts";
+import { manifestOf } from "../worker/declare/manifest.ts";
 import {
   resolveWorkerOptions,
   type FunctionWorkerOptions,

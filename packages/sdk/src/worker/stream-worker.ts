@@ -49,14 +49,14 @@ import {
 import { Outgoing } from "./outgoing.ts";
 import { reconnectDelayMs } from "./reconnect-delay.ts";
 import { runUntilSignal } from "./run-until-signal.ts";
-import { sendSchedules } from "./send-schedules.ts";
-import { sendWorkflows } from "./send-workflows.ts";
+import { sendSchedules } from "./declare/send-schedules.ts";
+import { sendWorkflows } from "./declare/send-workflows.ts";
 import { Session, type SessionEnd, type SessionEvents } from "./session.ts";
 import { WorkerFigures, workerMetricsText } from "./worker-figures.ts";
 import type { Worker, WorkerState } from "./worker.ts";
 import { isTransient, sendSubscriptions } from "../app-events/register.ts";
 import { pause } from "../base/timeout.ts";
-import { manifestOf, readRegistration } from "./manifest.ts";
+import { manifestOf, readRegistration } from "./declare/manifest.ts";
 
 const REGISTER_RETRY_MS = 1_000;
 

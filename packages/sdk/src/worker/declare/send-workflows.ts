@@ -1,10 +1,10 @@
 /** Tells a server that knows no manifests of the workflows that a worker brings along. */
-import { refusalOfDeclared } from "../app-events/register.ts";
-import { jsonText } from "../base/json-text.ts";
-import { openServices } from "../transport/services.ts";
-import { callUnary, REPEATED } from "../transport/unary.ts";
-import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
-import type { WorkerSettings } from "./options.ts";
+import { refusalOfDeclared } from "../../app-events/register.ts";
+import { jsonText } from "../../base/json-text.ts";
+import { openServices } from "../../transport/services.ts";
+import { callUnary, REPEATED } from "../../transport/unary.ts";
+import { WORKFLOW, type Workflow } from "../../workflows/typed-workflow.ts";
+import type { WorkerSettings } from "../options.ts";
 
 /**
  * Never rejects: a workflow that the server refuses is told to the author, and the worker goes on with its jobs. A definition

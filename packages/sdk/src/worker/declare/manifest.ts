@@ -1,14 +1,14 @@
 /** All that a worker's code declares besides its tasks, and what the server answers to it. */
-import { toWireSubscription } from "../app-events/app-events.ts";
-import { subscriptionsRefused } from "../app-events/register.ts";
-import { subscriptionsOf } from "../app-events/subscriptions-of.ts";
-import { BatonError } from "../base/errors.ts";
-import { jsonText } from "../base/json-text.ts";
-import type { ScheduleSpec } from "../gen/baton/v1/schedule.ts";
-import type { Manifest, Registration } from "../gen/baton/v1/worker.ts";
-import { schedulesOf, toWireSchedule } from "../schedules/schedule-message.ts";
-import { WORKFLOW } from "../workflows/typed-workflow.ts";
-import type { WorkerSettings } from "./options.ts";
+import { toWireSubscription } from "../../app-events/app-events.ts";
+import { subscriptionsRefused } from "../../app-events/register.ts";
+import { subscriptionsOf } from "../../app-events/subscriptions-of.ts";
+import { BatonError } from "../../base/errors.ts";
+import { jsonText } from "../../base/json-text.ts";
+import type { ScheduleSpec } from "../../gen/baton/v1/schedule.ts";
+import type { Manifest, Registration } from "../../gen/baton/v1/worker.ts";
+import { schedulesOf, toWireSchedule } from "../../schedules/schedule-message.ts";
+import { WORKFLOW } from "../../workflows/typed-workflow.ts";
+import type { WorkerSettings } from "../options.ts";
 import { schedulesRefused } from "./send-schedules.ts";
 import { workflowRefused } from "./send-workflows.ts";
 

@@ -1,9 +1,9 @@
 /** Tells a server that knows no manifests of the schedules that a worker's tasks and workflows have. */
-import { BatonError } from "../base/errors.ts";
-import type { ScheduleSpec } from "../gen/baton/v1/schedule.ts";
-import { openServices } from "../transport/services.ts";
-import { callUnary, REPEATED } from "../transport/unary.ts";
-import type { WorkerSettings } from "./options.ts";
+import { BatonError } from "../../base/errors.ts";
+import type { ScheduleSpec } from "../../gen/baton/v1/schedule.ts";
+import { openServices } from "../../transport/services.ts";
+import { callUnary, REPEATED } from "../../transport/unary.ts";
+import type { WorkerSettings } from "../options.ts";
 
 /** The errors that a single schedule can cause. The server then applies none of the others. */
 const REFUSALS: readonly string[] = [
