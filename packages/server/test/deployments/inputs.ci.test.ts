@@ -165,6 +165,78 @@ describe("inputs across deployments", () => {
     assert.deepEqual(booked, [1, 200, 300]);
   });
 
+  it("of a tick wait if the worker has another schedule in its place", async (t) => {
+    const { client, declare, deploy } = aNamespace(baton, t);
+    const scheduled = (name: string, amount: number) => ({
+      tasks: [pay({}).schedule({ name, cron: "0 3 29 2 *", input: { amount } })],
+    });
+    await declare(scheduled("cents", 500));
+    const job = await client.schedules.run("cents");
+    const { dangers } = await client.deployments.check(scheduled("euros", 5));
+    assert.ok(dangers.some(({ kind }) => kind === "work_left"));
+    await deploy(scheduled("euros", 5));
+    await until(async () =>
+      (await job.get()).holds.some(({ message }) => /no template/.test(message)),
+    );
+    await deploy(scheduled("renamed", 500));
+    assert.deepEqual(await job.result(), { amount: 500 });
+  });
+
+  it("share a batch only if their new keys are equal", async (t) => {
+    const { client, declare, deploy, start } = aNamespace(baton, t);
+    const book = (unit: string) => ({
+      tasks: [
+        task({
+          name: "book",
+          on: on(unit),
+          batch: { size: 4, key: "${input.amount}" },
+          run: (items: readonly { input: { amount: number }; succeed(keyCount: number): void }[]) =>
+            items.forEach((item) =>
+              item.succeed(new Set(items.map(({ input }) => input.amount)).size),
+            ),
+        }),
+      ],
+    });
+    await declare(book("euros"));
+    const ids = [];
+    for (const cents of [100, 101, 100, 101]) ids.push(await start("placed", { euros: 1, cents }));
+    await deploy(book("cents"));
+    for (const id of ids) assert.equal(await client.job(id).result(), 1);
+  });
+
+  for (const field of ["amount", "renamed"])
+    it(`wait for the limit of their new key: ${field}`, async (t) => {
+      const { client, declare, deploy, start } = aNamespace(baton, t);
+      const gate = Promise.withResolvers<void>();
+      let startCount = 0;
+      const limited = (name: string, unit: string) => ({
+        tasks: [
+          task({
+            name: "pay",
+            maxAttempts: 1,
+            on: { event: "placed", input: { [name]: `\${payload.${unit}}` } },
+            limits: [{ key: `\${input.${name}}`, count: 1 }],
+            run: () => {
+              startCount += 1;
+              return gate.promise;
+            },
+          }),
+        ],
+      });
+      await declare(limited("amount", "cents"));
+      const ids = [];
+      for (const cents of [100, 101, 102]) ids.push(await start("placed", { euros: 1, cents }));
+      await deploy(limited(field, "euros"));
+      await until(
+        async () =>
+          (await client.listJobs({ states: ["waiting"] })).jobs.length + startCount === 3 &&
+          startCount > 0,
+      );
+      gate.resolve();
+      assert.equal(startCount, 1);
+      for (const id of ids) await client.job(id).result();
+    });
+
   it("keep their event beyond its retention", async (t) => {
     const { client, declare, deploy, start } = aNamespace(baton, t);
     const db: Db = {

@@ -92,7 +92,7 @@ export function templateUses(
             select ${FUNCTION_TASK_PREFIX}::text || workflow, (${readableJson(sql`state`)} -> 'mapping')::jsonb, input
               from baton.run
              where namespace_id = ${namespaceId} and ${FUNCTION_TASK_PREFIX}::text || workflow = any(${names}) and pinned_version is null) as work
-     where mapping ->> 'kind' = 'subscription'
+     where mapping ->> 'kind' is not null
        and (input is null or mapping ->> 'inputHash' = ${inputHash})
      group by 1, 2, 3, 4
      order by 1, 3, 4

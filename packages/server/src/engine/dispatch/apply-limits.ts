@@ -83,6 +83,17 @@ export function limitRedrivenBy(lanes: Lanes): LimitRedriven {
   };
 }
 
+/** For a leased job whose input has changed. It keeps the permits that it has taken, so it frees no other job. */
+export async function limitAgain(
+  tx: Db,
+  lanes: Lanes,
+  namespaceId: number,
+  jobId: string,
+): Promise<void> {
+  const jobs = (await store.jobsLiveById(tx, [jobId])).filter((job) => job.is_running);
+  await apply(tx, lanes, namespaceId, await withLimits(tx, lanes, jobs), "created");
+}
+
 /** Queues scheduled jobs that are due. Those in lines that keys share get the next places of their keys. */
 export function promoteFairly(
   db: Database,

@@ -18,12 +18,18 @@ import {
   workflowOfTarget,
   type Manifest,
 } from "../../../engine/domain/manifests/manifest.ts";
-import { fitOf, templatesIn } from "../../../engine/domain/manifests/templates.ts";
+import {
+  fitOf,
+  isScheduleReplaced,
+  storedTemplates,
+  templatesIn,
+} from "../../../engine/domain/manifests/templates.ts";
 import { renamedOrders } from "../../../engine/domain/orders/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/domain/orders/shared-order.ts";
 import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
 import { checkHello, type WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import { limitList } from "../../../engine/store/limits/job-limit.ts";
+import { declaredAround } from "../../../engine/store/manifests/declared.ts";
 import { manifestRanks } from "../../../engine/store/manifests/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type { Danger, DeploymentCheckView } from "../../domain/deployments/deployment-view.ts";
@@ -185,15 +191,26 @@ async function lackingTemplates(
   const served = outline.declarations
     .filter(({ kind }) => kind === "task")
     .map(({ target }) => target);
-  return (await templateUses(reads, namespaceId, served)).flatMap((use): Danger[] => {
+  const dangers: Danger[] = [];
+  for (const use of await templateUses(reads, namespaceId, served)) {
     const own = outline.declarations.flatMap(({ kind, target }, index) =>
       kind === use.kind && target === use.target ? templatesIn(definitions[index]) : [],
     );
-    if (fitOf(use, own) !== "lacking") return [];
+    const isTick = use.kind === "schedule";
+    const known = (
+      isTick && own.every(({ name }) => name !== use.name)
+        ? await declaredAround(reads, { ...use, namespaceId })
+        : []
+    )
+      .filter(({ relation }) => relation === "whole")
+      .map((one) => storedTemplates(one.definitions));
+    if (fitOf(use, own) !== "lacking" && !isScheduleReplaced(use, own, known)) continue;
     const work = counted(use.count, workflowOfTarget(use.target) === undefined ? "job" : "run");
-    const message = `The ${targetText(use.target)} has no template for ${show(use.name)}, so ${work} of that event would wait. Keep its entry of \`on\` with filter "false" until that work is done.`;
-    return [{ kind: "work_left", message }];
-  });
+    const remedy = isTick ? "an old worker" : 'its entry of `on` with filter "false"';
+    const message = `The ${targetText(use.target)} has no template for ${show(use.name)}, so ${work} of that ${isTick ? "schedule" : "event"} would wait. Keep ${remedy} until that work is done.`;
+    dangers.push({ kind: "work_left", message });
+  }
+  return dangers;
 }
 
 function counted(count: number, noun: string): string {

@@ -3,10 +3,11 @@ import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { show } from "../../../base/names.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
-import type { Database } from "../../../db/db.ts";
+import type { Database, Db } from "../../../db/db.ts";
 import type { Mapping, Template } from "../../domain/manifests/templates.ts";
 import { jobInputSet } from "../../store/manifests/mapped-input.ts";
 import { valuesOwn } from "../../store/value-owner.ts";
+import { limitAgain } from "../apply-limits.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Manifests } from "../manifests/manifests.ts";
 import type { JobDelivery } from "./worker-session.ts";
@@ -17,13 +18,18 @@ export interface MapParts {
   readonly manifests: Manifests;
 }
 
-/** The row gets it too: a server that takes the worker over reads there which secrets to redact. @throws AppError */
+/**
+ * The row gets it too: a server that takes the worker over reads there which secrets to redact.
+ *
+ * @returns undefined if the job must be leased again, because its new input falls under other keys of limits
+ * @throws AppError
+ */
 export async function mapAgain(
   { db, lanes, manifests }: MapParts,
   job: JobDelivery,
   before: Mapping,
   { text, hash }: Template,
-): Promise<JobDelivery> {
+): Promise<JobDelivery | undefined> {
   const { id, attempt, lane, owner } = job;
   const own = await manifests.handlers[before.kind]?.fill?.(
     db,
@@ -45,8 +51,34 @@ export async function mapAgain(
     throw new AppError("change_refused", "This worker's template gives it another ordered key.");
   await valuesOwn(db, [{ id: owner?.kind === "run" ? owner.id : id, input }]);
   const message = `The input was made again, with this worker's template for ${show(mapping.name)}.`;
-  await jobInputSet(db, { jobId: id, attempt }, { input, mapping, message });
-  return mapped;
+  const save = (on: Db): Promise<void> =>
+    jobInputSet(on, { jobId: id, attempt }, { input, mapping, message });
+  if (!lacksPermits(lanes, mapped)) {
+    await save(db);
+    return mapped;
+  }
+  await db.transaction(async (tx) => {
+    await save(tx);
+    await limitAgain(tx, lanes, lane.namespaceId, id);
+  });
+  return undefined;
+}
+
+function lacksPermits(
+  { limits }: Lanes,
+  { lane: { namespaceId, queue, task }, input, tags, permits: held }: JobDelivery,
+): boolean {
+  const {
+    permits = {},
+    orderedKeys = [],
+    problem,
+  } = limits.of(namespaceId, queue, task).permitsOf({ task, input, tags }, queue);
+  return (
+    problem === undefined &&
+    Object.entries(permits).some(
+      ([key, count]) => !orderedKeys.includes(key) && count > (held?.[key] ?? 0),
+    )
+  );
 }
 
 /** @returns undefined if it has none, or its input lacks them */

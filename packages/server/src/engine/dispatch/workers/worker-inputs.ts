@@ -7,6 +7,8 @@ import { unreadableDelayMs } from "@baton/sdk/internal";
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { withRetry } from "../../../db/retry.ts";
+import { keyOf } from "../../domain/batches/form-batches.ts";
+import { templateContext } from "../../domain/job-limit.ts";
 import type { JobError } from "../../domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../domain/risks.ts";
 import { incidentNote } from "../../store/risk.ts";
@@ -94,6 +96,7 @@ export class WorkerInputs implements WorkerSink {
     const ready = new Map<JobDelivery, JobDelivery>();
     /** A batch can have several jobs of an ordered key, and none may overtake one that waits. */
     const blocked = new Set<string>();
+    let firstKey: string | undefined;
     for (const job of jobs) {
       if (session.isClosed || !this.#waiting.has(job)) continue;
       const keys = job.batch
@@ -102,11 +105,17 @@ export class WorkerInputs implements WorkerSink {
       const result = keys.some((key) => blocked.has(key))
         ? undefined
         : await this.#prepare(job).catch(onError);
-      if (result && "lane" in result) ready.set(job, result);
-      else {
-        for (const key of keys) blocked.add(key);
-        this.#snooze(job, unreadableDelayMs(job.attempt), result ?? undefined);
-      }
+      if (result && "lane" in result) {
+        // The batch was formed by the former inputs. An item with another key returns for a batch of its own.
+        const batchKey = this.#batchKeyOf(result);
+        firstKey ??= batchKey;
+        if (batchKey === firstKey) {
+          ready.set(job, result);
+          continue;
+        }
+        this.#snooze(job, 0);
+      } else this.#snooze(job, unreadableDelayMs(job.attempt), result ?? undefined);
+      for (const key of keys) blocked.add(key);
     }
     // The next connection of a worker delivers what the table says that it holds.
     const held = jobs.filter(
@@ -116,7 +125,14 @@ export class WorkerInputs implements WorkerSink {
     if (this.isFull) session.group?.recount();
   }
 
-  /** @returns the job as the worker gets it, why it cannot, or undefined if that is not known yet */
+  #batchKeyOf(job: JobDelivery): string {
+    const { task, queue } = job.lane;
+    const key = job.batch && this.#session().batches.get(task)?.key;
+    if (key === undefined) return "";
+    return keyOf(key, templateContext({ ...job, task }, queue, true)) ?? job.id;
+  }
+
+  /** @returns the job as the worker gets it, why it cannot, or undefined if it must come again */
   async #prepare(job: JobDelivery): Promise<JobDelivery | JobError | undefined> {
     const { db } = this.#parts;
     const { task } = job.lane;

@@ -5,6 +5,7 @@ import type { SentDeclaration } from "../../domain/manifests/manifest.ts";
 import {
   fitAmong,
   fitOf,
+  isScheduleReplaced,
   templatesIn,
   type Fit,
   type Mapping,
@@ -52,15 +53,16 @@ export class WorkerTemplates {
     if (this.#isPolling) return "fits";
     const found = this.#fits.get(keyOf(task, mapping));
     if (found !== undefined && found.untilMs > this.#now()) return found.fit;
-    const own = this.#declarations?.filter(
-      ({ kind, target }) => kind === mapping.kind && target === task,
-    );
-    return (
-      own && this.#remember(task, mapping, fitOf(mapping, own.flatMap(readTemplates)), Infinity)
-    );
+    const own = this.#own(task, mapping);
+    const mayBeReplaced =
+      mapping.kind === "schedule" &&
+      own?.length !== 0 &&
+      own?.every(({ name }) => name !== mapping.name);
+    if (own === undefined || mayBeReplaced === true) return undefined;
+    return this.#remember(task, mapping, fitOf(mapping, own), Infinity);
   }
 
-  /** For a released SDK. */
+  /** For a released SDK, or a schedule that the worker lacks. */
   async read(
     db: Db,
     { id, namespaceId }: { readonly id: number; readonly namespaceId: number },
@@ -74,6 +76,11 @@ export class WorkerTemplates {
       later = [],
       linked = later,
     } = Object.groupBy(all, ({ relation }) => relation);
+    const own = this.#own(task, mapping);
+    if (own !== undefined) {
+      const isReplaced = isScheduleReplaced(mapping, own, whole.map(templatesOf));
+      return this.#remember(task, mapping, isReplaced ? "lacking" : "fits", Infinity);
+    }
     // Their calls can be ambiguous, so released SDKs take each other's inputs as they always have.
     if (!whole.flatMap(templatesOf).some(({ hash }) => hash === mapping.hash))
       return this.#remember(task, mapping, "fits", Infinity);
@@ -81,6 +88,12 @@ export class WorkerTemplates {
       linked.length === 0 && isEarly ? "unknown" : fitAmong(mapping, linked.map(templatesOf));
     const isFinal = !isEarly && linked.length > 0 && fit !== "lacking";
     return this.#remember(task, mapping, fit, isFinal ? Infinity : REREAD_MS);
+  }
+
+  #own(task: string, mapping: Mapping): readonly Template[] | undefined {
+    return this.#declarations
+      ?.filter(({ kind, target }) => kind === mapping.kind && target === task)
+      .flatMap(readTemplates);
   }
 
   #remember(task: string, mapping: Mapping, fit: Fit, forMs: number): Fit {

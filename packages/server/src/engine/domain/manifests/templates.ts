@@ -67,7 +67,24 @@ export function fitOf({ kind, name, hash }: Omit<Mapping, "from">, own: readonly
   return isEqual ? "fits" : "lacking";
 }
 
-/** The same for a released SDK, whose calls do not say which worker has made them. @param calls those that it can have made */
+/**
+ * Whether the worker has another schedule with another template in place of the one that has made an input, as after a rename.
+ *
+ * @param known the schedules of that task in each stored manifest
+ */
+export function isScheduleReplaced(
+  { name, hash }: Pick<Mapping, "name" | "hash">,
+  own: readonly Template[],
+  known: readonly (readonly Template[])[],
+): boolean {
+  if (own.some((one) => one.name === name || one.hash === hash)) return false;
+  const beside = known
+    .filter((all) => all.some((one) => one.name === name && one.hash === hash))
+    .flat();
+  return beside.length > 0 && own.some((one) => !beside.some((other) => other.name === one.name));
+}
+
+/** As {@link fitOf} for a released SDK, whose calls do not say which worker has made them. @param calls those that it can have made */
 export function fitAmong(mapping: Mapping, calls: readonly (readonly Template[])[]): Fit {
   const fits = calls.map((own) => fitOf(mapping, own));
   if (fits.includes("fits")) return "fits";

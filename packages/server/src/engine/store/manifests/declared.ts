@@ -53,7 +53,7 @@ export interface Declared {
 export function declaredAround(
   db: Db,
   subject: Subject,
-  workerId: number,
+  workerId: number | null = null,
 ): Promise<readonly Declared[]> {
   return db.query(sql`
     select distinct ${definitionsOf(subject)} as definitions,
