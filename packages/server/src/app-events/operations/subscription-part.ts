@@ -11,6 +11,7 @@ import {
   type Written,
 } from "../../engine/dispatch/manifests/part.ts";
 import {
+  keyOf,
   targetOf,
   workflowOfTarget,
   type Manifest,
@@ -41,7 +42,7 @@ import { fitOf } from "../../engine/domain/manifests/templates.ts";
 export function subscriptionPart(
   parts: EngineParts,
   bytesMax: number,
-): ManifestPart<SubscriptionSpec> {
+): ManifestPart<SubscriptionSpec, Subscription> {
   const { db } = parts;
   return {
     operation: "appSubscriptionApply",
@@ -109,7 +110,7 @@ function decide(
   { namespaceId, namespace }: Scope,
   stored: readonly Subscription[],
   manifest: Manifest,
-  changes: readonly Change<SubscriptionSpec>[],
+  changes: readonly Change<SubscriptionSpec, Subscription>[],
 ): SubscriptionChanges & Written {
   const byTarget = Map.groupBy(stored, ({ definition }) => targetOf(definition));
   const each = changes.flatMap(({ wanted, target }) =>
@@ -132,6 +133,10 @@ function decide(
         mayReplace(manifest, source) && ![...wanted, ...kept].some(({ name }) => name === id),
     ),
   );
+  const returning = changes
+    .flatMap(({ lasting, hashes }) => lasting.filter((one) => keyOf(one) in hashes))
+    .flatMap(({ fields }) => fields ?? [])
+    .filter((one) => !stored.some(({ id }) => id === one.id));
   const code = {
     ...manifest,
     subscriptions: put.map(({ definition }) => definition),
@@ -139,7 +144,9 @@ function decide(
     workflows: manifest.targets.flatMap((target) => workflowOfTarget(target) ?? []),
   };
   return {
-    put: put.map(({ name, old, definition }) => withDeclared(old, name, definition, manifest)),
+    put: put
+      .map(({ name, old, definition }) => withDeclared(old, name, definition, manifest))
+      .concat(returning),
     deleted: deleted.map(({ id }) => id),
     edited,
     problems: foreign.map(({ kind, name, target, definition, old }) => ({

@@ -83,7 +83,11 @@ export const APP_SUBSCRIPTIONS = {
         })),
       );
       assert(saved !== undefined);
-      await context.manifests.noteChange(context, { kind: "subscription", name: id }, definition);
+      await context.manifests.noteChange(
+        context,
+        { kind: "subscription", name: id, fields: saved },
+        definition,
+      );
       return startView(saved);
     },
   }),

@@ -4,11 +4,26 @@ import { checkName, show } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
 import type { Scope } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
-import { mayReplace, type ManifestPart } from "../../engine/dispatch/manifests/part.ts";
-import { targetOf, type Owned, type Problem } from "../../engine/domain/manifests/manifest.ts";
+import {
+  mayReplace,
+  type Change,
+  type ManifestPart,
+} from "../../engine/dispatch/manifests/part.ts";
+import {
+  targetOf,
+  type Manifest,
+  type Owned,
+  type Problem,
+} from "../../engine/domain/manifests/manifest.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { scheduleListOwned } from "../store/schedule.ts";
-import { declareSchedule, deleteSchedule } from "../transactions/change-schedules.ts";
+import {
+  declareSchedule,
+  deleteSchedule,
+  pauseSchedule,
+  resumeSchedule,
+  type ChangedSchedule,
+} from "../transactions/change-schedules.ts";
 import { checkAll, type ScheduleScope } from "../transactions/check-requests.ts";
 import { needsOf } from "./schedule-changes.ts";
 import type { ScheduleContext } from "./schedule-views.ts";
@@ -16,6 +31,13 @@ import { scheduleBindVersion } from "../store/declared-input.ts";
 import { fillInput } from "../../base/expression/trigger.ts";
 import { STRICT } from "../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../base/json/exact-json.ts";
+
+/** The reason also tells this pause from an operator's. */
+const ROLLED_BACK = {
+  by: "baton",
+  reason: "The running code does not declare it.",
+  until: undefined,
+};
 
 export function schedulePart(
   parts: Omit<ScheduleContext, keyof Scope>,
@@ -28,6 +50,51 @@ export function schedulePart(
       kind: "schedule",
       target: targetOf({ task }),
     }));
+  /**
+   * Older code comes into force whenever the only new worker restarts. Deleting would then lose an operator's edit or pause, so such a
+   * schedule is paused until its code returns.
+   */
+  const prune = async (
+    scope: Scope,
+    manifest: Manifest,
+    changes: readonly Change<ScheduleRequest>[],
+  ): Promise<void> => {
+    const own = scopeOf(scope);
+    const declared = new Set(
+      manifest.declarations.filter(({ kind }) => kind === "schedule").map(({ name }) => name),
+    );
+    const kept = new Set(changes.flatMap((one) => one.kept).map(({ name }) => name));
+    const edited = new Set(changes.flatMap((one) => one.lasting).map(({ name }) => name));
+    const targets = new Set(changes.map(({ target }) => target));
+    const write = (change: () => Promise<ChangedSchedule | void>): Promise<void> =>
+      withRetry(db, change).then(
+        (changed) => announce(changed?.effects ?? {}),
+        ignoring("schedule_not_found"),
+      );
+    for (const { name, task, source, pauseReason, stoppedAt } of await scheduleListOwned(
+      db,
+      scope.namespaceId,
+    )) {
+      const target = targetOf({ task });
+      if (!mayReplace(manifest, source)) continue;
+      const isRolledBack = pauseReason === ROLLED_BACK.reason;
+      if (isRolledBack && declared.has(name) && (kept.has(name) || targets.has(target)))
+        await write(() => resumeSchedule(own, name));
+      if (
+        !manifest.prunes.includes("schedule") ||
+        !targets.has(target) ||
+        declared.has(name) ||
+        kept.has(name)
+      )
+        continue;
+      if (
+        edited.has(name) ||
+        (!isRolledBack && stoppedAt !== null && stoppedAt > manifest.createdAt)
+      ) {
+        if (stoppedAt === null) await write(() => pauseSchedule(own, name, ROLLED_BACK));
+      } else await write(() => deleteSchedule(own, name));
+    }
+  };
   return {
     operation: "scheduleApply",
     permission: "schedules:change",
@@ -62,18 +129,7 @@ export function schedulePart(
         const message = `The schedule ${show(name)} belongs to another source, and stays as it is.`;
         if (result === "foreign") problems.push({ kind, name, target, message });
       }
-      if (!manifest.prunes.includes("schedule")) return { problems };
-      const staying = new Set(
-        [...manifest.declarations, ...changes.flatMap(({ kept }) => kept)]
-          .filter(({ kind }) => kind === "schedule")
-          .map(({ name }) => name),
-      );
-      const targets = new Set(changes.map(({ target }) => target));
-      for (const { name, target, source } of await owned(scope.namespaceId))
-        if (mayReplace(manifest, source) && targets.has(target) && !staying.has(name))
-          await withRetry(db, () => deleteSchedule(scopeOf(scope), name)).catch(
-            ignoring("schedule_not_found"),
-          );
+      await prune(scope, manifest, changes);
       return { problems };
     },
   };

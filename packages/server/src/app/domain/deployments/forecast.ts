@@ -75,7 +75,8 @@ export function endingOverrides(
     .flatMap(({ ended }) => ended)
     .flatMap((override): Danger[] => {
       const difference = changed.get(keyOf(override));
-      const stated = override.fields && Object.keys(override.fields);
+      const stated =
+        override.kind === "task" ? override.fields && Object.keys(override.fields) : undefined;
       const isLost =
         stated === undefined
           ? difference !== undefined

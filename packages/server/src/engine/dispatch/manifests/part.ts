@@ -7,6 +7,7 @@ import {
   type Manifest,
   type ManifestHead,
   type Named,
+  type Override,
   type Owned,
   type Part,
   type Problem,
@@ -21,7 +22,8 @@ export interface Wanted<Definition> extends Declaration {
   readonly isForced: boolean;
 }
 
-export interface Change<Definition> extends Omit<Election, "wanted"> {
+export interface Change<Definition, Fields = object> extends Omit<Election, "wanted" | "lasting"> {
+  readonly lasting: readonly Override<Fields>[];
   readonly wanted: readonly Wanted<Definition>[];
 }
 
@@ -36,7 +38,7 @@ export interface Written {
 }
 
 /** `scope.caller` is the sender of the manifest, also when its worker has connected long before. */
-export interface ManifestPart<Definition = unknown> {
+export interface ManifestPart<Definition = unknown, Fields = object> {
   /** For the audit log. Absent: the record of the worker's connection stands for it. */
   readonly operation?: string;
   /** Without it, a manifest says nothing about this part. */
@@ -53,7 +55,11 @@ export interface ManifestPart<Definition = unknown> {
   ): Promise<void>;
   owned?(namespaceId: number): Promise<readonly Owned[]>;
   /** Must be safe to repeat. @throws AppError: then each change is tried alone */
-  write(scope: Scope, manifest: Manifest, changes: readonly Change<Definition>[]): Promise<Written>;
+  write(
+    scope: Scope,
+    manifest: Manifest,
+    changes: readonly Change<Definition, Fields>[],
+  ): Promise<Written>;
   /** Makes an input again. @param from see `Mapping` @returns undefined if that is gone @throws AppError */
   fill?(db: Db, template: string, from: string, isForJob: boolean): Promise<string | undefined>;
   /**

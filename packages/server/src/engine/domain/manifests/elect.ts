@@ -27,6 +27,7 @@ export interface Election {
   /** Of an override, in place of those of the task. */
   readonly fields: Override["fields"];
   readonly ended: readonly Override[];
+  readonly lasting: readonly Override[];
   readonly hashes: InForce["hashes"];
   /** If it is that of `before`, there is nothing to write. */
   readonly signature: string;
@@ -99,7 +100,11 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
       const others = manifest.targets.includes(target) ? (live.get(target) ?? []) : [];
       const lingering = others
         .filter((other) => other.source === manifest.source || !isNamed(other))
-        .flatMap((other) => onlyRemoved(declaredBy(other, target), declared))
+        .flatMap((other) =>
+          onlyRemoved(declaredBy(other, target), declared).filter(
+            (one) => !hasMoved(one, other, manifest),
+          ),
+        )
         // Released SDKs never end an order by omission. Their part keeps it, and reports that.
         .filter(({ ordered }) => ordered !== true || manifest.origin === "whole");
       const own = overrides.filter(
@@ -109,15 +114,11 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
         (one) => hasEnded(one, manifest, declared) || isRolledBack(one, live),
       );
       const lasting = own.filter((one) => !ended.includes(one));
-      const kept = [
-        ...withheld,
-        ...lingering,
-        ...lasting.filter(({ fields }) => fields === undefined),
-      ];
+      const kept = [...withheld, ...lingering, ...lasting.filter((one) => isKept(one, declared))];
       const keptKeys = new Set(kept.map(keyOf));
       return {
-        ...{ part, target, manifest, kept, ended },
-        fields: lasting.find(({ fields }) => fields)?.fields,
+        ...{ part, target, manifest, kept, ended, lasting },
+        fields: lasting.find(({ kind }) => kind === "task")?.fields,
         before: inForce.get(target),
         wanted: declared.filter((one) => !keptKeys.has(keyOf(one))),
         hashes: Object.fromEntries(declared.map((one) => [keyOf(one), one.hash])),
@@ -187,7 +188,8 @@ function prunedTargets(
           part !== "task" &&
           winner.source === source &&
           newestFirst(pruner, winner) < 0 &&
-          !isSibling(pruner, winner)
+          // If both claim to have everything, they are two deployments, whatever their versions say.
+          (winner.prunes.includes(part) || !isSibling(pruner, winner))
         );
       };
       return [...targets]
@@ -217,6 +219,23 @@ function onlyRemoved(
         !declared.some((own) => own.ordered === true && namesake(own, theirs)?.ordered !== true)
       : namesake(one, declared) === undefined && declared.every((own) => namesake(own, theirs)),
   );
+}
+
+/** Whether the winner has a new trigger in its place on another target. With both, an event or a period would have two effects. */
+function hasMoved({ kind, event }: Declaration, from: Manifest, winner: Manifest): boolean {
+  if (kind !== "subscription" && kind !== "schedule") return false;
+  const known = new Set(from.declarations.map(keyOf));
+  return winner.declarations.some(
+    (one) => one.kind === kind && one.event === event && !known.has(keyOf(one)),
+  );
+}
+
+/** An edited trigger leaves with its code, or it would apply beside the one that it had replaced. Its part brings the edit back. */
+function isKept(override: Override, declared: readonly Declaration[]): boolean {
+  const { kind, fields } = override;
+  if (kind === "task") return fields === undefined;
+  const canReturn = kind === "schedule" || fields !== undefined;
+  return !canReturn || declared.some((one) => keyOf(one) === keyOf(override));
 }
 
 /** Older code must not end it: that comes into force whenever the only new worker restarts. */

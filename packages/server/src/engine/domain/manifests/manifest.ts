@@ -99,7 +99,7 @@ export interface InForce {
   readonly problems: readonly Problem[];
 }
 
-export interface Override extends Named {
+export interface Override<Fields = object> extends Named {
   readonly target: string;
   readonly declaredHash: string;
   readonly lastManifestId: number;
@@ -111,8 +111,11 @@ export interface Override extends Named {
   readonly successor?: string | undefined;
   /** Absent: it was deleted. */
   readonly ownHash?: string | undefined;
-  /** Of a task. Producers put tasks by name before they submit, which must not drop what the code declares for good. */
-  readonly fields?: object | undefined;
+  /**
+   * Of a task: those that were stated. Producers put tasks by name before they submit, which must not drop what the code declares for good.
+   * Of a subscription: all, because a rollback can delete its row.
+   */
+  readonly fields?: Fields | undefined;
   /** Absent: it is older than the manifests. */
   readonly by?: string | undefined;
   readonly at: Date;
