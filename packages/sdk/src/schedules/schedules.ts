@@ -165,7 +165,7 @@ export function makeCalendars({ services: { calendars }, ask, once }: Calls): Ca
 }
 
 /** Sends the schedules of a program; also a worker does this when it connects. */
-export async function applySchedules(
+async function applySchedules(
   call: (request: ApplySchedulesRequest) => Promise<ApplySchedulesResponse>,
   requests: readonly ScheduleRequest[],
   { source, version = "", isPruning = false }: ScheduleSource,
