@@ -22,10 +22,11 @@ export const WORKERS = [
 
 // Before any test: the first installation blocks for a minute, in which the waits for other workers would time out.
 const python = lacksPython() === false ? pythonEnvironment() : "";
+const otherRuntime = lacksRuntime() === false ? runtimeCommand("tasks-program.ts") : [];
 
 function commandOf(style: string): readonly string[] {
   if (style === "") return [process.execPath, "--conditions=source", "tasks-program.ts"];
-  if (style === RUNTIME) return runtimeCommand("tasks-program.ts");
+  if (style === RUNTIME) return otherRuntime;
   return [python, "tasks_worker.py"];
 }
 

@@ -174,6 +174,15 @@ describe("manifests", () => {
     assert.match(await stored(), /a on placed/);
   });
 
+  it("undo a rename when only the newer version prunes", async (t) => {
+    const { deploy, stored } = aPlace(t);
+    await deploy([aTask("a", { on: "placed" })], { source: "shop" });
+    const next = await deploy([aTask("b", { on: "placed" })], { source: "shop", prune: true });
+    assert.equal(await stored(), "a -, b -, b on placed");
+    await next.drain();
+    assert.equal(await stored(), "a -, b -, a on placed");
+  });
+
   it("give an event to one name of a task that is renamed under prune", async (t) => {
     const { deploy, stored } = aPlace(t);
     const named = (name: string) =>

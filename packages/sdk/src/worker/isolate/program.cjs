@@ -3,5 +3,6 @@
 exports.programPath = typeof __filename === "string" ? __filename : "";
 
 if (typeof module === "object" && require.main === module && __filename.endsWith("program.cjs")) {
-  require("./serve-attempt.ts").serveAttempt();
+  // The SDK imports this file too, which Node refuses while it is being evaluated.
+  process.nextTick(() => require("./serve-attempt.ts").serveAttempt());
 }

@@ -559,7 +559,11 @@ describe("the OpenAPI document", () => {
     assert.ok(withQuery.length >= 11);
 
     // Releases in which these had no query ignored every parameter.
-    const open = new Set(["/api/v1/runs/x", "/api/v1/runs/x/events"]);
+    const open = new Set([
+      "/api/v1/runs/x",
+      "/api/v1/runs/x/events",
+      "/api/v1/app-events/x/x/retry",
+    ]);
     for (const [path] of withQuery.filter(([one]) => !open.has(one))) {
       const response = await app.inject(`${path}?zzz=1&${REQUIRED_QUERIES[path] ?? ""}`);
 

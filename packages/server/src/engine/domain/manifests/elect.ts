@@ -73,6 +73,9 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
     if (winner !== undefined) winners.set(target, winner);
   }
   for (const [target, pruner] of prunedTargets(rollout, part, winners)) winners.set(target, pruner);
+  if (part === "subscription")
+    for (const [target, older] of undoneRenames(stating, inForce, winners))
+      winners.set(target, older);
 
   const byTarget = new Map(
     stating.map((one) => [
@@ -197,6 +200,32 @@ function prunedTargets(
         .map((target) => [target, pruner] as const);
     },
   );
+}
+
+/** The subscribers of a pruning manifest that has gone, where older code brings back one that they had replaced. That code need not prune. */
+function undoneRenames(
+  manifests: readonly Manifest[],
+  inForce: ReadonlyMap<string, InForce>,
+  winners: ReadonlyMap<string, Manifest>,
+): readonly (readonly [string, Manifest])[] {
+  const running = [...new Set(winners.values())];
+  return [...inForce.values()].flatMap(({ target, manifestId }) => {
+    const pruner = winners.has(target) ? undefined : manifests.find(({ id }) => id === manifestId);
+    if (pruner?.prunes.includes("subscription") !== true) return [];
+    const events = new Set(
+      pruner.declarations.flatMap((one) => (one.target === target ? (one.event ?? []) : [])),
+    );
+    const older = running.find(
+      (one) =>
+        one.source === pruner.source &&
+        newestFirst(pruner, one) < 0 &&
+        !isSibling(pruner, one) &&
+        one.declarations.some(
+          (own) => events.has(own.event ?? "") && !pruner.targets.includes(own.target),
+        ),
+    );
+    return older === undefined ? [] : [[target, older] as const];
+  });
 }
 
 /** Whether both are known to be of one deployment, whose workers have different tasks. */
