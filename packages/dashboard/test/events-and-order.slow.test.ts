@@ -149,4 +149,15 @@ describe("app events and ordered limits in the dashboard", { skip: whyNoBrowser(
     await shared.getByRole("link").click();
     await row(page, /ageless/).waitFor();
   });
+
+  it("replays an event that nothing took", async (test) => {
+    await site.api("POST", "app-events", { name: "early", id: "before-all", payload: {} });
+    await site.api("PUT", "app-subscriptions", { event: "early", task: "mail" });
+    const page = await site.visit(test, "app-events");
+    await row(page, /before-all/)
+      .getByRole("link")
+      .click();
+    await click(page, "Replay");
+    await row(page, /Start mail.* delivered/).waitFor();
+  });
 });

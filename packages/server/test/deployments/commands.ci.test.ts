@@ -138,4 +138,15 @@ describe("baton deployments", () => {
     assert.match(check, /\(hidden\)/);
     assert.doesNotMatch(check, /private/);
   });
+
+  it("replays the events that came before their subscriber, once", async (t) => {
+    const { client, deploy, run, namespace } = aShop(baton, t);
+    await deploy([aTask("a")]);
+    for (const id of "12") await client.emit("placed", {}, { id });
+    await deploy([aTask("a", { on: "placed" })]);
+    for (const which of ["1", "--all", "1"])
+      await run(`baton app-events retry placed ${which} --untaken --namespace ${namespace}`);
+    for (const id of "12")
+      assert.equal((await client.appEvents.get("placed", id)).deliveries.length, 1);
+  });
 });
