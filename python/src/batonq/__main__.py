@@ -43,8 +43,10 @@ def _add_application_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--source", help="the name of the application; default: worker")
     add("--source-version", help="the declarations of the newest running one are in force")
+    # Not `--prune`: released commands can use that as an abbreviation of `--prune-schedules`.
     add(
-        "--prune",
+        "--full-prune",
+        dest="prune",
         action="store_const",
         const=True,
         help="remove the tasks, subscriptions and schedules that have left the application",
