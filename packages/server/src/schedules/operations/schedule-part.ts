@@ -16,7 +16,7 @@ import {
   type Problem,
 } from "../../engine/domain/manifests/manifest.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
-import { scheduleListOwned } from "../store/schedule.ts";
+import { scheduleListOwned } from "../store/owned-schedule.ts";
 import {
   declareSchedule,
   deleteSchedule,

@@ -155,13 +155,9 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
   const triggers = owned.flatMap((one): Note[] => {
     const { name, target, event } = one;
     const source = isNamed(one) ? one.source : lastOf.get(target)?.source || one.source;
-    if (
-      one.isPaused === true ||
-      declared.has(keyOf(one)) ||
-      successorOf(target, source) === undefined
-    )
-      return [];
-    const { targets = [] } = successorOf(target, source) ?? {};
+    if (one.isPaused === true || declared.has(keyOf(one))) return [];
+    const targets = successorOf(target, source)?.targets;
+    if (targets === undefined) return [];
     const successor =
       targets.find((own) => lastOf.get(target)?.targets.includes(own) !== true) ?? targets[0];
     if (event === undefined) {
