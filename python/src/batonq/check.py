@@ -41,7 +41,7 @@ class RunCheck(NamedTuple):
 
 
 class FieldChange(NamedTuple):
-    """The values are JSON for people. `None`: not set."""
+    """The values are JSON previews. `None`: not set."""
 
     path: str
     before: str | None

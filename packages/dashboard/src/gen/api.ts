@@ -314,14 +314,14 @@ export type DeploymentList = {
       readonly kind: "task" | "workflow" | "subscription" | "schedule" | "limit";
       /** Of a subscription: its id. */
       readonly name: string;
-      /** Names it for people. */
+      /** Display name. */
       readonly title: string;
       /** The first 20. */
       readonly fields: readonly ({
         readonly path: string;
-        /** JSON for people, cut to 200 characters. `(hidden)` for an input without `payloads:read`. */
+        /** JSON preview, truncated to 200 characters. `(hidden)` for an input without `payloads:read`. */
         readonly before: string | null;
-        /** JSON for people, cut to 200 characters. `(hidden)` for an input without `payloads:read`. */
+        /** JSON preview, truncated to 200 characters. `(hidden)` for an input without `payloads:read`. */
         readonly after: string | null;
       })[];
       readonly fieldCount: number;

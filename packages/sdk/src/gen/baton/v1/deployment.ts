@@ -99,7 +99,7 @@ export interface DeclarationChange {
   action: string;
   kind: string;
   name: string;
-  /** Names it for people. */
+  /** Display name. */
   title: string;
   /** The first 20. */
   fields: FieldChange[];
@@ -109,7 +109,7 @@ export interface DeclarationChange {
 export interface FieldChange {
   /** Such as `retry.delayMs`. */
   path: string;
-  /** JSON for people, cut to 200 characters. "(hidden)" for an input without payloads:read. Absent: not set. */
+  /** JSON preview, truncated to 200 characters. "(hidden)" for an input without payloads:read. Absent: not set. */
   before?: string | undefined;
   after?: string | undefined;
 }

@@ -11,14 +11,14 @@ const named = {
 const value = optional(
   Type.String({
     description:
-      "JSON for people, cut to 200 characters. `(hidden)` for an input without `payloads:read`.",
+      "JSON preview, truncated to 200 characters. `(hidden)` for an input without `payloads:read`.",
   }),
 );
 
 const DeclarationChange = resource({
   action: Type.Enum(["added", "changed", "removed"], { type: "string" }),
   ...named,
-  title: Type.String({ description: "Names it for people." }),
+  title: Type.String({ description: "Display name." }),
   fields: Type.Array(resource({ path: Type.String(), before: value, after: value }), {
     description: "The first 20.",
   }),
