@@ -32,15 +32,23 @@ function rowsOf(checker: Checker, owner: Type, path: string): readonly (readonly
     const resultOf = (one: Signature): string =>
       checker.typeToString(present(checker.getReturnTypeOfSignature(one)));
     // An overload for the outbox can come first.
-    const signature = checker
-      .getSignaturesOfType(type, SignatureKind.Call)
-      .find((one) => !resultOf(one).includes("OutboxHandle"));
+    const signatures = checker.getSignaturesOfType(type, SignatureKind.Call);
+    const signature = signatures.find((one) => !resultOf(one).includes("OutboxHandle"));
     if (signature === undefined) return path === "client" ? rowsOf(checker, type, name) : [];
     const parameters = signature.getParameters().map((parameter) => parameter.name);
-    const [summary = ""] = checker.getDocumentationCommentOfSymbol(property).split(/(?<=\.)\s/);
+    // The symbol's docstring begins with that of its first overload.
+    const own = signature === signatures[0] ? "" : docstringOf(signature);
+    const docstring = own || checker.getDocumentationCommentOfSymbol(property);
+    const [summary = ""] = docstring.split(/(?<=\.)\s/);
     const shortResult = resultOf(signature)
       .replace(/^Promise<(.*)>$/, "$1")
       .replaceAll("readonly ", "");
     return [[`\`${name}(${parameters.join(", ")})\``, `\`${shortResult}\``, summary]];
   });
+}
+
+/** Up to its first tag; empty without one. */
+function docstringOf({ declaration }: Signature): string {
+  const comment = /^\s*\/\*\*([^]*?)(?:\s@|\*\/)/.exec(declaration?.resolve()?.getFullText() ?? "");
+  return (comment?.[1] ?? "").replaceAll(/^\s*\*/gm, "").trim();
 }
