@@ -1,10 +1,10 @@
 /** A durable function that calls the Python task of analysis.py by its name. */
-import { workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 import { z } from "zod";
 
 const Summary = z.object({ median: z.number(), outliers: z.array(z.number()) });
 
-export const report = workflow({
+export const report = durable({
   name: "report",
   input: z.object({ amounts: z.array(z.number()).min(1) }),
   async run({ amounts }, ctx) {

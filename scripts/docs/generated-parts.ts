@@ -8,6 +8,7 @@ import { fileSchemas } from "./file-schemas.ts";
 import { importTable } from "./import-table.ts";
 import { methodTable } from "./method-table.ts";
 import { metricsTable, workerMetricsTable } from "./metrics-table.ts";
+import { pagesWithMoves } from "./moved-sections.ts";
 import { optionTable } from "./option-tables.ts";
 import { permissionTable } from "./permission-table.ts";
 import { routeTable } from "./route-table.ts";
@@ -19,7 +20,7 @@ import { stateDiagram } from "./state-diagram.ts";
 const PARTS = [
   { file: "ARCHITECTURE.md", name: "imports", source: "import-rules.ts", make: importTable },
   {
-    file: "docs/concepts.md",
+    file: "docs/job-reference.md",
     name: "state-diagram",
     source: "engine/domain/job.ts",
     make: stateDiagram,
@@ -69,13 +70,12 @@ export function writeGeneratedParts(root: string): void {
     const path = join(root, part.file);
     writeFileSync(path, withPart(readFileSync(path, "utf8"), part));
   }
-  for (const [file, text] of [...fileSchemas(), ...assistantFiles()])
-    writeFileSync(join(root, file), text);
+  for (const [file, text] of generatedFiles()) writeFileSync(join(root, file), text);
 }
 
 /** Names the generated parts that are not what the code gives. */
 export function stalePartProblems(root: string): readonly string[] {
-  const files = [...fileSchemas(), ...assistantFiles()].flatMap(([file, text]) =>
+  const files = generatedFiles().flatMap(([file, text]) =>
     readFileSync(join(root, file), "utf8") === text
       ? []
       : [`${file} is out of date; run npm run docs`],
@@ -86,6 +86,10 @@ export function stalePartProblems(root: string): readonly string[] {
     return [`${part.file}: ${part.name} is not what ${part.source} says; run npm run docs`];
   });
   return [...parts, ...files];
+}
+
+function generatedFiles(): readonly (readonly [string, string])[] {
+  return [...fileSchemas(), ...assistantFiles(), ...pagesWithMoves()];
 }
 
 function withPart(text: string, { file, name, make }: (typeof PARTS)[number]): string {

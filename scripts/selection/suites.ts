@@ -247,7 +247,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["test/python/wheels/*.slow.test.ts"],
     inputs: [
       ...PACKAGING,
-      "{pyproject.toml,python/wheels/**,docs/python-embedding.md}",
+      "{pyproject.toml,python/wheels/**,docs/embedding.md}",
       "packages/{sdk,tasks,server}/package.json",
       "packages/tasks/src/require-library.ts",
       "scripts/release/wheels.ts",

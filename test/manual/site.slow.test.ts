@@ -81,6 +81,15 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
     assert.deepEqual(await brokenLinks(base, ["", ...fromOutside, ...listed]), []);
   });
 
+  it("leads from the former place of a section to its new one", async (t) => {
+    const page = await aVisit(t, browser, base);
+
+    await page.goto(`${base}why.html#reasons`, { waitUntil: "commit" });
+
+    await page.getByRole("heading", { level: 1, name: "Troubleshooting" }).waitFor();
+    assert.equal(page.url(), `${base}troubleshooting.html#reasons`);
+  });
+
   it("has tabs for both languages, both themes and both API references", async (t) => {
     const page = await aVisit(t, browser, `${base}jobs.html`, { colorScheme: "dark" });
     await searchButton(page).waitFor();

@@ -1,4 +1,4 @@
-/** `@baton/sdk/ai`: runs the model calls and tool calls of the AI SDK (npm `ai`, version 7) as steps. See docs/chat.md and docs/agents.md. */
+/** `@baton/sdk/ai`: runs the model calls and tool calls of the AI SDK (npm `ai`, version 7) as steps. See docs/chat.md. */
 export type { AgentChunk } from "./ai/agent-chunk.ts";
 export { durableApproval, type DurableApprovalOptions } from "./ai/durable-approval.ts";
 export { durableModel, type DurableModelOptions } from "./ai/durable-model.ts";

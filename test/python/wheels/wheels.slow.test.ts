@@ -52,7 +52,7 @@ describe("batonq[server] without Node", { skip }, () => {
   after(() => rmSync(directory, { recursive: true, force: true }));
 
   it("runs the guide's 15 lines, which enqueue in their own transaction", async () => {
-    const guide = readFileSync(path.join(ROOT, "docs/python-embedding.md"), "utf8");
+    const guide = readFileSync(path.join(ROOT, "docs/embedding.md"), "utf8");
     const program = /```python check\n(.*?)\n```/s.exec(guide)?.[1] ?? "";
     writeFileSync(path.join(directory, "app.py"), program);
 

@@ -75,7 +75,7 @@ export interface PlainWorkflowOptions<Input, Output> extends WorkflowSettings<In
 
 /**
  * Defines a workflow as a graph. `steps` runs once, now, with references in place of values: JavaScript's `if`, `?:`, `??`, `!` and `===`
- * do not see the values of a run. See docs/workflow-builder.md.
+ * do not see the values of a run. See docs/workflow-reference.md.
  *
  * @example
  * export const order = workflow({

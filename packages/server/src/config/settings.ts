@@ -351,7 +351,7 @@ const SETTINGS = {
     .min(1)
     .optional()
     .describe(
-      "The role with which servers submit outbox entries. Stored in the database, for all servers. Default: the stored value; at first the permissions jobs:submit, runs:start and runs:change.",
+      "The role with which servers submit outbox entries. Stored in the database, for all servers. Default: the stored value; at first the permissions jobs:submit, runs:start, runs:change and app_events:emit.",
     ),
   BATON_DATABASE_CONNECTIONS: whole(4, 500)
     .default(12)

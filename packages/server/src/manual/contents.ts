@@ -5,7 +5,7 @@ import { plainText, sectionsOf } from "./sections.ts";
 export interface Chapter {
   /** The heading above it, such as `Guides`. */
   readonly part: string;
-  /** The first cell of its row, in a table. */
+  /** The first cell of its row in a table, or else the subheading above it. */
   readonly subject: string | undefined;
   readonly title: string;
   /** Relative to the manual. */
@@ -16,12 +16,13 @@ export interface Chapter {
 
 /** One chapter for each link in a list or table. */
 export function contentsOf(pages: Pages): readonly Chapter[] {
-  return sectionsOf(pages.get("README.md") ?? "").flatMap(({ title: part, text }) =>
+  const sections = sectionsOf(pages.get("README.md") ?? "");
+  return sections.flatMap(({ title, level, text }, position) =>
     (text.match(/^[-|] .*/gm) ?? []).flatMap((line) =>
       [...line.matchAll(/\[([^\]]+)\]\(([^)]+)\)/g)].map(
         ({ 1: label = "", 2: target = "", index }) => ({
-          part,
-          subject: /^\| (.+?) \|/.exec(line)?.[1],
+          part: sections.slice(0, position + 1).findLast((above) => above.level < 3)?.title ?? "",
+          subject: /^\| (.+?) \|/.exec(line)?.[1] ?? (level === 3 ? title : undefined),
           // A label such as "their repairs" means nothing outside of its sentence.
           title: /^[^a-z]/.test(label)
             ? label

@@ -17,7 +17,10 @@ export function manualDirectory(): string {
   return fileURLToPath(new URL("docs", import.meta.resolve("@baton/sdk")));
 }
 
-/** All pages but the skill, which repeats others. */
+/** The generated links to sections that have left a page. See moves.ts. */
+const MOVED_PART = /\n?<!-- moved:begin -->[^]*?<!-- moved:end -->\n?/;
+
+/** Without the skill, which repeats other pages, and without the links to moved sections, which the search must not find. */
 export function readPages(): Pages {
   const cwd = manualDirectory();
   const paths = globSync("**/*.md", { cwd }).map((path) => path.replaceAll("\\", "/"));
@@ -25,6 +28,7 @@ export function readPages(): Pages {
     paths
       .filter((path) => !path.startsWith("skills/"))
       .sort()
-      .map((path) => [path, readFileSync(join(cwd, path), "utf8")]),
+      .map((path) => [path, readFileSync(join(cwd, path), "utf8").replace(MOVED_PART, "")] as const)
+      .filter(([, markdown]) => markdown.trim() !== ""),
   );
 }

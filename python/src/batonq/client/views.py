@@ -36,7 +36,7 @@ class Attempt(NamedTuple):
 
 
 class Hold(NamedTuple):
-    """A reason why a job waits. See docs/why.md."""
+    """A reason why a job waits. See docs/troubleshooting.md."""
 
     kind: str
     message: str

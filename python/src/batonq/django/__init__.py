@@ -1,4 +1,4 @@
-"""Baton for Django: add `batonq.django` to `INSTALLED_APPS`. See docs/python-django.md."""
+"""Baton for Django: add `batonq.django` to `INSTALLED_APPS`. See docs/frameworks.md."""
 
 from typing import TYPE_CHECKING
 

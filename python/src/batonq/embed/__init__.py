@@ -1,1 +1,1 @@
-"""Baton inside the application. See docs/python-embedding.md."""
+"""Baton inside the application. See docs/embedding.md."""

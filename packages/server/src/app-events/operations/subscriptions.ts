@@ -225,7 +225,7 @@ async function apply(context: EngineContext, code: Declarations): Promise<Applie
       ? hashes.get(one.id) !== hashOf(one)
       : one.isUndeclared && hasTarget(code, one);
     return differs
-      ? `${subscriptionText(one)} stays as it is, although this code declares it differently or not at all. If this code is current, run \`${unsubscribeCommand(one.id, context.namespace)}\` to remove it, or see docs/app-events.md#deployments to replace it.`
+      ? `${subscriptionText(one)} stays as it is, although this code declares it differently or not at all. If this code is current, run \`${unsubscribeCommand(one.id, context.namespace)}\` to remove it, or see docs/deployments.md#removing-and-renaming to replace it.`
       : [];
   });
   return { warnings, hasWritten: written.length > 0 };

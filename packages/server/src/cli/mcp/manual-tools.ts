@@ -2,6 +2,7 @@
 import type { McpServer } from "@modelcontextprotocol/server";
 import { z } from "zod";
 
+import { movedTo } from "../../manual/moves.ts";
 import { readPages, type Pages } from "../../manual/pages.ts";
 import { passagesOf } from "../../manual/passages.ts";
 import { createSearch, type Search } from "../../manual/search.ts";
@@ -57,7 +58,10 @@ export function addManualTools(server: McpServer): void {
 /** A section includes those below it. The library turns a thrown error into an answer. */
 function markdownAt(pages: Pages, link: string): string {
   const [path = "", wanted] = link.replace(/^(.*\bdocs|\.\.?)\//, "").split("#");
-  const page = pages.get(path) ?? pages.get(`${path.replace(/\.html$/, "")}.md`);
+  const name = `${path.replace(/\.(html|md)$/, "")}.md`;
+  const page = pages.get(name);
+  const moved = page === undefined || wanted !== undefined ? movedTo(name, wanted) : undefined;
+  if (moved !== undefined) return markdownAt(pages, moved);
   if (page === undefined) throw new Error(`Page "${path}" not found. Call search_manual.`);
   if (wanted === undefined) return page;
   const sections = sectionsOf(page);

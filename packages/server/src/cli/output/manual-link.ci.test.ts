@@ -19,9 +19,12 @@ it("links errors, explain and doctor to the manual, and leaves their JSON alone"
 
   assert.match(
     await noted(`explain ${id}`),
-    /See https:\/\/example.org\/baton\/docs\/why.html#reasons\n$/,
+    /See https:\/\/example.org\/baton\/docs\/troubleshooting.html#reasons\n$/,
   );
-  assert.match(await noted(`explain ${id}`, ""), /See file:.*\/docs\/why.md#reasons\n$/);
+  assert.match(
+    await noted(`explain ${id}`, ""),
+    /See file:.*\/docs\/troubleshooting.md#reasons\n$/,
+  );
   assert.match(await noted("doctor"), /See https:.*\.html#/);
   assert.match(await noted("submit nothing"), /docs\/errors.html#task_not_found\n$/);
   for (const command of [`explain ${id}`, "doctor", "submit nothing"])

@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 
 import { manualDirectory } from "../../manual/pages.ts";
 
-export const HOLDS_PAGE = "why.md#reasons";
+export const HOLDS_PAGE = "troubleshooting.md#reasons";
 
 /** By the name of the check, up to a colon. */
 export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
@@ -13,8 +13,8 @@ export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
   ["set aside", "troubleshooting.md#quarantined-items"],
   ["risk", "troubleshooting.md#work-at-risk"],
   ["workers", "jobs.md#run-workers"],
-  ["task names", "python.md#task-names"],
-  ["code versions", "code-versions.md#a-version-without-a-worker"],
+  ["task names", "python-reference.md#task-names"],
+  ["code versions", "function-reference.md#a-version-without-a-worker"],
   ["restore", "postgresql.md#after-a-restore"],
   ["values", "values.md#s3"],
   ["connection", "postgresql.md#your-own-postgresql"],

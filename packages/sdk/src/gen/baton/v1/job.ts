@@ -329,7 +329,7 @@ export interface JobStep {
 
 /** A reason why a job does not run. */
 export interface Hold {
-  /** Listed in docs/why.md; later servers may know more. */
+  /** Listed in docs/troubleshooting.md; later servers may know more. */
   kind: string;
   /** One sentence that says why, and one that says what helps. */
   message: string;

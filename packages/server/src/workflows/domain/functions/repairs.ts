@@ -1,4 +1,4 @@
-/** What operators do to the steps of a durable function. docs/function-repairs.md has the rules. */
+/** What operators do to the steps of a durable function. docs/troubleshooting.md has the rules. */
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";

@@ -1,4 +1,4 @@
-/** What an operator decides about the steps that a repair cannot settle alone. docs/function-repairs.md has the rule. */
+/** What an operator decides about the steps that a repair cannot settle alone. docs/troubleshooting.md has the rule. */
 import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 
 import { refuse } from "../../../base/pages.ts";

@@ -3,7 +3,7 @@ import { createFetchClient } from "@baton/sdk/fetch";
 
 import { BATON_URL } from "../../../baton-url.ts";
 
-const baton = createFetchClient({ url: BATON_URL });
+const baton = createFetchClient({ url: BATON_URL, secretsInText: false });
 
 /** Gives a page the token of its conversation. */
 export async function POST(
