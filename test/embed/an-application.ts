@@ -21,7 +21,7 @@ export async function anApplication(stage: Stage, options: object = {}) {
   await db.connect();
   await db.query("create table purchase (id text); create table effect (id text, by text)");
   stage.after(async () => {
-    for (const pid of embedPids(`${directory}/`)) process.kill(pid, "SIGKILL");
+    for (const pid of pidsBelow(`${directory}/`)) process.kill(pid, "SIGKILL");
     await db.end();
     await tellLogOnFailure(stage, logFile);
     await rm(directory, { recursive: true, force: true });
@@ -42,7 +42,7 @@ export async function anApplication(stage: Stage, options: object = {}) {
     const address = String(await program.message());
     const client = createClient({ address, connectTimeout: "90s", timeout: "90s" });
     stage.after(() => client.close());
-    const children = () => embedPids(`${TMPDIR}\0`);
+    const children = () => pidsBelow(`${TMPDIR}\0`);
     return {
       ...{ program, address, client, children },
       signalChildren: (signal: NodeJS.Signals) => {
@@ -58,8 +58,8 @@ export function eventually(what: string, isSo: () => boolean | Promise<boolean>)
   return until(what, 90_000, async () => (await isSo()) || undefined);
 }
 
-/** The processes of `baton embed` whose TMPDIR begins so. */
-function embedPids(prefix: string): number[] {
+/** The processes whose TMPDIR begins so. @param command a part of their command line */
+export function pidsBelow(prefix: string, command = "\0embed\0"): number[] {
   const has = (pid: string, file: string, text: string) => {
     try {
       return readFileSync(`/proc/${pid}/${file}`, "utf8").includes(text);
@@ -68,6 +68,6 @@ function embedPids(prefix: string): number[] {
     }
   };
   return readdirSync("/proc")
-    .filter((pid) => has(pid, "cmdline", "\0embed\0") && has(pid, "environ", `TMPDIR=${prefix}`))
+    .filter((pid) => has(pid, "cmdline", command) && has(pid, "environ", `TMPDIR=${prefix}`))
     .map(Number);
 }

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
 
-import { task } from "@baton/sdk";
+import { createOutbox, task } from "@baton/sdk";
 import { embedBaton } from "@baton/server";
 import pg from "pg";
 
@@ -103,6 +103,16 @@ describe("embedBaton", () => {
     assert.equal(await (await baton.enqueue(greet, "Ada")).result(), "Hello, Ada!");
   });
 
+  it("installs the outbox from several processes at once, at any isolation level", async (t) => {
+    const stage = aStage(t);
+    const options = "-c default_transaction_isolation=serializable";
+    const pool = new pg.Pool({ ...(await anEmptyDatabaseConnection(stage)), options });
+    stage.after(() => pool.on("error", () => undefined).end());
+    await Promise.all([1, 2, 3].map(() => pool.query("select")));
+
+    await Promise.all([1, 2, 3].map(() => createOutbox(pool).install()));
+  });
+
   it("names what is wrong with its options", async (t) => {
     const url = databaseUrl({ ...(await aDatabaseConnection(t)), database: "absent" });
     const cases: [object, RegExp][] = [
@@ -182,6 +192,9 @@ describe("embedBaton", () => {
         assert.match(await (await ask(`/api/v1/jobs/${id}/events`)).text(), /succeeded/);
         assert.equal(await baton.job(id).result(), "Hello, Zoë!");
       }
+
+      const tab = await fetch(`${origin}${path}/api/v1/summary/events`, { headers: { cookie } });
+      await Promise.all([once(site.close(), "close"), tab.text()]);
     }
   });
 });

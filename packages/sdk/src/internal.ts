@@ -122,3 +122,5 @@ export {
   type Danger,
 } from "./portable/retry-dangers.ts";
 export { baseOf } from "./functions/core/cursor.ts";
+export { createGuestWorker } from "./worker/create-worker.ts";
+export type { GuestWorker } from "./worker/worker.ts";

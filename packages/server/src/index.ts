@@ -1,22 +1,23 @@
 /** `@baton/server`: Baton inside an application. See docs/embedding.md. */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import path from "node:path";
 
 import {
   createClient,
-  createWorker,
   type Client,
   type ClientOptions,
   type Task,
   type Worker,
   type WorkerOptions,
 } from "@baton/sdk";
-import { optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
+import { createGuestWorker, optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
 
 import { fetchHandler, nodeHandler } from "./embed/application/mount-handlers.ts";
 import { dashboardMount, publicMount } from "./embed/application/mounts.ts";
 import { holdServer, type Hold } from "./embed/application/hold-server.ts";
 import { startGeneration, type Generation } from "./embed/application/reloads.ts";
+import { findProgram } from "./embed/application/find-program.ts";
+import { observeSignals } from "./embed/application/signals.ts";
+import { awaitStart, boundDrain, drainTentatively } from "./embed/application/worker-life.ts";
 import { upstreamOf } from "./embed/application/upstream.ts";
 import { asConfigError, schemaOf } from "./embed/application/database-schema.ts";
 
@@ -87,8 +88,6 @@ export interface EmbeddedBaton extends Client, AsyncDisposable {
   close(): void;
 }
 
-const PROGRAM = path.join(import.meta.dirname, `cli/baton${path.extname(import.meta.filename)}`);
-
 /** Which part reads each option. */
 const SERVER = ["server"];
 const CLIENT = ["client"];
@@ -108,7 +107,7 @@ const OPTION_NAMES = optionNames<EmbedOptions>(READERS);
 
 /**
  * Starts a server as a child process, and a worker in this one. The server is restarted after a crash, and ends with the application.
- * Processes of one application on one host share it. It installs no signal handlers.
+ * Processes of one application on one host share it. Draining begins at a signal that the application handles, and `stop()` completes it.
  *
  * @example
  * const baton = await embedBaton({ databaseUrl: process.env.DATABASE_URL, tasks: [greet] });
@@ -120,7 +119,11 @@ export async function embedBaton(given: EmbedOptions = {}): Promise<EmbeddedBato
   const options = readOptions(given, OPTION_NAMES);
   const address = options.address || process.env["BATON_ADDRESS"];
   if (address) return connect({ ...options, address }, calledAtMs);
-  const hold = await holdServer(PROGRAM, partOf(options, "server"), options.logger ?? stderrLogger);
+  const hold = await holdServer(
+    findProgram(import.meta.filename),
+    partOf(options, "server"),
+    options.logger ?? stderrLogger,
+  );
   const local = { address: hold.address, tls: false, credentials: undefined };
   return connect({ ...options, ...local, databaseUrl: hold.databaseUrl }, calledAtMs, hold);
 }
@@ -149,28 +152,38 @@ async function connect(
     stops.push(client.close.bind(client));
     const hasHandlers = tasks.length !== 0 || workflows.length !== 0;
     const worker = hasHandlers
-      ? createWorker({
+      ? createGuestWorker({
           ...partOf(options, "worker"),
           tasks,
           databaseSchema: databaseUrl && schemaOf(databaseUrl),
         })
       : undefined;
+    let isSignalled = false;
+    const isClosing = (): boolean => isSignalled || stopped !== undefined;
+    stops.push(
+      observeSignals(() => {
+        isSignalled = true;
+        if (worker !== undefined) void drainTentatively(worker);
+      }),
+    );
     if (worker !== undefined) {
+      boundDrain(worker);
       const replaced: Generation[] = [];
       stops.push(() => Promise.all([worker.drain(), ...replaced.map((one) => one.stop())]));
       const { namespace, queues, labels, name } = options;
       const place = JSON.stringify([address, namespace, queues, labels, name]);
       const names = [...tasks, ...workflows].map((one) => one.name);
-      await startGeneration({ place, names, calledAtMs, worker, stop, replaced }, logger);
+      const generation = { place, names, calledAtMs, worker, stop, replaced };
+      await awaitStart(startGeneration(generation, logger), logger);
     }
     const upstream = upstreamOf(client, options, options.url);
     const added: Omit<EmbeddedBaton, Exclude<keyof Client, "close">> = {
       ...{ address, databaseUrl, worker, stop, [Symbol.asyncDispose]: stop },
       close: () => void stop(),
-      dashboard: (mount) => nodeHandler(dashboardMount(upstream, mount), logger),
-      fetchDashboard: (mount) => fetchHandler(dashboardMount(upstream, mount)),
-      publicRoutes: (mount) => nodeHandler(publicMount(upstream, mount), logger),
-      fetchPublicRoutes: (mount) => fetchHandler(publicMount(upstream, mount)),
+      dashboard: (mount) => nodeHandler(dashboardMount(upstream, mount), isClosing, logger),
+      fetchDashboard: (mount) => fetchHandler(dashboardMount(upstream, mount), isClosing),
+      publicRoutes: (mount) => nodeHandler(publicMount(upstream, mount), isClosing, logger),
+      fetchPublicRoutes: (mount) => fetchHandler(publicMount(upstream, mount), isClosing),
     };
     // Logging the client must not show the password.
     return Object.defineProperty(Object.assign(client, added), "databaseUrl", {

@@ -103,6 +103,9 @@ async function install(pool: OutboxPool): Promise<void> {
   try {
     await pool.query(INSTALL_LOCK + patience + OUTBOX_SQL);
   } catch (error) {
+    // Above read committed, the snapshot is older than the lock, and misses what the lock's last holder has installed. Setting the
+    // isolation level would fail within a caller's transaction.
+    if ((await installedState(pool, OUTBOX_SQL).catch(() => state)) === "current") return;
     if (state !== "usable" || !POSTPONING_CODES.includes(Reflect.get(Object(error), "code")))
       throw error;
     stderrLogger.warn(

@@ -262,6 +262,11 @@ export class Attempts {
     for (const attempt of this.slots.clear()) this.#giveBack(attempt);
   }
 
+  /** Undoes {@link giveBack}. */
+  takeAgain(): void {
+    this.#isTaking = true;
+  }
+
   /** Asks every handler to stop, because the worker does. */
   stopAll(): void {
     for (const attempt of this.#byJob.values()) {

@@ -53,7 +53,7 @@ import { sendSchedules } from "./declare/send-schedules.ts";
 import { sendWorkflows } from "./declare/send-workflows.ts";
 import { Session, type SessionEnd, type SessionEvents } from "./session.ts";
 import { WorkerFigures, workerMetricsText } from "./worker-figures.ts";
-import type { Worker, WorkerState } from "./worker.ts";
+import type { GuestWorker, WorkerState } from "./worker.ts";
 import { isTransient, sendSubscriptions } from "../app-events/register.ts";
 import { pause } from "../base/timeout.ts";
 import { manifestOf, readRegistration } from "./declare/manifest.ts";
@@ -71,13 +71,13 @@ export interface WorkerEnvironment {
 export function makeWorker(
   options: WorkerOptions | FunctionWorkerOptions,
   environment: WorkerEnvironment,
-): Worker {
+): GuestWorker {
   return new StreamWorker(resolveWorkerOptions(options), environment);
 }
 
 type Phase = "idle" | "running" | "draining" | "stopping" | "stopped";
 
-class StreamWorker implements Worker {
+class StreamWorker implements GuestWorker {
   readonly #settings: WorkerSettings;
   readonly #environment: WorkerEnvironment;
   readonly #id = randomUUID();
@@ -103,6 +103,7 @@ class StreamWorker implements Worker {
   #isWelcomed = false;
   #wasEverWelcomed = false;
   #hasStarted = false;
+  #isPaused = false;
   #manifest: Manifest | undefined;
   #registered: Promise<void> | undefined;
   #failures = 0;
@@ -161,12 +162,33 @@ class StreamWorker implements Worker {
   get state(): WorkerState {
     if (this.#phase === "stopping") return "draining";
     if (this.#phase !== "running") return this.#phase;
+    if (this.#isPaused) return "draining";
     if (this.#isWelcomed) return "active";
     return this.#wasEverWelcomed ? "detached" : "connecting";
   }
 
   get closed(): Promise<void> {
     return this.#closed.promise;
+  }
+
+  get isWorking(): boolean {
+    return this.#attempts.isBusy && !this.#lease.isOver(this.#environment.clock.now());
+  }
+
+  pause(): void {
+    if (this.#phase !== "running") return;
+    this.#isPaused = true;
+    this.#wantNoMore();
+  }
+
+  resume(): boolean {
+    if (this.#phase !== "running" || !this.#isPaused) return true;
+    if (this.#outgoing.outcomes.count > 0 || this.#session?.isDrained === false) return false;
+    this.#isPaused = false;
+    this.#attempts.takeAgain();
+    // Only a new connection takes a drain back.
+    this.#session?.leave();
+    return true;
   }
 
   start(): Promise<void> {
@@ -267,7 +289,7 @@ class StreamWorker implements Worker {
         this.#features.includes("code-versions") ? this.#settings.codeVersionOf?.(run) : undefined,
       openChunks: (step) => this.#outgoing.appends.open(attempt, step),
       hasStreams: () => attempt.hasStreams,
-      isDraining: () => this.#phase !== "running",
+      isDraining: () => this.#phase !== "running" || this.#isPaused,
       hasLease: () => !this.#lease.isOver(this.#environment.clock.now()),
       wake: (ms) => {
         const awaitedMs = Math.min(Math.ceil(ms), 2 ** 31 - 1);
@@ -356,7 +378,7 @@ class StreamWorker implements Worker {
         "each batch has one item: the server is too old for batches; upgrade it",
       );
     void this.#register(welcome.registration);
-    if (this.#phase !== "running") this.#session?.drain();
+    if (this.#phase !== "running" || this.#isPaused) this.#session?.drain();
     this.#attempts.pump();
     this.#planFlush();
   }

@@ -37,3 +37,13 @@ export interface Worker {
    */
   metrics(prefix?: string): string;
 }
+
+/** A worker in a process whose shutdown is not its own. */
+export interface GuestWorker extends Worker {
+  /** Whether a handler runs under a valid lease. */
+  readonly isWorking: boolean;
+  /** Drains, but does not stop. */
+  pause(): void;
+  /** @returns false while jobs or outcomes are on their way: a returned job can come again with the same fence */
+  resume(): boolean;
+}

@@ -29,7 +29,7 @@ export function connectionsTaken(wantedCount: number, freeCount: number): number
 
 export class ConnectionBudget {
   readonly #engineMax: number;
-  readonly #countMax: number;
+  #countMax: number;
   readonly #onShrunk: (count: number) => void;
   readonly #pools = new Map<Share, pg.Pool>();
   #count: number;
@@ -46,6 +46,13 @@ export class ConnectionBudget {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** Lowers the budget for good. */
+  limitTo(count: number): void {
+    this.#countMax = Math.min(this.#countMax, count);
+    this.#count = Math.min(this.#count, count);
+    void this.#resize();
   }
 
   add(share: Share, pool: pg.Pool): void {

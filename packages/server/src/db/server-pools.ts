@@ -1,4 +1,6 @@
 /** The pools of one server, within one budget of connections. */
+import type pg from "pg";
+
 import {
   DATABASE_ANSWER_MS_MAX,
   DATABASE_LOCK_MS_MAX,
@@ -6,6 +8,7 @@ import {
   READ_MS_MAX,
 } from "../base/limits.ts";
 import type { ConnectionBudget, Share } from "./connection-budget.ts";
+import { breakOff } from "./connection-watch.ts";
 import { openDatabase, type Database, type DatabaseOptions } from "./db.ts";
 import { sql } from "./sql.ts";
 
@@ -40,4 +43,25 @@ export function openServerPools(
       planning: "fresh",
     }),
   };
+}
+
+/** What an embedded server has among those of other replicas. */
+export interface Seat {
+  /** Including its session. */
+  readonly connectionsMax: number;
+  /** The connection that holds it. It is opened again after its end. */
+  session(): Promise<pg.Client>;
+}
+
+/** Fits the budget to a seat. @returns the source of the connection for LISTEN: the seat's, which saves one */
+export async function shareSeat(
+  seat: Seat,
+  db: Database,
+  budget: ConnectionBudget,
+): Promise<Pick<Database, "connect">> {
+  budget.limitTo(seat.connectionsMax);
+  await budget.borrow();
+  let session: pg.Client | undefined;
+  db.abandoned.addEventListener("abort", () => session && breakOff(session));
+  return { connect: async () => (session = await seat.session()) };
 }

@@ -15,6 +15,7 @@ export class Holders {
   readonly #arrival = Promise.withResolvers<void>();
   #timer: NodeJS.Timeout;
   #answer: string | undefined;
+  #lingerMs = LINGER_MS;
 
   /** @param stopping is aborted when no holder is left. Those that come later wait for the end of this process */
   constructor(stopping: AbortController) {
@@ -35,6 +36,12 @@ export class Holders {
     for (const socket of this.#sockets) socket.write(this.#answer);
   }
 
+  /** Some platforms signal every process. The holders are then draining, and need their server for the outcomes. */
+  stopAfterLast(): void {
+    this.#lingerMs = 0;
+    if (this.#sockets.size === 0) this.#stopping.abort();
+  }
+
   #add(socket: Socket): void {
     socket.on("error", () => undefined);
     if (this.#stopping.signal.aborted) return;
@@ -49,7 +56,7 @@ export class Holders {
     });
     socket.once("close", () => {
       if (this.#sockets.delete(socket) && this.#sockets.size === 0)
-        this.#timer = setTimeout(() => this.#stopping.abort(), LINGER_MS);
+        this.#timer = setTimeout(() => this.#stopping.abort(), this.#lingerMs);
     });
   }
 }

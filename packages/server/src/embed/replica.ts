@@ -1,5 +1,12 @@
-/** One replica among many: it runs a server while it has a seat, and otherwise forwards to a replica that has one. */
+/**
+ * One replica among many: it runs a server while it has a seat, and otherwise forwards to a replica that has one.
+ *
+ * Where connections are scarce, it also forwards while seats are free. That must not keep it from starting, so it counts only the
+ * servers of its own release, which have all that its worker needs, and takes a seat after all if it cannot reach them.
+ */
+import { readdirSync } from "node:fs";
 import { Socket } from "node:net";
+import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { aborted } from "node:util";
 
@@ -9,13 +16,19 @@ import type { Logger } from "pino";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { runEvery } from "../base/loop.ts";
+import type { Config } from "../config/config.ts";
 import { openDatabase } from "../db/db.ts";
+import { isFull } from "../db/errors.ts";
+import type { Seat } from "../db/server-pools.ts";
 import type { Sockets } from "./protocol.ts";
+import { roomWithin, type Room } from "./room.ts";
 import {
+  connectionLimit,
+  hasOutbox,
+  isRestoring,
   peerList,
   peerPut,
   SEAT_TIMEOUT_MS,
-  seatRenew,
   seatTake,
   ticketPut,
   ticketRedeem,
@@ -29,10 +42,21 @@ const SEARCH_PAUSE_MS = 250;
 const PATIENCE_MS = SEAT_TIMEOUT_MS + 5_000;
 /** The servers may be migrating large tables. */
 const START_WAIT_MS_MAX = 10 * 60_000;
+/** Between the creation of a database and the start of a restore into it. */
+const SETTLE_MS = 3_000;
+/** By its latest migration: installs from git differ in that, and not in their version. */
+const RELEASE = Math.max(
+  ...readdirSync(path.resolve(import.meta.dirname, "../../migrations")).map(
+    (name) => Number.parseInt(name, 10) || 0,
+  ),
+);
 
 export interface ReplicaOptions {
   readonly databaseUrl: string;
   readonly serversMax: number;
+  readonly config: Pick<Config, "databaseConnections" | "outbox">;
+  /** Loads the code of a server. */
+  readonly preload: () => Promise<unknown>;
   /** @default the address from which it reaches the database, and a free port */
   readonly peerAddress: Pick<Peer, "host" | "port"> | undefined;
   readonly sockets: Sockets;
@@ -40,16 +64,46 @@ export interface ReplicaOptions {
   readonly stopping: AbortController;
 }
 
-/** The seat and the connections of guests end with the process, and so outlast the server's graceful shutdown. */
-export class Replica {
+/** The connections of guests end with the process, and so outlast the server's graceful shutdown. */
+export class Replica implements Seat {
   readonly #options: ReplicaOptions;
   readonly #keys = makeKeyPair();
-  #session: pg.Client | undefined;
-  #hasSeat = false;
+  #session: Promise<pg.Client> | undefined;
+  /** The session that has taken a seat. */
+  #seated: pg.Client | undefined;
+  #room: Room = { serverCount: 0, connectionsMax: 0 };
   #peer: Peer | undefined;
+  #hadOutbox = false;
+  readonly #failure = Promise.withResolvers<AppError>();
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
+  }
+
+  get connectionsMax(): number {
+    return this.#room.connectionsMax;
+  }
+
+  /** Resolves when the server must start again. */
+  get failed(): Promise<AppError> {
+    return this.#failure.promise;
+  }
+
+  session(): Promise<pg.Client> {
+    if (this.#session !== undefined) return this.#session;
+    const applicationName = "baton-seat";
+    // A new pool looks for the primary again. It opens no connection of its own.
+    const session = openDatabase({
+      connection: { connectionString: this.#options.databaseUrl, pipeline: true },
+      connectionsMax: 1,
+      applicationName,
+      onError: () => undefined,
+    }).connect(applicationName);
+    const forget = (): void => {
+      if (this.#session === session) this.#session = undefined;
+    };
+    session.then((client) => client.once("end", forget), forget);
+    return (this.#session = session);
   }
 
   /**
@@ -66,14 +120,17 @@ export class Replica {
   }
 
   /** Renews the seat until the server stops. Stops the server if others have taken all seats during an outage. */
-  keepSeat(): Promise<void> {
+  keepSeat(ended: AbortSignal): Promise<void> {
     const { stopping, logger } = this.#options;
+    const signal = AbortSignal.any([stopping.signal, ended]);
     let refusedCount = 0;
     const onError = (): void => void this.#disconnect();
-    return runEvery({ signal: stopping.signal, intervalMs: RENEWAL_MS, onError }, async () => {
-      if (this.#hasSeat) return seatRenew(await this.#connected());
-      refusedCount = (await this.#takeSeat()) ? 0 : refusedCount + 1;
-      if (refusedCount === 0 && this.#peer) await peerPut(await this.#connected(), this.#peer);
+    return runEvery({ signal, intervalMs: RENEWAL_MS, onError }, async () => {
+      const session = await this.session();
+      if (this.#seated === session) return this.#watchOutbox(session);
+      refusedCount = (await this.#takeSeat(session)) ? 0 : refusedCount + 1;
+      if (refusedCount === 0) await seatTake(session, this.#room.serverCount, RELEASE);
+      if (refusedCount === 0 && this.#peer) await peerPut(session, this.#peer);
       if (refusedCount * RENEWAL_MS < PATIENCE_MS) return;
       logger.warn("other replicas now run serversMax servers; this one stops and forwards to them");
       stopping.abort();
@@ -83,31 +140,69 @@ export class Replica {
   /** Lets other replicas use the running server. @throws AppError invalid_config */
   async openToGuests(): Promise<void> {
     const { sockets, peerAddress } = this.#options;
-    const session = await this.#connected();
+    const session = await this.session();
     const { stream } = session.connection;
     const ownHost = (stream instanceof Socket && stream.localAddress) || "127.0.0.1";
     const address = peerAddress ?? { host: ownHost, port: 0 };
     const port = await acceptGuests(
       { keys: this.#keys, sockets, signal: new AbortController().signal },
       address,
-      async (guest) => this.#session !== undefined && ticketRedeem(this.#session, guest),
+      async (guest) => this.#session !== undefined && ticketRedeem(await this.#session, guest),
     ).catch((error: unknown) => {
       throw new AppError("invalid_config", `Cannot listen on peerAddress: ${reasonOf(error)}`);
     });
     this.#peer = { publicKey: this.#keys.publicKey, host: address.host, port };
     await peerPut(session, this.#peer);
+    await this.#watchOutbox(session);
+  }
+
+  /** Waits until the database exists, and nothing loads a dump into it: a migration would create the dump's tables first. */
+  async awaitRestore(): Promise<void> {
+    const { signal } = this.#options.stopping;
+    const deadlineMs = performance.now() + START_WAIT_MS_MAX;
+    let busyAtMs = performance.now();
+    while (performance.now() < Math.min(deadlineMs, busyAtMs + SETTLE_MS)) {
+      if (
+        await this.session()
+          .then(isRestoring)
+          .catch(() => true)
+      )
+        busyAtMs = performance.now();
+      await this.#disconnect();
+      await sleep(SETTLE_MS / 3, undefined, { signal });
+    }
   }
 
   /** @returns undefined with a seat, and otherwise the result of {@link forwardTo} */
   async #search(): Promise<AbortSignal | undefined> {
-    const { sockets, logger, serversMax } = this.#options;
+    const { sockets, logger, serversMax, config, preload } = this.#options;
     const { signal } = this.#options.stopping;
     const failures = new Map<string, string>();
+    let isAlone = false;
     for (let deadlineMs = performance.now() + START_WAIT_MS_MAX; performance.now() < deadlineMs;) {
       signal.throwIfAborted();
-      if (await this.#takeSeat()) return undefined;
-      const session = await this.#connected();
-      for (const peer of await peerList(session)) {
+      const session = await this.#sessionWhenFree();
+      this.#room = roomWithin(
+        await connectionLimit(session),
+        serversMax,
+        config.databaseConnections,
+      );
+      const { serverCount } = this.#room;
+      const hasRoom = (await seatTake(session, serverCount, RELEASE)) || serverCount === serversMax;
+      if ((hasRoom || isAlone) && (await this.#takeSeat(session))) {
+        if (!hasRoom)
+          logger.warn(
+            { peers: [...failures.values()] },
+            "connections are scarce, but this replica reaches no other and runs its own server; set peerAddress, or raise the connection limit",
+          );
+        return undefined;
+      }
+      // When the only server stops, its successor must start within the lease of running jobs.
+      if (serverCount === 1 && !hasRoom) await preload();
+      const peers = await peerList(session, hasRoom || isAlone ? 0 : RELEASE);
+      // One failure is no proof: that server may just have stopped.
+      isAlone = peers.length > 0 && peers.every(({ publicKey }) => failures.has(publicKey));
+      for (const peer of peers) {
         const address = `${peer.host}:${peer.port}`;
         await ticketPut(session, this.#keys.publicKey);
         try {
@@ -115,41 +210,54 @@ export class Replica {
           logger.info({ peer: address }, "forwarding to the server of another replica");
           return lost;
         } catch (error) {
-          failures.set(address, `${address} (${reasonOf(error)})`);
-          deadlineMs = Math.min(deadlineMs, performance.now() + PATIENCE_MS);
+          failures.set(peer.publicKey, `${address} (${reasonOf(error)})`);
+          if (hasRoom || isAlone)
+            deadlineMs = Math.min(deadlineMs, performance.now() + PATIENCE_MS);
         }
       }
+      // A starting server may need this connection.
+      await this.#disconnect();
       await sleep(SEARCH_PAUSE_MS, undefined, { signal });
     }
     throw new AppError(
       "unavailable",
-      `Other replicas run the ${serversMax} embedded servers that serversMax allows, and this one reaches none of them: ` +
+      `Other replicas run the ${this.#room.serverCount} embedded servers that serversMax and the connection limit allow, and this one reaches none of them: ` +
         `${[...failures.values()].join(", ") || "they are still starting"}. ` +
         "Give each replica a peerAddress that the others can reach, or raise serversMax above the number of replicas.",
     );
   }
 
-  async #takeSeat(): Promise<boolean> {
-    this.#hasSeat = await seatTake(await this.#connected(), this.#options.serversMax);
-    return this.#hasSeat;
+  /** To the engine, a database without an outbox is normal. */
+  async #watchOutbox(session: pg.Client): Promise<void> {
+    if (await hasOutbox(session)) this.#hadOutbox = true;
+    else if (this.#hadOutbox && this.#options.config.outbox.isOn === true) {
+      const message =
+        "The schema baton_outbox was dropped, with its entries. Baton installs it again.";
+      this.#failure.resolve(new AppError("unavailable", message, { restore: "reset" }));
+    }
   }
 
-  /** A new pool looks for the primary again. It opens no connection of its own. */
-  async #connected(): Promise<pg.Client> {
-    const applicationName = "baton-seat";
-    this.#session ??= await openDatabase({
-      connection: { connectionString: this.#options.databaseUrl },
-      connectionsMax: 1,
-      applicationName,
-      onError: () => undefined,
-    }).connect(applicationName);
-    return this.#session;
+  async #takeSeat(session: pg.Client): Promise<boolean> {
+    if (await seatTake(session, this.#options.serversMax)) this.#seated = session;
+    return this.#seated === session;
+  }
+
+  /** Replicas that search together can use up the last connections for a moment. */
+  async #sessionWhenFree(): Promise<pg.Client> {
+    const deadlineMs = performance.now() + PATIENCE_MS;
+    for (;;) {
+      try {
+        return await this.session();
+      } catch (error) {
+        if (!isFull(error) || performance.now() > deadlineMs) throw error;
+        await sleep(SEARCH_PAUSE_MS, undefined, { signal: this.#options.stopping.signal });
+      }
+    }
   }
 
   async #disconnect(): Promise<void> {
     const session = this.#session;
     this.#session = undefined;
-    this.#hasSeat = false;
-    await session?.end().catch(() => undefined);
+    await session?.then((client) => client.end()).catch(() => undefined);
   }
 }

@@ -9,6 +9,7 @@ import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../base/limits.ts";
 import { LoopTally } from "../base/loop-tally.ts";
 import { Idleness } from "../base/time/idleness.ts";
 import type { Database, Db } from "../db/db.ts";
+import { errorCode } from "../db/error-code.ts";
 import { asConnectionError, isLockTimeout, isUnavailable } from "../db/errors.ts";
 import { withRetry } from "../db/retry.ts";
 import { Announcer } from "./dispatch/announcer.ts";
@@ -43,6 +44,10 @@ export interface EngineOptions {
   readonly reads: Database;
   /** For the leases of this server and its workers alone: a busy server must not be taken for dead. */
   readonly leases: Database;
+  /** Gives the connection for LISTEN. @default db */
+  readonly listening?: Pick<Database, "connect"> | undefined;
+  /** Whether the server fails when its database or schema is dropped, so that the next one migrates. @default it waits for a restore */
+  readonly failsAtReset?: boolean | undefined;
   /** The size of the pool `db`, for checks. @default that of the setting */
   readonly databaseConnections?: number | undefined;
   /** The connections that this server can have now, for checks. @default they find out */
@@ -131,12 +136,27 @@ const RESTORES = {
   dump: "The database was restored from a dump while this server ran. Start the server again.",
   rewind:
     "The database was restored to an earlier time, or has failed over to a standby that may lack commits, while this server ran.",
+  reset:
+    "The database or its schema baton was dropped, with all jobs. Baton migrates again as soon as the database exists and no restore is running.",
 };
+/** No such database, schema or table. */
+const DROPPED = /^(?:3D000|3F000|42P01)$/;
 
 /** Cuts the server off a restored database, and makes it fail. @throws a connection error then */
 export async function requireUnrestored(core: Core, connection: Db): Promise<void> {
-  const restore = await core.lease.findRestore(connection);
-  if (restore === undefined) return;
+  const restore = await core.lease
+    .findRestore(connection)
+    .catch((error: unknown) => failIfReset(core, error));
+  if (restore !== undefined) cutOff(core, restore);
+}
+
+/** @param error of a statement on tables that every release has @throws always */
+export function failIfReset(core: Core, error: unknown): never {
+  if (core.failsAtReset === true && DROPPED.test(errorCode(error))) cutOff(core, "reset");
+  throw error;
+}
+
+function cutOff(core: Core, restore: keyof typeof RESTORES): never {
   for (const pool of [core.db, core.reads, core.leases]) pool.abandon();
   core.failed.resolve(new AppError("unavailable", RESTORES[restore], { restore }));
   throw asConnectionError(new Error(RESTORES[restore]));

@@ -11,7 +11,7 @@ import {
   SLOW_POLL_MS,
   WORKER_LEASE_MS_DEFAULT,
 } from "../base/limits.ts";
-import { requireUnrestored, type Core, type Dispatch } from "./core.ts";
+import { failIfReset, requireUnrestored, type Core, type Dispatch } from "./core.ts";
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
 import { Ageing } from "./dispatch/loops/ageing.ts";
 import { BacklogSampler } from "./dispatch/loops/backlog-sampler.ts";
@@ -89,7 +89,7 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
   let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
   const dropReplacedOnce = core.idleness.resting(() => workerDoor.dropReplacedOnce());
   const renewOnce = async (): Promise<void> => {
-    if (!(await lease.renew())) {
+    if (!(await lease.renew().catch((error: unknown) => failIfReset(core, error)))) {
       workerDoor.suspend("server_lease_lost");
       await requireUnrestored(core, core.leases);
       logger.warn(
@@ -235,7 +235,7 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
   const { db, lease, stopping, onError } = core;
   const { announcer, leaser } = dispatch;
   return runListener({
-    db,
+    db: core.listening ?? db,
     serverId: () => lease.id,
     onWakeUp: ({ lanes, stops, isHoldChanged, isLimitChanged, tasks, hints, outbox }) => {
       if (outbox !== undefined) return core.outbox.wake?.(outbox);

@@ -4,6 +4,7 @@ import { VERSION } from "../base/version.ts";
 import type { Config } from "../config/config.ts";
 import { readPolicyFile } from "../config/policy-file.ts";
 import { openSecretKeys } from "../config/secret-keys.ts";
+import { shareSeat } from "../db/server-pools.ts";
 import type { EngineOptions } from "../engine/core.ts";
 import type { Retention } from "../engine/dispatch/loops/pruner.ts";
 import { createHeartbeat } from "../notifications/channels/heartbeat.ts";
@@ -41,7 +42,7 @@ export async function readRoles(file: string | undefined): Promise<LiveSettings[
 }
 
 export async function moduleOptions(
-  { config, logger, tracing, sockets }: Startup & Prepared,
+  { config, logger, tracing, sockets, seat }: Startup & Prepared,
   { pools, budget, postgres }: ServerDatabase,
   plugins: Plugins,
   live: () => LiveSettings,
@@ -59,6 +60,8 @@ export async function moduleOptions(
     },
     version: VERSION,
     ...pools,
+    listening: seat && (await shareSeat(seat, pools.db, budget)),
+    failsAtReset: sockets !== undefined,
     connectionCount: () => budget.count,
     logger,
     servesHttp: sockets === undefined,

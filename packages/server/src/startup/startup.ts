@@ -2,6 +2,7 @@
 import type { Logger } from "pino";
 
 import type { Config } from "../config/config.ts";
+import type { Seat } from "../db/server-pools.ts";
 import type { Sockets } from "../embed/protocol.ts";
 import type { Shutdown } from "./shutdown.ts";
 
@@ -16,6 +17,7 @@ export interface StartOptions {
   readonly signal?: AbortSignal | undefined;
   /** Of an embedded server, which listens only there, has no compatibility APIs, and installs the outbox. */
   readonly sockets?: Sockets | undefined;
+  readonly seat?: Seat | undefined;
 }
 
 export interface Startup extends StartOptions {

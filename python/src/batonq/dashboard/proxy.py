@@ -4,13 +4,14 @@ import json
 import re
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing, nullcontext, suppress
 from typing import NamedTuple
 from urllib.parse import quote
 
 from ..client import AsyncClient, Client
 from ..client.http.connection import Connection, Response
 from ..client.http.pool import Pool
+from ..embed import shutdown
 from .paths import IN_PATHS
 
 _BODY_BYTES_MAX = 32 * 1024 * 1024
@@ -18,6 +19,8 @@ _BODY_BYTES_MAX = 32 * 1024 * 1024
 CHUNK_BYTES = 256 * 1024
 # Above the longest poll, and the interval of an event stream's heartbeats.
 _SILENCE_SECONDS_MAX = 120
+# Of a stream that is opened during a shutdown. Its client resumes it, here or at another replica.
+_LAST_STREAM_SECONDS = 1
 # The application's cookies and credentials stay with it. Webhooks have headers of any name.
 _WITHHELD = re.compile(
     "authorization|content-length|cookie|expect|forwarded|host|origin|proxy-.*|x-api-key"
@@ -172,13 +175,26 @@ def _headers_of(response: Response, prefix: str) -> dict[str, str]:
 
 
 async def _body_of(connection: Connection, response: Response) -> AsyncGenerator[bytes, None]:
-    with closing(connection):
+    # A web server waits for open responses before it stops, and these have no end of their own.
+    is_endless = response.content_type == b"text/event-stream"
+    last_deadline = time.monotonic() + _LAST_STREAM_SECONDS
+
+    def must_end() -> bool:
+        return is_endless and shutdown.has_begun()
+
+    ending = shutdown.observing(connection.interrupt) if is_endless else nullcontext()
+    with closing(connection), ending:
         while True:
             yield bytes(response.body)
             response.body.clear()
             if response.is_complete:
                 return
-            await connection.read_more(response, _deadline())
+            try:
+                await connection.read_more(response, last_deadline if must_end() else _deadline())
+            except OSError:
+                if must_end():
+                    return
+                raise
 
 
 def redirect(location: str, status: int = 302) -> Answer:

@@ -7,6 +7,7 @@ from typing import Any
 
 from ..client import default_client
 from ..client.http.driver import block, block_each
+from ..embed.shutdown import watch_signals
 from .mounts import Decision, public_mount, to_dashboard
 from .proxy import CHUNK_BYTES, Answer, Asked, Read, forward
 
@@ -18,6 +19,7 @@ def wsgi_dashboard(
 
     `authorize` gets the environ of each request. Only True admits it, with the client's rights.
     """
+    watch_signals()
 
     def application(environ: dict[str, Any], start_response: Any) -> Iterable[bytes]:
         asked = _asked_of(environ)
@@ -33,6 +35,7 @@ def wsgi_public_routes(
 
     Links to pages of the dashboard, as in notifications, are redirected to `dashboard_path`.
     """
+    watch_signals()
     decide = public_mount(dashboard_path)
 
     def application(environ: dict[str, Any], start_response: Any) -> Iterable[bytes]:

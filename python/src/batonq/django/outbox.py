@@ -167,7 +167,9 @@ def has_outbox() -> bool:
 
 def install(connection: Any) -> None:
     with connection.cursor() as cursor:
-        for sql in {"postgresql": [OUTBOX_SQL], "sqlite": sqlite.SCHEMA}.get(connection.vendor, ()):
+        # An embedded server may be installing it too.
+        locked = ["select pg_advisory_xact_lock(hashtext('baton_outbox'));" + OUTBOX_SQL]
+        for sql in {"postgresql": locked, "sqlite": sqlite.SCHEMA}.get(connection.vendor, ()):
             cursor.execute(sql)
 
 

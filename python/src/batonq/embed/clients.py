@@ -8,8 +8,9 @@ from typing import Any
 from typing_extensions import Unpack
 
 from ..client import AsyncClient, Client
-from .embedding import Embedding, in_background
+from .embedding import Embedding
 from .options import EmbedOptions
+from .worker_life import in_background, on_this_loop
 
 
 class EmbeddedBaton(Client):
@@ -40,7 +41,8 @@ class AsyncEmbeddedBaton(AsyncClient):
 def embed_baton(**options: Unpack[EmbedOptions]) -> EmbeddedBaton:
     """Starts a server as a child process and a worker in a thread, and sets the default clients.
 
-    It installs no signal handlers. Raises `BatonError` if the server cannot start.
+    Draining begins at a signal that the application handles.
+    Raises `BatonError` if the server cannot start.
     """
     tasks = _tasks_of(options)
     embedding = Embedding(options)
@@ -62,7 +64,8 @@ async def aembed_baton(**options: Unpack[EmbedOptions]) -> AsyncIterator[AsyncEm
         stack.push_async_callback(_stop, starting)
         embedding = await asyncio.shield(starting)
         if tasks and embedding.may_work:
-            await stack.enter_async_context(await asyncio.to_thread(embedding.worker, tasks))
+            worker = await asyncio.to_thread(embedding.worker, tasks)
+            await stack.enter_async_context(on_this_loop(worker))
         async with AsyncEmbeddedBaton(**embedding.client_options) as client:
             _describe(client, embedding)
             yield client

@@ -1,11 +1,9 @@
 """One call of `embed_baton`: its server, the default clients and its worker, across forks."""
 
-import logging
 import os
 import re
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from concurrent.futures import wait
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from typing import Any, NamedTuple
 from urllib.parse import parse_qsl
@@ -20,13 +18,11 @@ from . import process
 from .hold import Hold
 from .options import EmbedOptions, only, server_request
 from .separate import url_of
-
-# An outage of a separate server must not keep the application from starting.
-_CONNECT_SECONDS_MAX = 15
+from .shutdown import watch_signals
+from .worker_life import in_background as in_background
 
 Work = Callable[[], AbstractContextManager[object]]
 
-_logger = logging.getLogger("batonq.embed")
 _open: "list[Embedding]" = []
 _of_parent: list[object] = []
 """Kept in a fork, where garbage collection would run their cleanup."""
@@ -56,6 +52,7 @@ class Embedding:
         self._options = {**given, "address": self.place.address, "url": self.place.url}
         self.client_options = only(ClientOptions, worker_options(self._options))
         _open.append(self)
+        watch_signals()
         with self.stopping_on_error():
             configure(**self.client_options)
 
@@ -135,24 +132,7 @@ class Embedding:
         _of_parent.append(self._working)
         work, self._deferred, self._hold = self._deferred, None, None
         self._working, self._stopping = ExitStack(), threading.RLock()
-        if work:
-            process.after_gunicorn_boot(lambda: self.run(work))
-
-
-@contextmanager
-def in_background(worker: Worker) -> Iterator[None]:
-    """`with worker:` with a bounded wait for its connection."""
-    pid, started = os.getpid(), worker._start_thread()
-    try:
-        if wait([started], _CONNECT_SECONDS_MAX).done:
-            started.result()
-        else:
-            _logger.warning("the worker has not connected yet, and keeps trying")
-            started.add_done_callback(lambda it: it.result())  # Logs a refusal.
-        yield
-    finally:
-        if pid == os.getpid():
-            worker.__exit__()
+        process.after_gunicorn_boot(lambda: self.run(work) if work else watch_signals())
 
 
 def _after_fork() -> None:

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from threading import Event, Thread
+from threading import Event, Thread, Timer
 from typing import Any
 
 from ..client.http.transport import backoff_seconds
@@ -23,6 +23,10 @@ _START_TRIES = 5
 _STABLE_SECONDS = 10
 # Above the server's own limit for its shutdown.
 _RELEASE_SECONDS_MAX = 75
+# Until the new process says where the server is.
+_LAUNCH_SECONDS_MAX = 60
+# Above the server's own wait for the migration of another.
+_START_MINUTES_MAX = 15
 
 _logger = logging.getLogger("batonq.embed")
 
@@ -76,7 +80,7 @@ class Hold:
                 self._socket.send(b"\n")
 
     def _supervise(self) -> None:
-        failures = 0
+        failures, said = 0, ""
         while self._socket:
             since = time.monotonic()
             _read_answer(self._socket.recv)
@@ -84,13 +88,16 @@ class Hold:
             failures = failures + 1 if time.monotonic() - since < _STABLE_SECONDS else 0
             if self._released.wait(backoff_seconds(failures)):
                 return
-            _logger.warning("the embedded server has ended; restarting it")
+            if not said:
+                _logger.warning("the embedded server has ended; restarting it")
             try:
                 self._attach()
+                said = ""
             except Exception as error:
                 self.forget()
-                if not self._released.is_set():
-                    _logger.error("the embedded server did not start: %s", error)
+                if not self._released.is_set() and said != str(error):
+                    _logger.error("the embedded server did not start; retrying: %s", error)
+                said = str(error)
 
     def _attach(self) -> Any:
         for _ in range(_START_TRIES):
@@ -99,10 +106,11 @@ class Hold:
                 self._located = located
                 self._request["directory"] = located["directory"]
                 self._socket = socket.socket(socket.AF_UNIX)
-                self._socket.settimeout(None)  # The application may have set a default.
+                self._socket.settimeout(_START_MINUTES_MAX * 60)
                 if self._socket.connect_ex(located["hold"]) == 0:
                     self._leave_if_released()
                     if ready := _read_answer(self._socket.recv):
+                        self._socket.settimeout(None)
                         return ready
                 self.forget()
         problem = "the embedded server ended during its start; see standard error for the reason"
@@ -114,8 +122,13 @@ class Hold:
         Thread(target=process.wait, name="baton-reaper", daemon=True).start()
         with suppress(BrokenPipeError), process.stdin:
             process.stdin.write(request)
-        with process.stdout:
+        timer = Timer(_LAUNCH_SECONDS_MAX, process.kill)
+        timer.start()
+        try:
             return _read_answer(process.stdout.readline)
+        finally:
+            timer.cancel()
+            process.stdout.close()
 
 
 def _variable_of(request: dict[str, Any]) -> str:
@@ -126,11 +139,19 @@ def _variable_of(request: dict[str, Any]) -> str:
 
 
 def _read_answer(read: Callable[[int], bytes]) -> Any:
-    """None if the stream ends first. It has no deadline, because a migration can take long."""
+    """None if the stream ends first."""
     line = b""
-    with suppress(OSError):
+    try:
         while not line.endswith(b"\n") and (data := read(65_536)):
             line += data
+    except TimeoutError:
+        raise BatonError(
+            "connection_failed",
+            f"the embedded server did not start within {_START_MINUTES_MAX} minutes; "
+            "run baton doctor, and baton migrate for a long migration",
+        ) from None
+    except OSError:
+        return None
     answer = json.loads(line) if line.endswith(b"\n") else None
     if answer and "error" in answer:
         raise BatonError(answer["error"]["code"], answer["error"]["message"])

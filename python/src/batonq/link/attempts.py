@@ -64,7 +64,7 @@ class Attempts:
         self.lease_ends_at = 0.0
         self.is_taking = True
         self.is_paused = False
-        """Its worker is blocked."""
+        """Its worker is blocked, or its application may be about to stop."""
         self._pipe = pipe
         self._parent = parent
         self._outgoing = outgoing

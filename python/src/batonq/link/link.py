@@ -48,6 +48,8 @@ class Link:
         self._calls: set[asyncio.Task[None]] = set()
         self._welcomed_at: float | None = None
         self._stopped_at = math.inf
+        self._paused_until = self._worked_at = now()
+        self._outcomes_s_max = math.inf
 
     async def run(self) -> None:
         """Returns after a shutdown. Raises `BatonError` if the server refuses the worker."""
@@ -71,6 +73,7 @@ class Link:
                 self._attempts.give_up(held, *(held.stop or ("worker_lost", _CRASHED)))
             self._stopped_at = min(self._stopped_at, now())
         self._guard_lease()
+        self._bound_drain()
         if unbegun := self._attempts.unbegun():
             self._pause(unbegun)
         elif self._attempts.is_paused and self._may_resume():
@@ -84,6 +87,13 @@ class Link:
         if not self._parent.cannot_run():
             self._session.tick(self._parent.blocked_ms)
 
+    def _bound_drain(self) -> None:
+        attempts = self._attempts
+        if attempts.is_taking or (attempts.running and now() < attempts.lease_ends_at):
+            self._worked_at = now()
+        elif now() > self._worked_at + self._outcomes_s_max:
+            self._stopped_at = min(self._stopped_at, now())
+
     def _pause(self, unbegun: list[Held]) -> None:
         """To its server, a blocked worker drains. A new connection takes that back."""
         if not self._attempts.is_paused:
@@ -96,7 +106,7 @@ class Link:
         """Only once nothing is on its way: a returned job can come again with the same fence."""
         attempts = self._attempts
         is_quiet = all(held.phase != "reported" for held in attempts.by_job.values())
-        is_drained = is_quiet and now() >= self._session.drained_at
+        is_drained = is_quiet and now() >= max(self._session.drained_at, self._paused_until)
         return is_drained and attempts.is_taking and self._parent.has_answered
 
     def _is_finished(self) -> bool:
@@ -208,7 +218,12 @@ class Link:
         self._attempts.fill()
         self._pipe.flush()
 
-    def on_shut_down(self, is_forced: bool = False) -> None:
+    def on_pause(self, seconds: float) -> None:
+        self._paused_until = now() + seconds
+        self._pause([])
+
+    def on_shut_down(self, is_forced: bool = False, outcomes_s_max: float | None = None) -> None:
+        self._outcomes_s_max = outcomes_s_max or self._outcomes_s_max
         self._pipe.send("draining")
         self._session.drain()
         self._attempts.drain()

@@ -47,6 +47,7 @@ class Worker:
         self._runner: Runner | None = None
         self._is_started = self._is_ending = self._is_forced = False
         self._connected: Future[None] = Future()
+        self._outcomes_s_max: float | None = None
 
     def run(self) -> None:
         """Blocks until it has stopped. SIGTERM and SIGINT `drain` it, and a second one `stop`s it.
@@ -67,6 +68,12 @@ class Worker:
         """Like `drain`, but handlers get only half a second. Their jobs run again."""
         self._is_forced = True
         self.drain()
+
+    def _pause(self, seconds: float) -> None:
+        """Drains for this time, and does not stop. A signal handler may call it."""
+        if runner := self._runner:
+            with suppress(RuntimeError):
+                runner.loop.call_soon_threadsafe(runner.pipe.send, "pause", seconds)
 
     def __enter__(self) -> Self:
         try:
@@ -95,17 +102,22 @@ class Worker:
         self._thread.join()
 
     async def __aenter__(self) -> Self:
+        await self._start_task(None)
+        return self
+
+    async def _start_task(self, seconds: float | None) -> bool:
+        """Returns whether it has connected in this time."""
         started: Future[None] = Future()
         self._task = asyncio.create_task(self._serve(started))
         try:
             either = [self._task, asyncio.wrap_future(started)]
-            await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait(either, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         except BaseException:
             self.stop()
             raise
         if self._task.done():
             self._task.result()
-        return self
+        return started.done()
 
     async def __aexit__(self, *_: object) -> None:
         self.drain()
@@ -193,7 +205,7 @@ class Worker:
             if self._settings.drain_timeout_ms is not None:
                 runner.loop.call_later(self._settings.drain_timeout_ms / 1_000, self.stop)
         runner.is_draining = True
-        runner.pipe.send("shut_down", self._is_forced)
+        runner.pipe.send("shut_down", self._is_forced, self._outcomes_s_max)
 
     def _on_signal(self, number: int) -> None:
         if self._is_forced:

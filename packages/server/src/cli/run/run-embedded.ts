@@ -6,6 +6,7 @@ import { aborted } from "node:util";
 
 import type { Logger } from "pino";
 
+import { AppError } from "../../base/errors.ts";
 import { runEvery } from "../../base/loop.ts";
 import { privateDirectory, touch } from "../../embed/directory.ts";
 import { elect, type Election } from "../../embed/election.ts";
@@ -57,6 +58,9 @@ export async function runEmbedded(): Promise<ExitCode> {
       holders.tell({ address: `unix:${sockets.grpc}`, httpSocket: sockets.http, databaseUrl });
       refuse = ({ error }) => logger.fatal({ code: error.code }, error.message);
     };
+    const insist = (): void =>
+      stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort();
+    void openLifetime(insist).stopRequested.then(() => holders.stopAfterLast());
     await holders.arrived;
     await explainingDatabaseErrors(() =>
       lead({ ...embedding, sockets, logger, stopping, onReady }, election),
@@ -75,9 +79,6 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
   const { config, sockets, logger, stopping, onReady } = host;
   for (const warning of host.warnings) logger.warn(warning);
   outliveRejections(logger);
-  void openLifetime(() => process.exit(EXIT.interrupted)).stopRequested.then(() =>
-    stopping.abort(),
-  );
   for (const file of Object.values(sockets)) await rm(file, { force: true });
   const onError = (): void => stopping.abort();
   void runEvery({ signal: stopping.signal, intervalMs: TOUCH_INTERVAL_MS, onError }, async () => {
@@ -89,23 +90,34 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
 
   const { databaseUrl } = config;
   if (databaseUrl === undefined) return serve(host);
-  const replica = new Replica({ ...host, databaseUrl });
+  const replica = new Replica({ ...host, databaseUrl, preload: importServer });
   await replica.awaitSeat(() => onReady(databaseUrl));
-  void replica.keepSeat();
-  await serve(host, replica);
+  const ended = new AbortController();
+  void replica.keepSeat(ended.signal);
+  try {
+    await serve(host, replica);
+  } catch (error) {
+    const isReplaced =
+      error instanceof AppError && ["reset", "dump"].includes(String(error.details["restore"]));
+    if (!isReplaced) throw error;
+    ended.abort();
+    logger.error(error.message);
+    await replica.awaitRestore();
+  }
+}
+
+/** Imported late: a forwarding replica needs none of it. */
+function importServer() {
+  return Promise.all([import("../../main.ts"), import("./run-server.ts")]);
 }
 
 async function serve(host: Host, replica?: Replica): Promise<void> {
   const { config, sockets, logger } = host;
   const { signal } = host.stopping;
-  // Imported late: a forwarding replica needs none of it.
-  const [{ startServer }, { endHard, stopServer }] = await Promise.all([
-    import("../../main.ts"),
-    import("./run-server.ts"),
-  ]);
+  const [{ startServer }, { endHard, stopServer }] = await importServer();
   signal.throwIfAborted();
   boundHeap();
-  const server = await startServer({ config, logger, signal, sockets });
+  const server = await startServer({ config, logger, signal, sockets, seat: replica });
   const systemWorker = config.hasSystemWorker
     ? startSystemWorker(server, logger, process.stderr.fd)
     : undefined;
@@ -113,7 +125,11 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
     if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
     await replica?.openToGuests();
     if (!signal.aborted) host.onReady(server.databaseUrl);
-    const failure = await Promise.race([server.failed, aborted(signal, server)]);
+    const failure = await Promise.race([
+      server.failed,
+      (replica ?? server).failed,
+      aborted(signal, server),
+    ]);
     if (failure !== undefined) throw failure;
   } finally {
     await systemWorker?.stop();

@@ -19,8 +19,13 @@ const RESTART_MS_MAX = 5_000;
 const STABLE_MS = 10_000;
 /** Above the server's own limit for its shutdown. */
 const RELEASE_MS_MAX = 75_000;
-/** Debuggers, loaders and preloaded modules are meant for the application. */
-const INHERITED_NODE_OPTIONS = /--(?:use-\w+-ca|dns-result-order=\w+)/g;
+/** Until the new process says where the server is. */
+const LAUNCH_MS_MAX = 60_000;
+/** Above the server's own wait for the migration of another. */
+const START_MINUTES_MAX = 15;
+/** Debuggers, loaders and preloaded modules are meant for the application. But without those of Yarn, no package is found. */
+const INHERITED_NODE_OPTIONS =
+  /--(?:use-\w+-ca|dns-result-order=\w+|[\w-]+[ =](?:"[^"]*\.pnp\.[\w.]+"|[^\s"]*\.pnp\.[\w.]+))/g;
 
 export interface Hold extends Ready {
   /** Resolves when the server has stopped, or at once if other processes hold it. */
@@ -46,6 +51,7 @@ export async function holdServer(
   const { signal } = released;
   let attached = await attach(launch, undefined, signal);
   const supervise = async (): Promise<void> => {
+    let failure: string | undefined;
     for (let delayMs = 0; !signal.aborted;) {
       const sinceMs = performance.now();
       await closed(attached.socket.unref());
@@ -53,11 +59,13 @@ export async function holdServer(
       try {
         await sleep(delayMs, undefined, { signal, ref: false });
         delayMs = Math.min(RESTART_MS_MAX, 2 * delayMs + RESTART_MS_MIN);
-        logger.warn("the embedded server has ended; restarting it");
+        if (failure === undefined) logger.warn("the embedded server has ended; restarting it");
         attached = await attach(launch, attached.directory, signal);
+        failure = undefined;
       } catch (error) {
-        if (!signal.aborted)
-          logger.error("the embedded server did not start", { error: reasonOf(error) });
+        if (!signal.aborted && failure !== reasonOf(error))
+          logger.error("the embedded server did not start; retrying", { error: reasonOf(error) });
+        failure = reasonOf(error);
       }
     }
   };
@@ -90,7 +98,13 @@ async function attach(
     if (released.aborted) leave();
     released.addEventListener("abort", leave);
     socket.once("close", () => released.removeEventListener("abort", leave));
-    const ready = await answerOn<Ready>(socket);
+    const late = new BatonError(
+      "connection_failed",
+      `the embedded server did not start within ${START_MINUTES_MAX} minutes; run baton doctor, and baton migrate for a long migration`,
+    );
+    const timer = setTimeout(() => socket.destroy(late), START_MINUTES_MAX * 60_000);
+    const ready = await answerOn<Ready>(socket).finally(() => clearTimeout(timer));
+    if (socket.errored === late) throw late;
     if (ready !== undefined) return { ready, directory: located.directory, socket };
   }
   throw new BatonError(
@@ -123,7 +137,11 @@ function launcherOf(program: string, request: EmbedRequest): Launch {
     });
     child.unref();
     child.stdin.on("error", () => undefined).end(JSON.stringify({ ...request, directory }));
-    return answerOn<Located>(child.stdout).finally(() => child.stdout.destroy());
+    const timer = setTimeout(() => child.kill("SIGKILL"), LAUNCH_MS_MAX);
+    return answerOn<Located>(child.stdout).finally(() => {
+      clearTimeout(timer);
+      child.stdout.destroy();
+    });
   };
 }
 

@@ -1,17 +1,22 @@
 /** A mount as a handler of `node:http`, and as one of the Fetch API. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { Server } from "node:net";
 import { pipeline, Readable } from "node:stream";
 
 import type { WorkerLogger } from "@baton/sdk";
 
 import { reasonOf } from "../../base/error-reason.ts";
+import { bodyUntil } from "./end-streams.ts";
 import type { Mount } from "./mounts.ts";
 import { problem, type Answer, type Asked } from "./proxy.ts";
 
 const EMPTY_STATUSES: ReadonlySet<number> = new Set([204, 205, 304]);
+/** A server that is handed its connections never listens, and is not closing. */
+const listened = new WeakSet<Server>();
 
 export function nodeHandler<Request extends IncomingMessage>(
   mount: Mount<Request>,
+  isStopping: () => boolean,
   logger: WorkerLogger,
 ): (request: Request, response: ServerResponse, next?: (error?: unknown) => void) => void {
   const answer = async (request: Request, signal: AbortSignal): Promise<Answer | undefined> => {
@@ -26,11 +31,24 @@ export function nodeHandler<Request extends IncomingMessage>(
   return (request, response, next) => {
     const gone = new AbortController();
     response.once("close", () => response.writableFinished || gone.abort());
-    const send = ({ status, headers, body }: Answer): void => {
+    const { socket } = request;
+    const server: unknown = Reflect.get(Object(socket), "server");
+    if (server instanceof Server && server.listening) listened.add(server);
+    const hasClosed = (): boolean =>
+      server instanceof Server && listened.has(server) && !server.listening;
+    const send = (found: Answer): void => {
+      const { status, headers, body } = found;
       // `authorize` may have sent a redirect to the login page.
       if (response.headersSent) return void body.destroy();
       response.writeHead(status, headers).flushHeaders();
-      pipeline(body, response, () => undefined);
+      pipeline(
+        bodyUntil(() => isStopping() || hasClosed(), found),
+        response,
+        () => {
+          // A closed server still serves the connections that were busy, and a dashboard would keep using this one.
+          if (hasClosed() && request.httpVersionMajor === 1) socket.destroySoon();
+        },
+      );
     };
     const serve = async (): Promise<void> => {
       try {
@@ -48,6 +66,7 @@ export function nodeHandler<Request extends IncomingMessage>(
 
 export function fetchHandler<Given extends Request>(
   mount: Mount<Given>,
+  isStopping: () => boolean,
 ): (request: Given) => Promise<Response> {
   return async (request) => {
     const length =
@@ -66,7 +85,10 @@ export function fetchHandler<Given extends Request>(
       body: Readable.from(chunksOf(request, length), { objectMode: false }),
       signal: request.signal,
     });
-    const { status, headers, body } = found ?? notFound();
+    const answer = found ?? notFound();
+    const { status } = answer;
+    const headers = { ...answer.headers, ...(isStopping() && { connection: "close" }) };
+    const body = bodyUntil(isStopping, answer);
     if (!EMPTY_STATUSES.has(status)) return new Response(Readable.toWeb(body), { status, headers });
     body.resume();
     return new Response(null, { status, headers });

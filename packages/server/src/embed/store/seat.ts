@@ -11,7 +11,8 @@ export const SEAT_TIMEOUT_MS = 20_000;
 // "bato" in ASCII.
 const LOCK_CLASS = 0x62_61_74_6f;
 const UNDEFINED_TABLE = "42P01";
-const SEATED_PIDS = sql`select pid from pg_locks where locktype = 'advisory' and classid = ${LOCK_CLASS} and granted`;
+const pidsOf = (lockClass: number): Statement =>
+  sql`select pid from pg_locks where locktype = 'advisory' and classid = ${lockClass} and granted`;
 
 /** An embedded server, as other replicas reach it. */
 export interface Peer {
@@ -20,21 +21,50 @@ export interface Peer {
   readonly port: number;
 }
 
-/** @returns false when all are taken */
-export async function seatTake(session: pg.Client, count: number): Promise<boolean> {
+/** The lowest of the limits of the cluster, the role and the database. */
+export async function connectionLimit(session: pg.Client): Promise<number> {
+  const [row] = await run<{ count: number }>(
+    session,
+    sql`
+    select least(current_setting('max_connections')::integer - current_setting('superuser_reserved_connections')::integer
+                   - coalesce(current_setting('reserved_connections', true)::integer, 0),
+                 (select nullif(rolconnlimit, -1) from pg_roles where rolname = session_user),
+                 (select nullif(datconnlimit, -1) from pg_database where datname = current_database())) as count`,
+  );
+  return row?.count ?? Infinity;
+}
+
+/** Whether a dump may be loading. The state of another role's session can be hidden. */
+export async function isRestoring(session: pg.Client): Promise<boolean> {
+  const rows = await run(
+    session,
+    sql`
+    select from pg_stat_activity
+     where datname = current_database()
+       and (application_name = 'pg_restore'
+            or application_name = 'psql' and coalesce(state <> 'idle' or state_change > now() - interval '1 second', true))`,
+  );
+  return rows.length > 0;
+}
+
+/** @param release counts only the servers of this one, by locks of their own @returns false when all are taken */
+export async function seatTake(session: pg.Client, count: number, release = 0): Promise<boolean> {
   const rows = await run(
     session,
     sql`
     select set_config('idle_session_timeout', ${String(SEAT_TIMEOUT_MS)}, false)
       from generate_series(1, ${count}::integer) as seat
-     where pg_try_advisory_lock(${LOCK_CLASS}::integer, seat)
+     where pg_try_advisory_lock(${LOCK_CLASS + release}::integer, seat)
      limit 1`,
   );
   return rows.length > 0;
 }
 
-export async function seatRenew(session: pg.Client): Promise<void> {
-  await run(session, sql`select`);
+/** Like any statement, it renews the seat. */
+export async function hasOutbox(session: pg.Client): Promise<boolean> {
+  return (
+    (await run(session, sql`select where to_regnamespace('baton_outbox') is not null`)).length > 0
+  );
 }
 
 /** Lists the server that has this session's seat, and forgets replicas that are gone. */
@@ -45,7 +75,7 @@ export async function peerPut(session: pg.Client, { publicKey, host, port }: Pee
     with forgotten as (
       delete from baton.embedded_peer
        where public_key <> ${publicKey} and created_at < now() - interval '1 hour'
-         and coalesce(backend_pid, 0) not in (${SEATED_PIDS})
+         and coalesce(backend_pid, 0) not in (${pidsOf(LOCK_CLASS)})
     )
     insert into baton.embedded_peer (public_key, backend_pid, host, port)
     values (${publicKey}, pg_backend_pid(), ${host}, ${port})
@@ -54,13 +84,13 @@ export async function peerPut(session: pg.Client, { publicKey, host, port }: Pee
 }
 
 /** The servers that have seats and are ready, in random order. None while the first one migrates. */
-export function peerList(session: pg.Client): Promise<readonly Peer[]> {
+export function peerList(session: pg.Client, release = 0): Promise<readonly Peer[]> {
   return run<Peer>(
     session,
     sql`
     select public_key as "publicKey", host, port
       from baton.embedded_peer
-     where backend_pid in (${SEATED_PIDS})
+     where backend_pid in (${pidsOf(LOCK_CLASS + release)})
      order by random()`,
   ).catch((error: unknown) => {
     if (errorCode(error) !== UNDEFINED_TABLE) throw error;

@@ -5,7 +5,8 @@ import os
 import ssl
 import time
 from collections.abc import Callable
-from socket import AF_INET, AF_INET6, IPPROTO_TCP, TCP_NODELAY, socket
+from contextlib import suppress
+from socket import AF_INET, AF_INET6, IPPROTO_TCP, SHUT_RDWR, TCP_NODELAY, socket
 from typing import TypeVar
 
 from httptools import HttpParserError, HttpParserUpgrade, HttpResponseParser
@@ -111,6 +112,11 @@ class Connection:
         """Waits for the rest of a response."""
         while not response.is_complete:
             await self.read_more(response, deadline)
+
+    def interrupt(self) -> None:
+        """Makes its user's wait fail. Any thread may call it."""
+        with suppress(OSError):
+            self._socket.shutdown(SHUT_RDWR)
 
     def close(self) -> None:
         """Closes the socket. A forked child only forgets it: it may have reused the descriptor."""

@@ -139,7 +139,7 @@ function chunks<Item>(items: readonly Item[], size: number): Item[][] {
 }
 
 export interface ListenerOptions {
-  readonly db: Database;
+  readonly db: Pick<Database, "connect">;
   readonly serverId: () => number;
   readonly onWakeUp: (wakeUp: WakeUp) => void;
   /** Called after each (re)connection: wake-ups may have been missed before. */

@@ -1,0 +1,26 @@
+/** How much of a database's connection limit the embedded servers take together. The rest is the application's. */
+import { CONNECTIONS_MIN, connectionsWanted } from "../db/connection-budget.ts";
+
+/** Three replicas, and one more during a deployment. */
+const SERVERS_MAX_DEFAULT = 4;
+const ENGINE_CONNECTIONS_DEFAULT = 4;
+/** Pools of three for those replicas, and three more for starting replicas and migrations. */
+const SPARED_COUNT = 15;
+
+export interface Room {
+  readonly serverCount: number;
+  /** Of each server. */
+  readonly connectionsMax: number;
+}
+
+/** At most half of the limit, but always one server. Who has raised a setting above its default gets what it says. */
+export function roomWithin(limit: number, serversMax: number, engineMax: number): Room {
+  const wantedCount = connectionsWanted(engineMax);
+  if (serversMax > SERVERS_MAX_DEFAULT || engineMax > ENGINE_CONNECTIONS_DEFAULT)
+    return { serverCount: serversMax, connectionsMax: wantedCount };
+  const total = Math.max(CONNECTIONS_MIN, Math.min(limit / 2, limit - SPARED_COUNT));
+  // Two small servers are better than a large one: workers can move to the other at once.
+  const fitting = Math.max(total / wantedCount, Math.min(2, total / CONNECTIONS_MIN));
+  const serverCount = Math.min(serversMax, Math.floor(fitting));
+  return { serverCount, connectionsMax: Math.min(wantedCount, Math.floor(total / serverCount)) };
+}

@@ -1,0 +1,63 @@
+"""Observes the signals that a web server handles, and leaves the exit to it."""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+_observers: list[Callable[[], None]] = []
+_signalled_pids: set[int] = set()
+
+
+class _Handler:
+    def __init__(self, earlier: Callable[[int, Any], Any]) -> None:
+        self._earlier = earlier
+
+    def __call__(self, number: int, frame: Any) -> None:
+        _signalled_pids.add(os.getpid())
+        try:
+            for observer in list(_observers):
+                observer()
+        finally:
+            self._earlier(number, frame)
+
+
+def has_begun() -> bool:
+    return os.getpid() in _signalled_pids
+
+
+def watch_signals() -> None:
+    """Wraps the present handlers. Python allows that only in the main thread."""
+    is_main = threading.current_thread() is threading.main_thread()
+    # Without this handler there is no graceful shutdown, and Ctrl-C may only interrupt a cell.
+    if not is_main or os.name != "posix" or not callable(signal.getsignal(signal.SIGTERM)):
+        return
+    for number in (signal.SIGTERM, signal.SIGINT):
+        earlier = signal.getsignal(number)
+        if isinstance(earlier, _Handler) or earlier is signal.default_int_handler:
+            continue
+        if callable(earlier):
+            signal.signal(number, _Handler(earlier))
+            # These keep SIGTERM from interrupting system calls, which `signal` has just undone.
+            owner = str(getattr(earlier, "__module__", "")).partition(".")[0]
+            if number == signal.SIGTERM and owner in ("asyncio", "gunicorn", "uvloop"):
+                signal.siginterrupt(number, False)
+
+
+@contextmanager
+def observing(observer: Callable[[], None]) -> Iterator[None]:
+    """It is called in a signal handler, so it must not block or log."""
+    pid = os.getpid()
+
+    def unless_forked() -> None:
+        if pid == os.getpid():
+            observer()
+
+    watch_signals()
+    _observers.append(unless_forked)
+    try:
+        yield
+    finally:
+        _observers.remove(unless_forked)

@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { task } from "@baton/sdk";
+import { embedBaton } from "@baton/server";
+import pg from "pg";
+
+import { onServer, startTestPostgres } from "../../packages/server/test/run-postgres.ts";
+import { aStage, type Stage } from "../stage.ts";
+import { anOwner } from "./an-owner.ts";
+
+const echo = task({ name: "echo", run: (n: number) => n });
+const NUMBERS = Array.from({ length: 20 }, (_, n) => n);
+
+describe("with a limit of 20 connections", () => {
+  for (const limited of ["cluster", "role", "database"])
+    it(`of the ${limited}, three replicas with pools of three get through a rolling deployment`, async (t) => {
+      const { replica } = await aSmallDatabase(aStage(t), limited);
+      const running = [await replica("a"), await replica("b"), await replica("c")];
+      const work = () => Promise.all(running.map((one) => one.work()));
+
+      for (const name of ["d", "e", "f"]) {
+        running.push(await replica(name));
+        await work();
+        await running.shift()?.stop();
+        await work();
+      }
+    });
+
+  it("a replica that reaches no other runs its own server", async (t) => {
+    const { replica, connection } = await aSmallDatabase(aStage(t), "role");
+    await replica("a");
+    // With this key, no handshake succeeds.
+    await onServer(connection, (db) =>
+      db.query("update baton.embedded_peer set public_key = repeat('E', 43)"),
+    );
+
+    await (await replica("b")).work();
+  });
+});
+
+async function aSmallDatabase(stage: Stage, limited: string) {
+  const postgres = await startTestPostgres(limited === "cluster" ? { max_connections: "20" } : {});
+  stage.after(() => postgres.stop());
+  const { name, asAdmin, connection, url } = await anOwner(postgres.connection);
+  if (limited !== "cluster") await asAdmin(`alter ${limited} ${name} connection limit 20`);
+  const replica = async (host: string) => {
+    // Settings of its own give it a process of its own, as another host would.
+    const settings = { BATON_SERVER_NAME: host, BATON_LOG_LEVEL: "error" };
+    const baton = await embedBaton({
+      databaseUrl: url,
+      tasks: [echo],
+      settings,
+      connectTimeout: "90s",
+      timeout: "90s",
+    });
+    const pool = [1, 2, 3].map(() => new pg.Client(url));
+    const stop = () => baton.stop().then(() => Promise.all(pool.map((one) => one.end())));
+    stage.after(stop);
+    const work = async () => {
+      const results = NUMBERS.map(async (n) => (await baton.enqueue(echo, n)).result());
+      assert.deepEqual(await Promise.all(results), NUMBERS);
+    };
+    // Baton gets the first choice.
+    await work();
+    for (const client of pool) await client.connect();
+    return { work, stop };
+  };
+  return { replica, connection };
+}
