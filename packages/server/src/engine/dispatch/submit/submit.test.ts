@@ -187,10 +187,12 @@ describe("Submissions", () => {
     db.loseAnswer(INSERT, brokenConnection());
 
     const { jobId, state } = await submit();
-    await until(() => session.isReady);
+    // The last reconciliation begins after the caller has its answer.
+    await dispatch.submissions.idle();
+    await until(() => session.freeCount === 1);
 
     assert.deepEqual([state, await rowsOf(lane.queue)], ["running", [{ id: jobId, state }]]);
-    assert.deepEqual([jobs.map(({ id }) => id), session.freeCount], [[jobId], 1]);
+    assert.deepEqual(jobs.map(({ id }) => id), [jobId]);
   });
 
   it("gives a job to no second worker when one of another server has it before the insert is repeated", async () => {
@@ -215,6 +217,7 @@ describe("Submissions", () => {
     await pauseQueue(db, lane.queue);
 
     const [result] = await own.submissions.submit(DEFAULT_SCOPE, [aSpec()]);
+    await own.submissions.idle();
     await until(() => session.isReady);
 
     assert.deepEqual([result?.state, jobs], ["running", []]);
