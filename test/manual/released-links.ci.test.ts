@@ -21,10 +21,10 @@ for (const commit of ["90241035", "5405dd86"]) {
   });
 }
 
-/** Each page with each of its anchors. The sections of measurements end with their figures. */
+/** Each page with each of its anchors. */
 function linksInto(cwd: string): ReadonlySet<string> {
   return new Set(
-    globSync("*.md", { cwd, exclude: ["performance.md"] }).flatMap((page) => {
+    globSync("*.md", { cwd }).flatMap((page) => {
       const { anchors } = readMarkdown(readFileSync(join(cwd, page), "utf8"));
       return [...anchors].map((anchor) => `${page}#${anchor}`);
     }),
