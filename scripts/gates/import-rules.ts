@@ -56,6 +56,11 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     only: [...CORE, "outbox", "access/module.ts", "app", "api/grpc"],
     why: "it turns entries into the requests of a relay, and passes them through the pipeline",
   },
+  {
+    files: ["settings"],
+    only: [...CORE, "settings", "config", "access"],
+    why: "it stores the shared settings, and audits their changes",
+  },
   { files: ["manual"], only: ["manual"], why: "the build of the site uses it too" },
   { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
   {
@@ -89,7 +94,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
       ...["plugins/start-plugins.ts", "startup/server-plugins.ts", "torture", "manual", "embed"],
       ...[
         "db/{check-database,db,errors,migrate,plain-pool}.ts",
-        "db/embedded",
+        "db/{application,embedded,login}",
         "{schedules,workflows}/domain",
       ],
     ],

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 
-import { createClient, createWorker, task } from "@baton/sdk";
+import { createClient, createWorker, OUTBOX_SQL, task } from "@baton/sdk";
 
 import {
   aDebianPostgres,
@@ -18,7 +18,7 @@ const charge = task({ name: "charge", run: (input: { key: string }) => input.key
 const JOB = { key: "${secret.payment-key}" };
 
 describe("the documented backup", { skip: lacksDebianPostgres() }, () => {
-  it("restores results and queued jobs, and secrets only with their key", async (t) => {
+  it("restores results, queued jobs and outbox entries, and secrets only with their key", async (t) => {
     const stage = aStage(t);
     const [old, fresh] = await Promise.all([aDatabase(stage, "old"), aDatabase(stage, "fresh")]);
     const shell = (command: string): unknown =>
@@ -31,6 +31,14 @@ describe("the documented backup", { skip: lacksDebianPostgres() }, () => {
     const finished = await before.client.enqueue(charge, JOB);
     await finished.result();
     const queued = await before.client.enqueue(charge, JOB, { queue: "later" });
+    // The command also works before there is an outbox.
+    shell("pg_dump");
+    await runClient("psql", [old.url, "-c", OUTBOX_SQL]);
+    const entryId = await runClient("psql", [
+      old.url,
+      "-Atc",
+      `select baton_outbox.enqueue('job', 'charge', '{"key":"abc"}'::text, '{"queue":"later"}')`,
+    ]);
 
     shell("pg_dump");
     await before.stop();
@@ -43,6 +51,7 @@ describe("the documented backup", { skip: lacksDebianPostgres() }, () => {
     const { client } = await anInstallation(stage, fresh.url, "a", "later");
     assert.equal(await client.job(finished.id).result(), 10);
     assert.equal(await client.job(queued.id).result(), 10);
+    assert.equal(await client.job(entryId).result(), 3);
   });
 });
 
@@ -55,7 +64,10 @@ async function aDatabase(stage: Stage, owner: string): Promise<{ url: string; di
 
 /** A server, a worker and a client. @param keyDigit all digits of the secrets key */
 async function anInstallation(stage: Stage, url: string, keyDigit: string, queue = "default") {
-  const environment = { BATON_SECRETS_KEY: keyDigit.repeat(64) };
+  const environment = {
+    BATON_SECRETS_KEY: keyDigit.repeat(64),
+    BATON_OUTBOX: queue === "later" ? "on" : "off",
+  };
   const server = await aServer(stage, url, { environment });
   const worker = createWorker({ address: server.address, tasks: [charge], queues: [queue] });
   stage.after(() => worker.stop());

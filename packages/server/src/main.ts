@@ -20,6 +20,7 @@ import { outboxModule } from "./outbox/module.ts";
 import { publishersOf } from "./plugins/event-queues.ts";
 import { startPluginLoops } from "./plugins/plugin-loops.ts";
 import { scheduleModule } from "./schedules/module.ts";
+import { settingModule } from "./settings/module.ts";
 import {
   moduleOptions,
   readRoles,
@@ -48,7 +49,7 @@ export interface RunningServer extends Ports {
   /** Resolves when the server can not go on and must be stopped. */
   readonly failed: Promise<AppError>;
   /** Applies those settings that can change while the server runs. */
-  apply(settings: Pick<Config, "callLimit" | "attemptTimeoutMs">): void;
+  apply(settings: Pick<Config, "callLimit" | "stated">): void;
   /** See {@link App.onSystemQueue}. */
   onSystemQueue(listener: (namespace: string) => void): void;
   /** Opens a door for this server's own worker, and says what that does. */
@@ -95,14 +96,15 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   const streams = streamModule(engine, workflows.parts.runs.programs);
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
+  const settings = settingModule(options.settings);
   // Last, so that it prunes after the owners of its values.
   const values = await valueModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
   const app: App = startApp(
     engine,
     access,
-    [...others, appEventModule(engine, workflows), webhooks, streams, outbox, values],
-    options.retention,
+    [...others, appEventModule(engine, workflows), webhooks, streams, outbox, settings, values],
+    () => options.settings.retention(),
   );
   return app;
 }
@@ -119,21 +121,22 @@ async function importNetworkApis() {
 
 /** Starts PostgreSQL if it is the embedded one, then the modules, then the APIs. @throws AppError */
 export async function startServer(options: StartOptions): Promise<RunningServer> {
-  const { config, logger, onStep } = options;
+  const { logger, onStep } = options;
   const shutdown = new Shutdown();
   let freeHttpPort: FreePort | undefined;
   try {
-    const startup = { ...options, shutdown, ...(await prepareProcess({ ...options, shutdown })) };
+    const prepared = { ...options, shutdown, ...(await prepareProcess({ ...options, shutdown })) };
     const network = options.sockets === undefined ? await importNetworkApis() : undefined;
-    freeHttpPort = await network?.listenDuringStartup(config, startup.tls);
-    const plugins = await startServerPlugins(config, logger, () => ({
+    freeHttpPort = await network?.listenDuringStartup(options.config, prepared.tls);
+    const plugins = await startServerPlugins(options.config, logger, () => ({
       db,
       handlers: handlerSource(engine.entrance),
     }));
     shutdown.add("plugins", plugins.close);
 
-    const database = await startDatabase(startup);
-    const { postgres, pools } = database;
+    const database = await startDatabase(prepared);
+    const { postgres, pools, config } = database;
+    const startup = { ...prepared, config };
     const { db } = pools;
 
     onStep?.("starting the engine");
@@ -166,8 +169,9 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
       databaseUrl: database.url,
       firstKey,
       failed: Promise.race([engine.failed, ...(postgres === undefined ? [] : [postgres.failed])]),
-      apply: ({ callLimit, attemptTimeoutMs }) => {
-        live = { ...live, callLimit, attemptTimeoutMs };
+      apply: ({ callLimit, stated }) => {
+        live = { ...live, callLimit };
+        database.settings.restate("BATON_ATTEMPT_TIMEOUT_MS", stated["BATON_ATTEMPT_TIMEOUT_MS"]);
       },
       onSystemQueue: (listener) => engine.onSystemQueue(listener),
       openPrivateDoor: async () => {

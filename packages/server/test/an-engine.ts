@@ -33,8 +33,11 @@ export async function anEngine(
     version: "0.0.0",
     payloadBytesMax: 1024 * 1024,
     valueBytesMax: 4 * 1024 * 1024,
-    idempotencyMs: 60_000,
-    retention: { finishedDays: 7, deadDays: 30 },
+    idempotencyMs: () => 60_000,
+    settings: {
+      retention: async () => ({ finishedDays: 7, deadDays: 30, auditDays: 90 }),
+      refreshOnce: async () => undefined,
+    },
     ...different,
   });
   cleanup.after(() => engine.stop());

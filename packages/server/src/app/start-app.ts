@@ -64,7 +64,7 @@ export function startApp(
   engine: Engine,
   access: Access,
   others: readonly Module[],
-  retention: Retention,
+  readRetention: () => Promise<Retention>,
 ): App {
   const { core, dispatch, retire, drain } = engine;
   const { db, logger, lease, stopping, idleness, loops: tally } = core;
@@ -86,8 +86,11 @@ export function startApp(
   }
   dispatch.dueService.start();
   // In turn, because dropping a partition locks its table.
-  const pruning = modules.flatMap(({ prune }) => Object.entries(prune?.(db, retention) ?? {}));
-  const pruneOnce = (): Promise<void> => runApart(db, "prune", Object.fromEntries(pruning));
+  const pruneOnce = async (): Promise<void> => {
+    const retention = await readRetention();
+    const steps = modules.flatMap(({ prune }) => Object.entries(prune?.(db, retention) ?? {}));
+    await runApart(db, "prune", Object.fromEntries(steps));
+  };
   const wakeAll = (): void => {
     idleness.wake();
     dispatch.dueService.wake(0);

@@ -153,7 +153,7 @@ describe("readConfig", () => {
     [
       "DATABASE_URL",
       "localhost:5432",
-      /^.*DATABASE_URL: must begin with postgres:\/\/ or postgresql:\/\/$/,
+      /^.*DATABASE_URL: must begin with postgres:\/\/ or postgresql:\/\/.*service$/,
     ],
     [
       "BATON_ALLOW_UNAUTHENTICATED",

@@ -8,13 +8,11 @@ import { memberNamed } from "../base/json/typed-values.ts";
 import { CALLS_PER_SECOND_DEFAULT, IDENTITIES_PER_ADDRESS } from "../base/limits.ts";
 import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
+import { passwordByCommand, type CurrentPassword } from "../db/login/password.ts";
 import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
-import type { LeaseSettings } from "../engine/store/server.ts";
-import type { ChannelAddresses } from "../notifications/domain/channel-addresses.ts";
-import type { BucketSettings } from "../values/dispatch/bucket.ts";
 import type { PluginEntry } from "./plugin-entries.ts";
 import { settingDocs, Settings, type Profile, type Values } from "./settings.ts";
-import { valueBucketOf, valueBytesMaxOf } from "./value-settings.ts";
+import { sharedConfigOf, statedOf, type SharedConfig, type Stated } from "./shared-settings.ts";
 
 /** Organization of the authority that `baton certs init` makes. */
 export const GENERATED_ORGANIZATION = "Baton generated certificates";
@@ -88,10 +86,14 @@ export interface CompatibilityConfig {
   readonly secondMetricsPrefix?: string | undefined;
 }
 
-export interface Config {
+export interface Config extends SharedConfig {
+  /** The shared settings that were given. A server takes the others from its database. */
+  readonly stated: Stated;
   readonly compatibility: CompatibilityConfig;
   readonly profile: Profile;
   readonly databaseUrl: string | undefined;
+  /** Absent: that of the URL. */
+  readonly databasePassword: CurrentPassword | undefined;
   readonly dataDirectory: string | undefined;
   readonly host: string;
   /** Names and addresses that HTTP answers to besides the loopback ones. */
@@ -118,20 +120,8 @@ export interface Config {
   /** How long a server that was told to stop still serves calls. */
   readonly stopDelayMs: number;
   readonly clockDifferenceMsMax: number;
-  readonly leaseSettings: LeaseSettings;
   readonly databaseConnections: number;
-  readonly payloadBytesMax: number;
-  /** At least `payloadBytesMax`. */
-  readonly conductorPayloadBytesMax: number;
-  /** Of a value that is stored by reference; 0 turns that off. */
-  readonly valueBytesMax: number;
-  /** Absent: large values are stored in PostgreSQL. */
-  readonly valueBucket: BucketSettings | undefined;
   readonly isConductorStrict: boolean;
-  /** Of attempts whose job and task have none; 0 is no limit. */
-  readonly attemptTimeoutMs: number;
-  readonly idempotencyMs: number;
-  readonly channelAddresses: ChannelAddresses | undefined;
   /** Whether the server starts a worker for the queue `system`. */
   readonly hasSystemWorker: boolean;
   readonly plugins: readonly PluginEntry[];
@@ -141,17 +131,12 @@ export interface Config {
   readonly amqpUrl: string | undefined;
   readonly nats: NatsSettings | undefined;
   readonly published: PublishingSettings;
-  readonly retention: {
-    readonly finishedDays: number;
-    readonly deadDays: number;
-    readonly auditDays: number;
-  };
   /** `database`, `stdout` or the path of a file. Absent: there is no audit log. */
   readonly audit: string | undefined;
   readonly logLevel: string;
   /** Whether untidy input is refused. */
   readonly isStrict: boolean;
-  readonly outbox: { readonly isOn: boolean | undefined; readonly role: string | undefined };
+  readonly outbox: { readonly isOn: boolean | undefined };
 }
 
 /**
@@ -220,9 +205,12 @@ export function readConfig(
   if (settings.BATON_KAFKA_PUBLISH === "true" && settings.BATON_KAFKA_BROKERS === undefined)
     throw new AppError("invalid_config", "BATON_KAFKA_PUBLISH needs BATON_KAFKA_BROKERS.");
   return {
+    ...sharedConfigOf(settings, environment["AWS_REGION"]),
+    stated: statedOf(settings, known),
     compatibility: {},
     profile: settings.BATON_PROFILE,
     databaseUrl: settings.DATABASE_URL,
+    databasePassword: passwordByCommand(settings.BATON_DATABASE_PASSWORD_COMMAND),
     dataDirectory: settings.BATON_DATA_DIRECTORY,
     host: settings.BATON_HOST,
     allowedHosts: [
@@ -249,29 +237,9 @@ export function readConfig(
     clockDifferenceMsMax: settings.BATON_CLOCK_DIFFERENCE_MS_MAX,
     outbox: {
       isOn: settings.BATON_OUTBOX && settings.BATON_OUTBOX === "on",
-      role: settings.BATON_OUTBOX_ROLE,
-    },
-    leaseSettings: {
-      serverLeaseMs: settings.BATON_CLUSTER_SERVER_LEASE_MS,
-      workerLeaseMs: settings.BATON_CLUSTER_WORKER_LEASE_MS,
     },
     databaseConnections: settings.BATON_DATABASE_CONNECTIONS,
-    payloadBytesMax: settings.BATON_PAYLOAD_BYTES_MAX,
-    conductorPayloadBytesMax: Math.max(
-      settings.BATON_PAYLOAD_BYTES_MAX,
-      settings.BATON_CONDUCTOR_PAYLOAD_BYTES_MAX,
-    ),
-    valueBytesMax: valueBytesMaxOf(settings),
-    valueBucket: valueBucketOf(settings, environment["AWS_REGION"]),
     isConductorStrict: settings.BATON_CONDUCTOR_STRICT === "true",
-    attemptTimeoutMs: settings.BATON_ATTEMPT_TIMEOUT_MS,
-    idempotencyMs: settings.BATON_IDEMPOTENCY_MS,
-    retention: {
-      finishedDays: settings.BATON_RETENTION_FINISHED_DAYS,
-      deadDays: settings.BATON_RETENTION_DEAD_DAYS,
-      auditDays: settings.BATON_AUDIT_DAYS,
-    },
-    channelAddresses: settings.BATON_CHANNEL_ADDRESSES,
     hasSystemWorker: settings.BATON_SYSTEM_WORKER === "on",
     plugins: settings.BATON_PLUGINS ?? [],
     heartbeatUrl: settings.BATON_HEARTBEAT_URL,

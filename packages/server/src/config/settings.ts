@@ -6,6 +6,7 @@ import { isIPv6 } from "node:net";
 import { readMilliseconds } from "@baton/sdk/time";
 import { z } from "zod";
 
+import { DATABASE_URL_RULE, readDatabaseUrl } from "../db/login/database-url.ts";
 import {
   ATTEMPT_TIMEOUT_MS_DEFAULT,
   AUDIT_DAYS_DEFAULT,
@@ -116,13 +117,19 @@ const SETTINGS = {
   ),
   DATABASE_URL: z
     .string()
-    .regex(/^postgres(ql)?:\/\//, "must begin with postgres:// or postgresql://")
+    .transform(readDatabaseUrl)
+    .refine((url) => url !== undefined, DATABASE_URL_RULE)
     .optional()
     .meta({
       description:
         "Connection string of your PostgreSQL (15 to 18). With several hosts, as in postgres://baton@a:5432,b:5432/baton, connections follow the primary. Without it, Baton uses the embedded one.",
       isSecret: true,
     }),
+  BATON_DATABASE_PASSWORD_COMMAND: optionalText.meta({
+    description:
+      "Shell command that prints the current password for new database connections, such as an IAM token.",
+    isSecret: true,
+  }),
   BATON_DATA_DIRECTORY: optionalText.meta({
     description:
       "Data directory of the embedded PostgreSQL. Default: .baton in the current directory.",
@@ -333,25 +340,25 @@ const SETTINGS = {
   BATON_CLUSTER_SERVER_LEASE_MS: whole(LEASE_MS_MIN, LEASE_MS_MAX)
     .optional()
     .describe(
-      "Failure detection: a server that has not renewed its lease for this long is declared dead. Stored in the database, for all servers. Default: the stored value, at first 5000.",
+      "Failure detection: a server that has not renewed its lease for this long is declared dead. Default: 5000.",
     ),
   BATON_CLUSTER_WORKER_LEASE_MS: whole(LEASE_MS_MIN, LEASE_MS_MAX)
     .optional()
     .describe(
-      "Lease of workers that set none: how long they keep their jobs without contact. Stored in the database, for all servers. Default: the stored value, at first 7000.",
+      "Lease of workers that set none: how long they keep their jobs without contact. Default: 7000.",
     ),
   BATON_OUTBOX: z
     .enum(["on", "off"])
     .optional()
     .describe(
-      "Whether the server takes the entries of an outbox in its own database. Stored there, for servers without this setting. Default: the stored value; at first on, but off with access control or after an upgrade.",
+      "Whether the server takes the entries of an outbox in its own database. Default: on, but off with access control or after an upgrade.",
     ),
   BATON_OUTBOX_ROLE: z
     .string()
     .min(1)
     .optional()
     .describe(
-      "The role with which servers submit outbox entries. Stored in the database, for all servers. Default: the stored value; at first the permissions jobs:submit, runs:start, runs:change and app_events:emit.",
+      "The role with which servers submit outbox entries. Default: the permissions jobs:submit, runs:start, runs:change and app_events:emit.",
     ),
   BATON_DATABASE_CONNECTIONS: whole(4, 500)
     .default(12)
@@ -383,7 +390,7 @@ const SETTINGS = {
     )
     .default("postgresql")
     .describe(
-      "Where large values are stored, the same on all servers: postgresql, or s3://bucket/prefix with credentials from the AWS default provider chain.",
+      "Where large values are stored: postgresql, or s3://bucket/prefix with credentials from the AWS default provider chain.",
     ),
   BATON_S3_ENDPOINT: httpUrl
     .refine((url) => !url.includes("@"), "must have no user or password")
@@ -538,6 +545,17 @@ const SETTINGS = {
 /** Settings as texts, by the names of their variables. */
 export const Settings = z.object(SETTINGS);
 
+/** Those of the whole installation: a server stores what it states, and adopts the others. */
+export const SHARED_SETTINGS = [
+  ...(["BATON_RETENTION_FINISHED_DAYS", "BATON_RETENTION_DEAD_DAYS", "BATON_AUDIT_DAYS"] as const),
+  ...(["BATON_IDEMPOTENCY_MS", "BATON_ATTEMPT_TIMEOUT_MS", "BATON_CHANNEL_ADDRESSES"] as const),
+  ...(["BATON_PAYLOAD_BYTES_MAX", "BATON_CONDUCTOR_PAYLOAD_BYTES_MAX"] as const),
+  ...(["BATON_VALUE_BYTES_MAX", "BATON_VALUE_STORE"] as const),
+  ...(["BATON_S3_ENDPOINT", "BATON_S3_REGION", "BATON_S3_ADDRESSING"] as const),
+  ...(["BATON_CLUSTER_SERVER_LEASE_MS", "BATON_CLUSTER_WORKER_LEASE_MS"] as const),
+  ...(["BATON_OUTBOX", "BATON_OUTBOX_ROLE"] as const),
+] as const satisfies readonly (keyof typeof SETTINGS)[];
+
 /** The checked value of every setting. */
 export type Values = z.infer<typeof Settings>;
 
@@ -565,7 +583,9 @@ function describeSettings(): readonly SettingDoc[] {
     const { description = "", otherKeys = [], isSecret, isReloadable } = schema.meta() ?? {};
     return {
       name,
-      description,
+      description: SHARED_SETTINGS.some((shared) => shared === name)
+        ? `${description} Shared through the database.`
+        : description,
       defaultText: textOf(defaults[name]),
       otherKeys,
       isSecret: isSecret === true,

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
+import fastCheck from "fast-check";
+
 import {
   aDebianPostgres,
   lacksDebianPostgres,
@@ -45,6 +47,44 @@ describe("a connection string", { skip: lacksDebianPostgres() }, () => {
       for (const url of urls) assert.equal(await byBaton(url), await byPsql(url), url);
     });
   }
+
+  it("without sslmode connects where and how psql does", async () => {
+    const urls = ["postgres", "tls_only", "plain_only", "absent"].map((user) =>
+      urlOf(user, "localhost", ""),
+    );
+    for (const url of [plain.url, ...urls])
+      assert.equal(await byBaton(url), await byPsql(url), url);
+  });
+
+  it("in the form of keywords reaches what psql reaches", async () => {
+    const who =
+      "select concat_ws('|', current_user, current_database(), inet_server_port(), (select ssl from pg_stat_ssl where pid = pg_backend_pid())) as how";
+    await runClient("psql", [
+      tls.url,
+      "-c",
+      `create user "o'b @x" in role tls_only`,
+      "-c",
+      'create database "my shöp%"',
+    ]);
+    const texts = fastCheck.tuple(
+      fastCheck.constantFrom(
+        `host=localhost port=${tls.port}`,
+        `hostaddr = 127.0.0.1  port='${tls.port}'`,
+        `host=127.0.0.1,localhost port=${tls.port}`,
+      ),
+      fastCheck.constantFrom("user=postgres", "user='o\\'b @x'", "user=absent user=plain_only"),
+      fastCheck.constantFrom("dbname=postgres", "dbname='my shöp%'", "dbname=my\\ shöp%"),
+      fastCheck.constantFrom(
+        "",
+        "sslmode=disable",
+        "password='' sslmode=require",
+        "options='-c role=tls_only -c work_mem=1MB'",
+      ),
+    );
+
+    for (const text of fastCheck.sample(texts, 40).map((parts) => parts.join(" ")))
+      assert.equal(await byBaton(text, who), await byPsql(text, {}, who), text);
+  });
 
   it("takes PGSSLMODE and PGSSLROOTCERT as psql does", async (t) => {
     const env = { PGSSLMODE: "verify-ca", PGSSLROOTCERT: `${tls.directory}/server.crt` };
@@ -98,13 +138,13 @@ function open(connectionString: string): Database {
   });
 }
 
-async function byBaton(url: string): Promise<string> {
+async function byBaton(url: string, query = HOW): Promise<string> {
   const db = open(url);
-  const rows = await db.query<{ how: string }>(new Statement([HOW], [])).catch(() => []);
+  const rows = await db.query<{ how: string }>(new Statement([query], [])).catch(() => []);
   await db.close();
   return rows[0]?.how ?? "refused";
 }
 
-function byPsql(url: string, env?: NodeJS.ProcessEnv): Promise<string> {
-  return runClient("psql", [url, "-Atc", HOW], env).catch(() => "refused");
+function byPsql(url: string, env?: NodeJS.ProcessEnv, query = HOW): Promise<string> {
+  return runClient("psql", [url, "-Atc", query], env).catch(() => "refused");
 }

@@ -19,3 +19,26 @@ for (const url of [
     );
   });
 }
+
+for (const [url, expected] of Object.entries({
+  "postgresql+asyncpg://app:p%40@a:1/shop?ssl=require": ["a:1 app p@ shop true"],
+  "postgresql+psycopg://app:p@/shop?host=a:1&host=b:2&sslmode=disable": [
+    "a:1 app p shop false",
+    "b:2 app p shop false",
+  ],
+  "postgresql+psycopg2://app:p@/shop?host=/run/pg&port=1": ["/run/pg:1 app p shop false"],
+  "postgis://app:p@[::1]:1/shop": ["::1:1 app p shop true"],
+  "host=::1 port=1 user=app password='p #' dbname=shop": ["::1:1 app p # shop true"],
+})) {
+  it(`reads ${url}`, () => {
+    const clients = hostsOf(url, {}).map(({ ways }) => new pg.Client(ways[0]));
+
+    assert.deepEqual(
+      clients.map(
+        (one) =>
+          `${one.host}:${one.port} ${one.user} ${one.password} ${one.database} ${one.ssl !== false}`,
+      ),
+      expected,
+    );
+  });
+}

@@ -9,6 +9,7 @@ import path from "node:path";
 
 import pg from "pg";
 
+import { readDatabaseUrl } from "./login/database-url.ts";
 import { AppError } from "../base/errors.ts";
 import { errorCode } from "./error-code.ts";
 
@@ -18,11 +19,16 @@ export interface Host {
   readonly ways: readonly [string] | readonly [string, string];
   /** Its `sslmode`, if TLS is asked for and the server's identity is not fully verified. */
   readonly unverifiedSslMode?: string;
+  /** That its sessions assume, from `options=-c role=…`. The ways lack it, because poolers refuse startup options. */
+  readonly role?: string | undefined;
 }
 
 const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^@/?#]*@)?)([^@/?#]*)(.*)$/s;
 const CREDENTIALS = /^postgres(?:ql)?:\/\/[^/]*@|[?&]password=[^&]*/g;
 const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
+const ROLE_OPTION = /(?:^|\s)(?:-c\s*|--)role=((?:\\.|\S)+)/;
+/** Where libpq's builds look for a server when no host is named. */
+const SOCKET_DIRECTORIES = ["/var/run/postgresql", "/tmp"];
 /** The CA bundles of Debian, of Red Hat, and of Alpine and macOS. */
 const SYSTEM_CA_FILES = [
   "/etc/ssl/certs/ca-certificates.crt",
@@ -40,12 +46,36 @@ export function hostsOf(
   environment: NodeJS.ProcessEnv = process.env,
 ): readonly Host[] {
   // For the driver, a `#` would end the URL.
-  const connectionString = given.replaceAll(CREDENTIALS, (part) => part.replaceAll("#", "%23"));
+  const { connectionString, role } = withoutRole(
+    (readDatabaseUrl(given) ?? given).replaceAll(CREDENTIALS, (part) =>
+      part.replaceAll("#", "%23"),
+    ),
+  );
   const [, start = "", hosts = "", end = ""] = URL_PARTS.exec(connectionString) ?? [];
   const urls = hosts.includes(",")
     ? hosts.split(",").map((host) => `${start}${host}${end}`)
     : [connectionString];
-  return urls.map((url) => hostOf(url, environment));
+  // The driver takes no host for localhost, where a login that works by the socket's peer needs a password.
+  const socket = start && hosts === "" ? defaultSocket(end, environment) : undefined;
+  if (socket !== undefined) urls.push(`${start}${encodeURIComponent(socket)}${end}`);
+  return urls.map((url) => Object.assign(hostOf(url, environment), { role }));
+}
+
+function withoutRole(url: string): { connectionString: string; role: string | undefined } {
+  let role: string | undefined;
+  const connectionString = url.replace(/(?<=[?&])options=[^&]*/, (pair) => {
+    const options = new URLSearchParams(pair).get("options") ?? "";
+    role = ROLE_OPTION.exec(options)?.[1]?.replaceAll(/\\(.)/g, "$1");
+    return role ? `options=${encodeURIComponent(options.replace(ROLE_OPTION, "").trim())}` : pair;
+  });
+  return { connectionString, role };
+}
+
+function defaultSocket(rest: string, environment: NodeJS.ProcessEnv): string | undefined {
+  const query = new URLSearchParams(rest.split("?")[1]);
+  if (query.get("host") || environment["PGHOST"]) return undefined;
+  const port = query.get("port") || environment["PGPORT"] || 5432;
+  return SOCKET_DIRECTORIES.find((directory) => existsSync(`${directory}/.s.PGSQL.${port}`));
 }
 
 function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
@@ -71,7 +101,9 @@ function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
   const root = setting("sslrootcert") ?? defaultRoot(environment);
   const asked = setting("sslmode") ?? (root === "system" ? "verify-full" : undefined);
   const mode = SSL_MODES.find((known) => known === asked);
-  if (mode === undefined) return { ways: [url] };
+  // For the driver, any parameter about TLS demands it. The default below would weaken that.
+  if (mode === undefined && (asked || given.keys().some((name) => name.startsWith("ssl"))))
+    return { ways: [url] };
   if (root === "system" && mode !== "verify-full") {
     throw new AppError(
       "invalid_config",
@@ -89,6 +121,8 @@ function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
   // With a CA, `require` verifies the chain.
   const required = encrypted("require", root !== undefined && existsSync(root) ? root : undefined);
   switch (mode) {
+    case undefined:
+      return { ways: [required, plain] };
     case "disable":
       return { ways: [plain] };
     case "allow":

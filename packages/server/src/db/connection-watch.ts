@@ -9,9 +9,10 @@
 import net from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import pg from "pg";
+import type pg from "pg";
 
 import { asConnectionError } from "./errors.ts";
+import { LoginClient, type Login } from "./login/client.ts";
 
 /** A statement that has no answer after this time is looked up, and again after each further such time. */
 const SILENCE_MS = 2_000;
@@ -30,7 +31,7 @@ interface Wait {
 }
 
 export interface ConnectionWatchOptions {
-  readonly connection: pg.ClientConfig;
+  readonly connection: Login;
   /** A statement that has no answer after this time is given up, whatever PostgreSQL says of it. */
   readonly answerMsMax: number;
   /** Called before PostgreSQL is asked about a statement without an answer. */
@@ -112,7 +113,8 @@ export class ConnectionWatch {
   }
 
   async #lookOnce(): Promise<ReadonlySet<number>> {
-    const client = new pg.Client({
+    await this.#options.connection.currentPassword?.get();
+    const client = new LoginClient({
       ...this.#options.connection,
       connectionTimeoutMillis: LOOK_MS_MAX,
       query_timeout: LOOK_MS_MAX,

@@ -14,7 +14,10 @@ import {
   isFull,
   isRefusal,
   isUnavailable,
+  isWayRefused,
 } from "./errors.ts";
+import { LoginClient, type Login } from "./login/client.ts";
+import { logInAgain } from "./login/log-in.ts";
 import { OutageWatch, type OutageWatchOptions } from "./outage-watch.ts";
 import { isCancelledWait, REQUIRE_REPLICATED } from "./replication.ts";
 import { poolerRoom, requireOwnSession, SharedSessions } from "./pooler.ts";
@@ -66,7 +69,7 @@ export interface Database extends Db {
 
 export interface DatabaseOptions extends SessionOptions, Pick<OutageWatchOptions, "askElsewhere"> {
   /** A connection string, or the parts that the embedded PostgreSQL gives. */
-  readonly connection: pg.ClientConfig;
+  readonly connection: Login;
   readonly connectionsMax: number | { readonly budget: ConnectionBudget; readonly share: Share };
   readonly applicationName: string;
   /**
@@ -105,10 +108,9 @@ const FULL_PAUSE_MS = 100;
 export function openDatabase(options: DatabaseOptions): Database {
   const { connectionString: given } = options.connection;
   const hosts = given === undefined ? [] : hostsOf(given);
-  const ways = hosts.flatMap((host) => host.ways);
   const config = {
     ...options.connection,
-    connectionString: ways[0],
+    connectionString: hosts[0]?.ways[0],
     ...CLIENT_SETTINGS,
     types,
   };
@@ -129,17 +131,25 @@ export function openDatabase(options: DatabaseOptions): Database {
   ): Promise<Session> => {
     await requireOwnSession(client, config);
     const startMs = performance.now();
-    return prepareSession(client, givenName ?? name, own).catch((error: unknown) => {
-      // A full PgBouncer does not refuse: it lets the first statement wait.
-      if (performance.now() - startMs > CONNECT_MS_MAX / 2) budget?.shrink(CONNECT_MS_MAX);
-      throw error;
-    });
+    return prepareSession(client, givenName ?? name, { ...own, role: hosts[0]?.role }).catch(
+      (error: unknown) => {
+        // A full PgBouncer does not refuse: it lets the first statement wait.
+        if (performance.now() - startMs > CONNECT_MS_MAX / 2) budget?.shrink(CONNECT_MS_MAX);
+        throw error;
+      },
+    );
   };
   /** Makes a new connection. While there are too many, it tries again within a smaller budget. */
   const connecting = async <Client>(connect: () => Promise<Client>): Promise<Client> => {
     for (let triesLeft = FULL_TRIES; ; triesLeft -= 1) {
       try {
-        return await connect();
+        // Not within the connection's time limit, which would hide a slow command as the cause.
+        if (config.currentPassword && pool.totalCount === 0) await config.currentPassword.get();
+        const way = config.connectionString;
+        return await connect().catch((refusal: unknown) => {
+          if (!isWayRefused(refusal)) throw refusal;
+          return logInAgain({ hosts, login: config, useWay }, { refusal, way }, connect);
+        });
       } catch (error) {
         // A pool that was closed does not come back.
         if (pool.ending) throw error;
@@ -155,6 +165,7 @@ export function openDatabase(options: DatabaseOptions): Database {
   };
   const pool = new pg.Pool({
     ...config,
+    Client: LoginClient,
     // Statements of a transaction that need not wait for each other travel together.
     pipeline: true,
     idleTimeoutMillis: 60_000,
@@ -177,12 +188,15 @@ export function openDatabase(options: DatabaseOptions): Database {
   pool.on("connect", (client) => clients.add(client));
   pool.on("remove", (client) => clients.delete(client));
   const breakAll = (): void => clients.forEach((client) => breakOff(client));
+  const useWay = (connectionString: string): void => {
+    config.connectionString = connectionString;
+    pool.options.connectionString = connectionString;
+  };
   const primary =
-    ways.length <= 1
+    hosts.length <= 1
       ? undefined
-      : new Primary(hosts, (connectionString) => {
-          config.connectionString = connectionString;
-          pool.options.connectionString = connectionString;
+      : new Primary(hosts, config, (connectionString) => {
+          useWay(connectionString);
           // They lead to a server that was the primary, or never was.
           breakAll();
         });
@@ -233,7 +247,7 @@ export function openDatabase(options: DatabaseOptions): Database {
     }
   };
   const connectSingle = async (applicationName: string): Promise<pg.Client> => {
-    const client = new pg.Client(config);
+    const client = new LoginClient(config);
     client.on("error", noteBreak);
     clients.add(client);
     client.once("end", () => clients.delete(client));

@@ -5,10 +5,16 @@
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
-import pg from "pg";
-
 import { breakOff, bytesOf } from "./connection-watch.ts";
-import { asConnectionError, databaseDown, isConnectionError, isFull } from "./errors.ts";
+import {
+  asConnectionError,
+  databaseDown,
+  hasNoTls,
+  isCertificateError,
+  isConnectionError,
+  isFull,
+} from "./errors.ts";
+import { LoginClient, type Login } from "./login/client.ts";
 
 /** Time without any answer after which a new connection is tried. */
 const QUIET_MS = 300;
@@ -22,7 +28,7 @@ const RECHECK_MS = 200;
 const LATE_MS = 200;
 
 export interface OutageWatchOptions {
-  readonly connection: pg.ClientConfig;
+  readonly connection: Login;
   /** Sends a statement over a connection that is open already. A full pooler lets new ones wait, although the database is up. */
   readonly askElsewhere?: (() => Promise<unknown>) | undefined;
   /** Called when a new connection has failed. */
@@ -119,7 +125,7 @@ export class OutageWatch {
 
 /** Whether a new connection gets an answer. It may take any time as long as bytes arrive. */
 async function isAnswering({ connection, askElsewhere }: OutageWatchOptions): Promise<boolean> {
-  const client = new pg.Client(connection);
+  const client = new LoginClient(connection);
   client.on("error", () => undefined);
   const answer = client
     .connect()
@@ -133,14 +139,19 @@ async function isAnswering({ connection, askElsewhere }: OutageWatchOptions): Pr
     )
     .then(
       () => true,
-      // A server that has too many connections is up.
-      (error: unknown) => !isConnectionError(asConnectionError(error)) || isFull(error),
+      // A server that has too many connections is up, and so is one that refuses this way to connect.
+      (error: unknown) =>
+        !isConnectionError(asConnectionError(error)) ||
+        isFull(error) ||
+        hasNoTls(error) ||
+        isCertificateError(error),
     );
   for (;;) {
     const [startMs, bytes] = [performance.now(), bytesOf(client).read];
     const silence = sleep(PROBE_MS, undefined, { ref: false }).then(() => nextTurn());
     const isUp = await Promise.race([answer, silence]);
-    if (isUp === true) {
+    // It has asked for the password. A command that fails or hangs must close no open connection.
+    if (isUp === true || client.lacksPassword) {
       // Not awaited: the goodbye may go unheard.
       void client.end().catch(() => undefined);
       return true;

@@ -1,7 +1,11 @@
-/** Connections to a database that is not Baton's. They change no session settings, which a pooler would pass on to others. */
+/** Connections to a database that is not Baton's. Apart from a role that the URL names, they change no session settings, which a pooler would pass on to others. */
 import pg from "pg";
 
-import { hostsOf } from "./connection-string.ts";
+import { hostsOf, type Host } from "./connection-string.ts";
+import { isWayRefused } from "./errors.ts";
+import { LoginClient } from "./login/client.ts";
+import { logInAgain } from "./login/log-in.ts";
+import type { CurrentPassword } from "./login/password.ts";
 import { CONNECT_MS_MAX } from "./session.ts";
 
 export interface PlainPool {
@@ -12,28 +16,9 @@ export interface PlainPool {
 
 const ANSWER_MS_MAX = 30_000;
 
-/** The pool leaves the socket open when the driver itself gives a login up, as for a missing password. */
-class ClosingClient extends pg.Client {
-  constructor(config?: pg.ClientConfig) {
-    super(config);
-    this.connection.once("error", () => this.connection.stream.destroy());
-  }
-}
-
 /** @throws AppError invalid_config: the connection string is wrong */
-export function openPlainPool(url: string): PlainPool {
-  const pools = hostsOf(url)
-    .flatMap((host) => host.ways)
-    .map((connectionString) =>
-      new pg.Pool({
-        connectionString,
-        Client: ClosingClient,
-        max: 1,
-        connectionTimeoutMillis: CONNECT_MS_MAX,
-        query_timeout: ANSWER_MS_MAX,
-        // The next statement opens a new connection.
-      }).on("error", () => undefined),
-    );
+export function openPlainPool(url: string, currentPassword?: CurrentPassword): PlainPool {
+  const pools = hostsOf(url).map((host) => openHost(host, currentPassword));
   return {
     query: async (text, values) => {
       const errors: unknown[] = [];
@@ -48,6 +33,32 @@ export function openPlainPool(url: string): PlainPool {
       }
       throw errors.find((error) => error instanceof pg.DatabaseError) ?? errors[0];
     },
-    close: async () => void (await Promise.all(pools.map((pool) => pool.end()))),
+    close: async () => void (await Promise.all(pools.map((pool) => pool.close()))),
+  };
+}
+
+function openHost(host: Host, currentPassword: CurrentPassword | undefined): PlainPool {
+  const { ways, role } = host;
+  const pool = new pg.Pool({
+    ...{ connectionString: ways[0], currentPassword, Client: LoginClient },
+    max: 1,
+    connectionTimeoutMillis: CONNECT_MS_MAX,
+    query_timeout: ANSWER_MS_MAX,
+    // oxlint-disable-next-line typescript/no-misused-promises -- pg-pool awaits it before the first use of the connection
+    onConnect: async (client) => role && client.query(`set role ${client.escapeIdentifier(role)}`),
+    // The next statement opens a new connection.
+  }).on("error", () => undefined);
+  const useWay = (way: string): void => void (pool.options.connectionString = way);
+  return {
+    query: async (text, values) => {
+      if (pool.totalCount === 0) await currentPassword?.get();
+      const way = pool.options.connectionString;
+      const ask = (): Promise<pg.QueryResult> => pool.query(text, values);
+      return ask().catch((refusal: unknown) => {
+        if (!isWayRefused(refusal)) throw refusal;
+        return logInAgain({ hosts: [host], login: pool.options, useWay }, { refusal, way }, ask);
+      });
+    },
+    close: () => pool.end(),
   };
 }

@@ -4,11 +4,12 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import pg from "pg";
+import type pg from "pg";
 
 import { AppError } from "../base/errors.ts";
 import { answerWithin } from "./connection-watch.ts";
 import { isSessionPoolFull } from "./errors.ts";
+import { LoginClient } from "./login/client.ts";
 import { providerRemedy } from "./providers.ts";
 import { CONNECT_MS_MAX } from "./session.ts";
 
@@ -103,7 +104,7 @@ export async function poolerRoom(config: pg.ClientConfig, most: number): Promise
 }
 
 function plainClient(config: pg.ClientConfig): pg.Client {
-  return new pg.Client(config).on("error", () => undefined);
+  return new LoginClient(config).on("error", () => undefined);
 }
 
 /** A pooler makes up the process id that it tells its clients. */

@@ -24,7 +24,7 @@ describe("hostsOf", () => {
   ] as const) {
     it(`finds ${expected.length} in ${JSON.stringify(given)}`, () => {
       assert.deepEqual(
-        hostsOf(given, {}).flatMap((host) => host.ways),
+        hostsOf(given, {}).map(({ ways }) => ways.at(-1)?.replace(/.sslmode=disable/, "")),
         expected,
       );
     });

@@ -5,11 +5,11 @@
  * After a failure all servers are asked. A server that was cut off from the others may still take itself for the primary: of
  * several, the one with the latest timeline counts, which grows with each promotion.
  */
-import pg from "pg";
+import type pg from "pg";
 
 import type { Host } from "./connection-string.ts";
-import { errorCode } from "./error-code.ts";
-import { asConnectionError, isCertificateError, isConnectionError, isRefusal } from "./errors.ts";
+import { asConnectionError, isConnectionError, isWayRefused } from "./errors.ts";
+import { LoginClient, type Login } from "./login/client.ts";
 
 /** A server that does not answer within this time is none to connect to. */
 const LOOK_MS_MAX = 1_500;
@@ -17,13 +17,14 @@ const LOOK_MS_MAX = 1_500;
 export class Primary {
   readonly #hosts: readonly Host[];
   readonly #onMoved: (connectionString: string) => void;
-  #current: string | undefined;
+  readonly #login: Login;
   #isKnown = false;
   #search: Promise<void> | undefined;
 
-  /** @param onMoved told where the primary is, first and whenever it has moved */
-  constructor(hosts: readonly Host[], onMoved: (connectionString: string) => void) {
+  /** @param login has the way in use @param onMoved told where the primary is, if that is elsewhere */
+  constructor(hosts: readonly Host[], login: Login, onMoved: (connectionString: string) => void) {
     this.#hosts = hosts;
+    this.#login = login;
     this.#onMoved = onMoved;
   }
 
@@ -41,14 +42,17 @@ export class Primary {
   }
 
   async #findOnce(): Promise<void> {
-    const looks = await Promise.all(this.#hosts.map(({ ways }) => lookAt(ways[0], ways[1])));
+    const { currentPassword } = this.#login;
+    // Before the looks, which have less time than a command may take.
+    await currentPassword?.get().catch(() => undefined);
+    const looks = await Promise.all(
+      this.#hosts.map(({ ways }) => lookAt(this.#login, ways[0], ways[1])),
+    );
     const latest = Math.max(...looks.map(({ timeline }) => timeline));
     const found = looks.find(({ timeline }) => timeline === latest)?.way;
     if (found === undefined || (latest === 0 && this.#isKnown)) return;
     this.#isKnown = latest > 0;
-    if (found === this.#current) return;
-    this.#current = found;
-    this.#onMoved(found);
+    if (found !== this.#login.connectionString) this.#onMoved(found);
   }
 }
 
@@ -60,10 +64,11 @@ interface Look {
 }
 
 /** @param fallback tried when the server answers, and refuses `way` */
-async function lookAt(way: string, fallback?: string): Promise<Look> {
+async function lookAt(login: Login, way: string, fallback?: string): Promise<Look> {
   let client: pg.Client | undefined;
   try {
-    client = new pg.Client({
+    client = new LoginClient({
+      currentPassword: login.currentPassword,
       connectionString: way,
       connectionTimeoutMillis: LOOK_MS_MAX,
       query_timeout: LOOK_MS_MAX,
@@ -73,13 +78,8 @@ async function lookAt(way: string, fallback?: string): Promise<Look> {
     const standby = await client.query("select where pg_is_in_recovery()");
     return { way, timeline: standby.rowCount === 0 ? await timelineOf(client) : 0 };
   } catch (error) {
-    const stream = client?.connection.stream;
-    // When the server has no TLS, the driver closes its side in order, and its error has no code. A timeout destroys the stream.
-    const hasNoTls = errorCode(error) === "" && stream?.writableEnded === true && !stream.destroyed;
-    // 08P01 is how PgBouncer demands TLS.
-    const isRefused = isRefusal(error) || isCertificateError(error) || errorCode(error) === "08P01";
-    return fallback !== undefined && (hasNoTls || isRefused)
-      ? await lookAt(fallback)
+    return fallback !== undefined && isWayRefused(error)
+      ? await lookAt(login, fallback)
       : { way, timeline: 0 };
   } finally {
     // Not awaited: the goodbye may go unheard.

@@ -8,12 +8,14 @@ import type pg from "pg";
 
 import { answerWithin } from "./connection-watch.ts";
 import { asConnectionError, isWithheld } from "./errors.ts";
-import { sql, type Db } from "./sql.ts";
+import { sql, Statement, type Db } from "./sql.ts";
 
 /** Timeout for a new connection, and for the wait for a free one. */
 export const CONNECT_MS_MAX = 5_000;
 
 export interface SessionOptions {
+  /** To assume after the login. */
+  readonly role?: string | undefined;
   /** A statement that takes longer is cancelled by PostgreSQL. Absent: none is. */
   readonly statementMsMax?: number | undefined;
   /** The same for its wait for a lock. */
@@ -92,11 +94,14 @@ const COMPRESSION = `
     null; -- This PostgreSQL was built without it.
   end $$;`;
 
+/** An assumed role may neither see nor end the sessions of its login. */
+const AS_LOGIN = "set local role none";
+
 /** Applies the settings to a new connection, in one round trip. @param name not a startup option, which PgBouncer leaves in shared sessions */
 export async function prepareSession(
   client: pg.Client,
   name: string,
-  { planning, statementMsMax = 0, lockMsMax = 0 }: SessionOptions,
+  { role, planning, statementMsMax = 0, lockMsMax = 0 }: SessionOptions,
 ): Promise<Session> {
   const results = await answerWithin(client, CONNECT_MS_MAX, () =>
     // Disabled nodes look expensive to PostgreSQL before 18, which must not start the JIT compiler.
@@ -105,6 +110,8 @@ export async function prepareSession(
       set lock_timeout = ${lockMsMax};
       set jit = off;
       ${TIMEOUTS} ${MEANINGS} ${COMPRESSION} ${planning === "fresh" ? "" : STEADY_PLANS}
+      ${role === undefined ? "" : `set role ${client.escapeIdentifier(role)};`}
+      ${AS_LOGIN};
       select pid, backend_start::text as "startedAt", set_config('application_name', ${client.escapeLiteral(name)}, false) as name
         from pg_stat_activity where pid = pg_backend_pid()`),
   );
@@ -133,13 +140,17 @@ export async function endSessions(db: Db, broken: Set<Session>): Promise<void> {
        -- A pooler in between may have given the session to this connection.
        where pid <> pg_backend_pid()
     )`;
-  await db
-    .query(sql`${found} select pg_terminate_backend(pid) from session`)
-    .catch(async (error: unknown) => {
+  const asLogin = async (statement: Statement): Promise<readonly object[]> => {
+    await db.query(new Statement([`begin; ${AS_LOGIN}`], []));
+    return db.query(statement).finally(() => db.query(sql`rollback`));
+  };
+  await asLogin(sql`${found} select pg_terminate_backend(pid) from session`).catch(
+    async (error: unknown) => {
       if (!isWithheld(error)) throw error;
       // PostgreSQL ends them when it notices the break, see TIMEOUTS.
-      if ((await db.query(sql`${found} select from session`)).length > 0)
+      if ((await asLogin(sql`${found} select from session`)).length > 0)
         throw asConnectionError(new Error("The session of a broken connection has not ended yet"));
-    });
+    },
+  );
   for (const session of sessions) broken.delete(session);
 }

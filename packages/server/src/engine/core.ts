@@ -32,7 +32,6 @@ import { WorkerDoor } from "./dispatch/workers/worker-door.ts";
 import { Workers } from "./dispatch/workers/workers.ts";
 import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
 import { partitionEnsure } from "./store/event.ts";
-import type { LeaseSettings } from "./store/server.ts";
 import type { JobOwners } from "./transactions/job-owner.ts";
 import { incidentNoteTasks } from "./store/risk.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
@@ -59,7 +58,7 @@ export interface EngineOptions {
   readonly payloadBytesMax: number;
   /** How a job's worker is chosen. @default least-loaded */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
-  readonly idempotencyMs: number;
+  readonly idempotencyMs: () => number;
   /** See {@link StopsOptions.usualAttemptTimeoutMs}. */
   readonly usualAttemptTimeoutMs?: (() => number) | undefined;
   /** @default nothing is traced */
@@ -70,8 +69,6 @@ export interface EngineOptions {
   readonly aroundSubmit?: AroundSubmit | undefined;
   /** Whether untidy input is refused. @default it gets a warning */
   readonly isStrict?: boolean | undefined;
-  /** Stored for the whole cluster at the start. @default the stored times stay */
-  readonly leaseSettings?: LeaseSettings | undefined;
 }
 
 /** How long a start waits for a database that is unavailable for a moment, or for a machine that is busy. */
@@ -111,7 +108,6 @@ export async function startCore(options: EngineOptions): Promise<Core> {
       ),
     ),
   );
-  await atStart(options, () => lease.storeSettings());
   const core: Core = {
     ...options,
     owners: {},

@@ -109,7 +109,6 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
       if (isDraining) workerDoor.suspend("server_draining");
       else workerDoor.resume();
     }
-    await lease.storeSettings();
     const times = { serverLeaseMs: lease.serverLeaseMs, workerLeaseMs: lease.workerLeaseMs };
     if (!isDeepStrictEqual(times, logged)) logger.info(times, "lease times of the cluster");
     logged = times;

@@ -19,8 +19,7 @@ import {
   outboxLast,
   outboxLocate,
   outboxLook,
-  outboxSettingsPut,
-  type OutboxSettings,
+  outboxIsIgnored,
 } from "./store/outbox.ts";
 
 const DAY_MS = 86_400_000;
@@ -30,7 +29,7 @@ const DEFAULT_CALLER: Caller = {
 };
 
 interface OutboxOptions extends AccessOptions, Pick<Place, "recallProgram"> {
-  readonly outbox?: OutboxSettings;
+  readonly outbox?: { readonly isOn?: boolean | undefined };
   readonly enterAs: Entrance["enterAs"];
 }
 
@@ -43,9 +42,14 @@ export async function outboxModule(
     db,
     stopping: { signal },
   } = core;
-  await atStart(core, () => outboxSettingsPut(db, outbox));
   const callerOf = callersOf(access);
   const taking = { isOn: outbox.isOn, isOnByDefault: control === undefined };
+  if (outbox.isOn === undefined && (await atStart(core, () => outboxIsIgnored(db, taking)))) {
+    core.logger.warn(
+      { check: "outbox" },
+      "This server does not take the entries of the outbox, so their jobs need a relay. Set BATON_OUTBOX=on, or off if a relay runs.",
+    );
+  }
   const parts = { ...core, lanes };
   const lineOf = linesOf(parts);
   const taker = new Taker({

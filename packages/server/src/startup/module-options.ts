@@ -3,15 +3,14 @@ import type { AccessOptions } from "../access/module.ts";
 import { VERSION } from "../base/version.ts";
 import type { Config } from "../config/config.ts";
 import { readPolicyFile } from "../config/policy-file.ts";
-import { openSecretKeys } from "../config/secret-keys.ts";
 import { shareSeat } from "../db/server-pools.ts";
 import type { EngineOptions } from "../engine/core.ts";
-import type { Retention } from "../engine/dispatch/loops/pruner.ts";
 import { createHeartbeat } from "../notifications/channels/heartbeat.ts";
 import type { NotificationOptions } from "../notifications/module.ts";
 import { moduleOptionsOf } from "../plugins/module-options.ts";
 import type { Plugins } from "../plugins/start-plugins.ts";
 import type { ScheduleOptions } from "../schedules/module.ts";
+import type { SharedSettings } from "../settings/dispatch/shared-settings.ts";
 import type { ValueOptions } from "../values/module.ts";
 import type { WorkflowOptions } from "../workflows/module.ts";
 import type { Prepared } from "./prepare-process.ts";
@@ -26,13 +25,13 @@ export interface ModuleOptions
     ScheduleOptions,
     ValueOptions,
     Pick<WorkflowOptions, "publicUrl"> {
-  readonly retention: Retention;
+  readonly settings: Pick<SharedSettings, "retention" | "refreshOnce">;
   /** For what Conductor's executions publish. @default nothing */
   readonly config?: Config | undefined;
 }
 
 /** What can change while the server runs. */
-export interface LiveSettings extends Pick<Config, "callLimit" | "attemptTimeoutMs"> {
+export interface LiveSettings extends Pick<Config, "callLimit"> {
   readonly fileRoles: Awaited<ReturnType<typeof readPolicyFile>>;
 }
 
@@ -43,13 +42,15 @@ export async function readRoles(file: string | undefined): Promise<LiveSettings[
 
 export async function moduleOptions(
   { config, logger, tracing, sockets, seat }: Startup & Prepared,
-  { pools, budget, postgres }: ServerDatabase,
+  { pools, budget, settings, secretKeys }: ServerDatabase,
   plugins: Plugins,
   live: () => LiveSettings,
 ): Promise<ModuleOptions> {
   return {
     ...config,
-    usualAttemptTimeoutMs: () => live().attemptTimeoutMs,
+    usualAttemptTimeoutMs: () => settings.config.attemptTimeoutMs,
+    idempotencyMs: () => settings.config.idempotencyMs,
+    settings,
     name: config.serverName,
     access: config.access && {
       ...config.access,
@@ -70,7 +71,7 @@ export async function moduleOptions(
       config.heartbeatUrl === undefined
         ? undefined
         : createHeartbeat(config.heartbeatUrl, config.channelAddresses ?? "private"),
-    secretKeys: await openSecretKeys(config, postgres?.dataDirectory, logger),
+    secretKeys,
     spans: tracing?.spans,
     config,
   };

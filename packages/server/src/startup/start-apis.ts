@@ -110,7 +110,7 @@ export async function startApis(
           config.access.claims,
         ),
       version: VERSION,
-      retention: config.retention,
+      retention: () => database.settings.config.retention,
       valueBytesMax: config.valueBytesMax,
     });
     await http.ready();

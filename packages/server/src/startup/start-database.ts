@@ -2,10 +2,8 @@
 import { addAbortListener } from "node:events";
 import { existsSync } from "node:fs";
 
-import { createOutbox } from "@baton/sdk";
 import type { Logger } from "pino";
 
-import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import { requireUsableDatabase } from "../db/check-database.ts";
@@ -15,16 +13,15 @@ import { defaultDataDirectory } from "../db/embedded/data-directory.ts";
 import { socketUrlOf } from "../db/embedded/answering.ts";
 import { superviseEmbeddedPostgres, type SupervisedPostgres } from "../db/embedded/supervise.ts";
 import { temporaryDataDirectory } from "../db/embedded/temporary-directory.ts";
-import { isWithheld } from "../db/errors.ts";
 import { migrate } from "../db/migrate.ts";
 import { OutageLog } from "../db/outage-log.ts";
-import { openPlainPool } from "../db/plain-pool.ts";
 import { openServerPools } from "../db/server-pools.ts";
 import { noteRefusedServer, requireRightClock } from "../engine/transactions/refuse-server.ts";
 import { DatabaseMeasure } from "../telemetry/database-measure.ts";
+import { joinInstallation, type Installation } from "./join-installation.ts";
 import type { StartOptions, Startup } from "./startup.ts";
 
-export interface ServerDatabase {
+export interface ServerDatabase extends Installation {
   readonly pools: ReturnType<typeof openServerPools>;
   /** With its password. */
   readonly url: string;
@@ -42,7 +39,10 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
   if (postgres !== undefined) shutdown.add("PostgreSQL", () => postgres.stop());
   const outages = new OutageLog(logger);
   const database = {
-    connection: postgres?.connection ?? { connectionString: config.databaseUrl },
+    connection: postgres?.connection ?? {
+      connectionString: config.databaseUrl,
+      currentPassword: config.databasePassword,
+    },
     applicationName: `baton ${config.serverName}`.slice(0, 63),
     onError: (error: Error) => outages.failed(error),
   };
@@ -52,7 +52,6 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
     startup,
   );
   const url = config.databaseUrl ?? socketUrlOf(database.connection);
-  if (startup.sockets !== undefined && config.outbox.isOn === true) await installOutbox(url);
 
   const measures = { engine: new DatabaseMeasure(), reads: new DatabaseMeasure() };
   const budget = new ConnectionBudget(config.databaseConnections, connectionCount, (count) =>
@@ -67,22 +66,8 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
   shutdown.add("the database connections", () => db.close());
   shutdown.add("the database connections for reading", () => reads.close());
   shutdown.add("the database connection for leases", () => leases.close());
-  return { pools: { db, reads, leases }, url, budget, measures, postgres };
-}
-
-async function installOutbox(url: string): Promise<void> {
-  const pool = openPlainPool(url);
-  try {
-    await createOutbox(pool).install();
-  } catch (cause) {
-    if (!isWithheld(cause)) throw cause;
-    throw new AppError(
-      "invalid_config",
-      `Cannot install the outbox: ${reasonOf(cause)}. Let this role own the schema baton_outbox, or run \`baton outbox install\` as its owner.`,
-    );
-  } finally {
-    await pool.close();
-  }
+  const installation = await joinInstallation(startup, db, postgres?.dataDirectory);
+  return { ...installation, pools: { db, reads, leases }, url, budget, measures, postgres };
 }
 
 async function startPostgres(config: Config, logger: Logger): Promise<ServerDatabase["postgres"]> {

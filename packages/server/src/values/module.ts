@@ -26,11 +26,12 @@ export async function valueModule(
   // Jobs without large values do not wait for it.
   bucket?.check().catch(onError);
   const values = new ValueStore(db, bucket, onError);
+  const check = bucketCheck(db, bucket, stopping.signal);
   return {
     operations: provide(VALUES, { values, quotas, payloadBytesMax, valueBytesMax }),
     prune: () => ({
       stored_value: () => values.sweep(),
-      bucket_check: bucketCheck(db, bucket, stopping.signal),
+      bucket_check: check,
     }),
     close: async () => bucket?.close(),
   };

@@ -8,7 +8,7 @@ import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { ServerLease } from "../../src/engine/dispatch/loops/server-lease.ts";
 import { leaseFind } from "../../src/engine/store/overdue.ts";
-import { leaseSettingsPut } from "../../src/engine/store/server.ts";
+import { settingPut } from "../../src/settings/store/setting.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";
@@ -19,10 +19,14 @@ describe("the lease times of a cluster", () => {
     const cleanup = testCleanup(t);
     const db = await aDatabase(cleanup);
     const running = await anEngine(db, cleanup, { name: "running" });
-    const leaseSettings = { serverLeaseMs: 60_000, workerLeaseMs: 40_000 };
+    const values = {
+      BATON_CLUSTER_SERVER_LEASE_MS: "60000",
+      BATON_CLUSTER_WORKER_LEASE_MS: "40000",
+    };
 
-    await anEngine(db, cleanup, { name: "setting", leaseSettings });
-    const later = await anEngine(db, cleanup, { name: "later", leaseSettings: {} });
+    await settingPut(db, "setting", { stated: values, values });
+    await settingPut(db, "later", { stated: {}, values: {} });
+    const later = await anEngine(db, cleanup, { name: "later" });
 
     const stillOld = sql`select from baton.server where lease_ms <> 60000`;
     await until(async () => (await db.query(stillOld)).length === 0);
@@ -42,25 +46,6 @@ describe("the lease times of a cluster", () => {
     );
   });
 
-  it("are not changed by a server that is refused for its name, but by the successor of a dead one", async (t) => {
-    const db = await aDatabase(t);
-    const first = await ServerLease.take(db, { name: "one", version: "0" }, () => 0);
-    const leaseSettings = { workerLeaseMs: 2_000 };
-    const second = await ServerLease.take(
-      db,
-      { name: "one", version: "0", leaseSettings },
-      () => 0,
-    );
-
-    await second.storeSettings();
-    await first.renew();
-    assert.equal(first.workerLeaseMs, 7_000);
-
-    await first.giveUp();
-    await second.storeSettings();
-    assert.equal(second.workerLeaseMs, 2_000);
-  });
-
   it("never let a server count on more time than the others give it", async (t) => {
     const db = await aDatabase(t);
     let losesResponse = false;
@@ -77,7 +62,8 @@ describe("the lease times of a cluster", () => {
 
     for (const event of fastCheck.sample(events, 150)) {
       losesResponse = event === "lose";
-      if (typeof event === "number") await leaseSettingsPut(db, { serverLeaseMs: event });
+      if (typeof event === "number")
+        await db.query(sql`update baton.lease_setting set server_lease_ms = ${event}`);
       else if (event === "retake") await lease.retake();
       else if (event === "renew") await lease.renew();
       else await assert.rejects(lease.renew());

@@ -33,19 +33,21 @@ export interface SettingsOptions {
   /** @default 0: no value is stored by reference */
   readonly valueBytesMax?: number | undefined;
   /** For how long jobs are kept. @default what the settings have without a change */
-  readonly retention?: { readonly finishedDays: number; readonly deadDays: number } | undefined;
+  readonly retention?:
+    | (() => { readonly finishedDays: number; readonly deadDays: number })
+    | undefined;
 }
 
 export function settingsRoutes(app: HttpApp, options: SettingsOptions): void {
   const { version, payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT, retention } = options;
-  const settings: Static<typeof Settings> = {
+  const settings = (): Static<typeof Settings> => ({
     version,
-    finishedDays: retention?.finishedDays ?? RETENTION_FINISHED_DAYS_DEFAULT,
-    deadDays: retention?.deadDays ?? RETENTION_DEAD_DAYS_DEFAULT,
+    finishedDays: retention?.().finishedDays ?? RETENTION_FINISHED_DAYS_DEFAULT,
+    deadDays: retention?.().deadDays ?? RETENTION_DEAD_DAYS_DEFAULT,
     payloadBytesMax,
     valueBytesMax: options.valueBytesMax ?? 0,
     bulkJobsMax: BULK_JOBS_MAX,
-  };
+  });
   routesOf(app, "cluster")("GET /settings", {
     operationId: "getSettings",
     summary: "Returns the server's retention periods and size limits",
@@ -53,7 +55,7 @@ export function settingsRoutes(app: HttpApp, options: SettingsOptions): void {
     handler: async (request) => {
       // Only callers that the server knows are told.
       await request.operations.whoAmI();
-      return settings;
+      return settings();
     },
   });
 }

@@ -25,6 +25,7 @@ const DATABASE_SETTINGS = [
   "BATON_PROFILE",
   "BATON_CONFIG_FILE",
   "DATABASE_URL",
+  "BATON_DATABASE_PASSWORD_COMMAND",
   "BATON_DATA_DIRECTORY",
 ] as const;
 
@@ -94,7 +95,10 @@ async function requireDatabase({ databaseUrl, dataDirectory }: Config): Promise<
 /** The user's own PostgreSQL, or the embedded one, which no server may be using meanwhile. */
 async function withDatabase(config: Config, work: (db: Database) => Promise<void>): Promise<void> {
   if (config.databaseUrl !== undefined) {
-    return withConnection({ connectionString: config.databaseUrl }, work);
+    return withConnection(
+      { connectionString: config.databaseUrl, currentPassword: config.databasePassword },
+      work,
+    );
   }
   const dataDirectory = config.dataDirectory ?? (await defaultDataDirectory());
   const postgres = await superviseEmbeddedPostgres({ dataDirectory });

@@ -22,12 +22,6 @@ export interface ServerFacts {
   readonly leaseMs: number;
 }
 
-/** Lease times of the cluster, in milliseconds. Absent: unchanged. */
-export interface LeaseSettings {
-  readonly serverLeaseMs?: number | undefined;
-  readonly workerLeaseMs?: number | undefined;
-}
-
 /** The lease times that the cluster has stored. */
 export interface StoredLeases {
   readonly server_lease_ms: number;
@@ -46,25 +40,6 @@ export interface Renewal extends StoredLeases {
   readonly renewal_count: number;
   /** Whether commits wait for a standby. */
   readonly is_synchronous: boolean;
-}
-
-export async function leaseSettingsPut(db: Db, settings: LeaseSettings): Promise<void> {
-  const { serverLeaseMs = null, workerLeaseMs = null } = settings;
-  await db.query(sql`
-    update baton.lease_setting
-       set server_lease_ms = coalesce(${serverLeaseMs}::integer, server_lease_ms),
-           worker_lease_ms = coalesce(${workerLeaseMs}::integer, worker_lease_ms)
-     where server_lease_ms <> ${serverLeaseMs}::integer or worker_lease_ms <> ${workerLeaseMs}::integer`);
-}
-
-/** Whether an earlier server of the same name has not stopped: it runs, or was killed and is not yet declared dead. */
-export async function serverHasNamesake(db: Db, serverId: number): Promise<boolean> {
-  const rows = await db.query(sql`
-    select
-      from baton.server as own
-      join baton.server as other on other.name = own.name and other.id < own.id
-     where own.id = ${serverId} and other.stopped_at is null`);
-  return rows.length > 0;
 }
 
 export async function leaseSettingsGet(db: Db): Promise<StoredLeases> {

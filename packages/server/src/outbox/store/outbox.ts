@@ -8,18 +8,6 @@ import type { Scope } from "../../base/scope.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, Statement } from "../../db/sql.ts";
 
-/** Undefined keeps what is stored. */
-export interface OutboxSettings {
-  readonly isOn?: boolean | undefined;
-  readonly role?: string | undefined;
-}
-
-export async function outboxSettingsPut(db: Db, { isOn, role }: OutboxSettings): Promise<void> {
-  if ((isOn ?? role) === undefined) return;
-  await db.query(sql`
-    update baton.outbox_setting set is_on = coalesce(${isOn ?? null}, is_on), role = coalesce(${role ?? null}, role) where is_only`);
-}
-
 export interface Look {
   readonly role: string | null;
   /** Whether producers have been sending wake-ups. */
@@ -41,6 +29,13 @@ export interface Load {
 export interface Taking {
   readonly isOn: boolean | undefined;
   readonly isOnByDefault: boolean;
+}
+
+/** Whether there is an outbox, which a server without a setting of its own leaves alone. */
+export async function outboxIsIgnored(db: Db, { isOnByDefault }: Taking): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.outbox_setting where not coalesce(is_on, ${isOnByDefault}) and to_regnamespace('baton_outbox') is not null`);
+  return rows.length > 0;
 }
 
 /** Also tells producers whether to send wake-ups. @returns undefined if this server takes no entries */

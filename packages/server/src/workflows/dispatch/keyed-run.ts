@@ -26,7 +26,7 @@ interface FoundRun {
 
 /** @param input with the defaults of its schema */
 export function keyedRun(
-  context: { readonly namespaceId: number; readonly idempotencyMs: number },
+  context: { readonly namespaceId: number; readonly idempotencyMs: () => number },
   { request, program, compiled }: FoundRun,
   input: string,
 ): KeyedRun {
@@ -60,7 +60,7 @@ export function keyedRun(
       : {
           key: idempotencyKey,
           ...runFingerprints(request, program, delay),
-          keepMs: context.idempotencyMs,
+          keepMs: context.idempotencyMs(),
           isFreedAtEnd: request.isKeyFreedAtEnd === true,
         };
   // The keys of jobs begin with a task's name.
@@ -72,7 +72,7 @@ export interface SubscribedRunParts {
   readonly db: Database;
   readonly runs: RunParts;
   readonly workflowLookup: WorkflowLookup;
-  readonly idempotencyMs: number;
+  readonly idempotencyMs: () => number;
 }
 
 /** The run that an app event starts. @throws AppError workflow_not_found, invalid_argument, and those of `checkInputs` */

@@ -21,7 +21,7 @@ export interface WorkflowParts {
   /** By the id of a namespace. */
   readonly stepPlaces: Map<number, StepPlaces>;
   /** How long idempotency keys are kept. */
-  readonly idempotencyMs: number;
+  readonly idempotencyMs: () => number;
   /** Only the servers of one database know it. */
   readonly signingKey: string;
   /** Aborts when a key or session ends. @throws AppError unauthenticated if it has ended */

@@ -15,6 +15,7 @@ import { agoText } from "../../output/time-text.ts";
 import { openLifetime } from "../../run/lifetime.ts";
 import { createLogger } from "../../run/log.ts";
 import { apiKeyFor } from "../../saved-keys.ts";
+import { passwordByCommand } from "../../../db/login/password.ts";
 
 interface Flags {
   readonly databaseUrl?: string;
@@ -138,7 +139,10 @@ function poolOf({ databaseUrl }: Flags): ReturnType<typeof openPlainPool> {
   if (!databaseUrl)
     throw usageError(`Name your application's database with --database-url or ${URL_VARIABLE}.`);
   try {
-    return openPlainPool(databaseUrl);
+    // This can be another database than Baton's, which must not get the password of that.
+    const hasOwn = /\/\/[^/]*:[^/]+@|password\s*=/.test(databaseUrl);
+    const command = hasOwn ? undefined : process.env["BATON_DATABASE_PASSWORD_COMMAND"];
+    return openPlainPool(databaseUrl, passwordByCommand(command));
   } catch (error) {
     if (!(error instanceof AppError)) throw error;
     throw usageError(error.message.replace("DATABASE_URL", URL_VARIABLE));

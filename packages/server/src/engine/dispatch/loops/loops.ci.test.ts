@@ -13,7 +13,6 @@ import { sql } from "../../../db/sql.ts";
 import { eventFloor } from "../../store/event.ts";
 import { jobSucceed } from "../../store/jobs/job-finish.ts";
 import { jobGet } from "../../store/jobs/job-read.ts";
-import { leaseSettingsPut } from "../../store/server.ts";
 import { workerDetach } from "../../store/worker.ts";
 import { changeLeader, drainServer } from "../../transactions/change-cluster.ts";
 import { NO_OWNERS } from "../../transactions/job-owner.ts";
@@ -176,7 +175,7 @@ describe("background duties", () => {
     for (const serverLeaseMs of [2_000, 30_000]) {
       it(`declares a server dead after the cluster's lease of ${serverLeaseMs} ms`, async (t) => {
         const { own, passAt } = await aReaper(t);
-        await leaseSettingsPut(own, { serverLeaseMs });
+        await own.query(sql`update baton.lease_setting set server_lease_ms = ${serverLeaseMs}`);
         const other = await ServerLease.take(own, IDENTITY, () => 0);
         await other.renew();
 

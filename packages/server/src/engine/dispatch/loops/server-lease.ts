@@ -6,12 +6,9 @@ import type { LeaseTerms } from "../../domain/worker-hello.ts";
 import type { Lineage } from "../../store/lineage.ts";
 import {
   leaseSettingsGet,
-  leaseSettingsPut,
-  serverHasNamesake,
   serverRenew,
   serverStart,
   serverStop,
-  type LeaseSettings,
   type Renewal,
   type StoredLeases,
 } from "../../store/server.ts";
@@ -20,8 +17,6 @@ import { adoptLineage, followLineage, type Restore } from "../../transactions/li
 export interface ServerIdentity {
   readonly name: string;
   readonly version: string;
-  /** What it was told to store for the cluster. */
-  readonly leaseSettings?: LeaseSettings | undefined;
 }
 
 export interface ServerAddresses {
@@ -40,7 +35,6 @@ export class ServerLease implements LeaseTerms {
   #renewedAtMs: number;
   #renewal: Renewal | undefined;
   #stored: StoredLeases;
-  #unstored: LeaseSettings | undefined;
   #addresses: ServerAddresses = { grpcAddress: undefined, httpAddress: undefined };
 
   /** Books the start of this server. */
@@ -74,7 +68,6 @@ export class ServerLease implements LeaseTerms {
     this.#id = id;
     this.#renewedAtMs = renewedAtMs;
     this.#stored = stored;
-    this.#unstored = identity.leaseSettings;
   }
 
   /** Another one after each time it was lost. */
@@ -143,18 +136,6 @@ export class ServerLease implements LeaseTerms {
   /** Tells the others where this server listens, from the next renewal on. */
   announce(addresses: ServerAddresses): void {
     this.#addresses = addresses;
-  }
-
-  /** Stores its settings for the cluster, once. It waits while another server has its name, for which it may yet be refused. */
-  async storeSettings(): Promise<void> {
-    if (this.#unstored === undefined || (await serverHasNamesake(this.#db, this.#id))) return;
-    await leaseSettingsPut(this.#db, this.#unstored);
-    this.#unstored = undefined;
-    // A longer lease for itself counts only from a renewal on.
-    this.#stored = {
-      ...this.#stored,
-      worker_lease_ms: (await leaseSettingsGet(this.#db)).worker_lease_ms,
-    };
   }
 
   /** Renews it. @returns false when this server was declared dead */

@@ -21,7 +21,7 @@ const REPORT_MS = 60_000;
 
 export interface PlacementOptions {
   readonly workers: Workers;
-  readonly idempotencyMs: number;
+  readonly idempotencyMs: () => number;
   readonly announce: (effects: Effects) => void;
   /** Reports that a job of this lane has a list as one ordered key. */
   readonly onListKey?: (laneId: number) => void;
@@ -57,12 +57,12 @@ export class Placement {
     entrants: readonly Entrant<CheckedJob>[],
     { defer = (deliver) => deliver(), ...admission }: Admission,
   ): Promise<Admitted["verdicts"]> {
-    const { idempotencyMs: keepMs, announce } = this.#options;
+    const { idempotencyMs, announce } = this.#options;
     const jobs = jobsOf(entrants);
     const startMs = performance.now();
     let slots: Slots = [];
     const { verdicts, effects } = await admitJobs(tx, entrants, {
-      keepMs,
+      keepMs: idempotencyMs(),
       namespaceId: jobs[0]?.lane.namespaceId ?? 0,
       place: (fresh, mayStart) => {
         const only = fresh.length < jobs.length ? new Set(fresh) : undefined;

@@ -192,7 +192,10 @@ describe("Submissions", () => {
     await until(() => session.freeCount === 1);
 
     assert.deepEqual([state, await rowsOf(lane.queue)], ["running", [{ id: jobId, state }]]);
-    assert.deepEqual(jobs.map(({ id }) => id), [jobId]);
+    assert.deepEqual(
+      jobs.map(({ id }) => id),
+      [jobId],
+    );
   });
 
   it("gives a job to no second worker when one of another server has it before the insert is repeated", async () => {

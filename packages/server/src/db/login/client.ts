@@ -1,0 +1,51 @@
+/** The driver's client, with a current password. Every connection to a user's database is one of these. */
+import { readFile } from "node:fs/promises";
+
+import pg from "pg";
+
+import { isLoginRefused } from "../errors.ts";
+import type { CurrentPassword } from "./password.ts";
+
+export interface Login extends pg.ClientConfig {
+  /** Takes precedence over any other password. The driver's own function would be ignored beside a connection string. */
+  readonly currentPassword?: CurrentPassword | undefined;
+}
+
+export class LoginClient extends pg.Client {
+  /** Whether the server has asked for the password, and its source has given none so far. */
+  lacksPassword = false;
+
+  constructor(login: Login = {}) {
+    super(login);
+    const { currentPassword, connectionString } = login;
+    // The driver leaves the socket open when it gives a login up itself, as for a missing password.
+    const close = (): void => void setImmediate(() => this.connection.stream.destroy());
+    this.connection.once("error", close);
+    const file = new URLSearchParams(connectionString?.split("?")[1]).get("passfile");
+    if (currentPassword !== undefined) {
+      Reflect.set(this, "password", async () => {
+        this.lacksPassword = true;
+        const password = await currentPassword.get();
+        this.lacksPassword = false;
+        return password;
+      });
+      this.connection.once("errorMessage", (error) => {
+        if (isLoginRefused(error)) currentPassword.forget();
+      });
+    } else if (file && !this.password) Reflect.set(this, "password", () => lookUp(file, this));
+  }
+}
+
+/** The driver reads only the file of PGPASSFILE. @see https://www.postgresql.org/docs/current/libpq-pgpass.html */
+async function lookUp(file: string, client: pg.Client): Promise<string | undefined> {
+  const hosts = client.host.startsWith("/") ? [client.host, "localhost"] : [client.host];
+  const wanted = [hosts, [String(client.port)], [client.database], [client.user]];
+  const lines = (await readFile(file, "utf8")).replace(/^\uFEFF/, "").split(/\r?\n/);
+  return lines
+    .map((line) =>
+      Array.from(`${line}:`.matchAll(/((?:\\.|[^\\:])*):/g), ([, field = ""]) =>
+        field.replaceAll(/\\(.)/g, "$1"),
+      ),
+    )
+    .find((fields) => wanted.every((own, at) => ["*", ...own].includes(fields[at])))?.[4];
+}

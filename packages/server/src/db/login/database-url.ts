@@ -1,0 +1,66 @@
+/**
+ * Turns the forms in which applications name their database into libpq's URL.
+ *
+ * @see https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-CONNSTRING
+ */
+
+export const DATABASE_URL_RULE =
+  "must begin with postgres:// or postgresql://, with any +driver, or be pairs such as host=db dbname=shop, without a service";
+
+/** Of SQLAlchemy and of dj-database-url. */
+const OTHER_URL =
+  /^(?:postgres(?:ql)?\+\w+|postgis|pgsql):\/\/([^/]*@)?([^/?]*)\/?([^?]*)\??(.*)$/s;
+const PAIR = /\s*(\w+)\s*=\s*(?:'((?:\\.|[^\\'])*)'|(?!')((?:\\.|[^\s\\])*))/gsy;
+
+/** @returns undefined unless it keeps {@link DATABASE_URL_RULE} */
+export function readDatabaseUrl(text: string): string | undefined {
+  if (/^postgres(ql)?:\/\//.test(text)) return text;
+  const url = OTHER_URL.exec(text);
+  if (url !== null) {
+    const [, login = "", hosts = "", database = "", query] = url;
+    return urlOf(new URLSearchParams(query), { login, hosts, database });
+  }
+  const pairs = [...text.matchAll(PAIR)];
+  if (pairs.length === 0 || text.replaceAll(PAIR, "").trim() !== "") return undefined;
+  const parameters = new URLSearchParams();
+  for (const [, name = "", quoted, plain = ""] of pairs)
+    parameters.set(name, (quoted ?? plain).replaceAll(/\\(.)/gs, "$1"));
+  return urlOf(parameters, { login: "", hosts: "", database: "" });
+}
+
+/** The driver ignores `dbname`, `hostaddr` and `service`, and would silently reach another database. */
+function urlOf(
+  parameters: URLSearchParams,
+  given: Readonly<Record<"login" | "hosts" | "database", string>>,
+): string | undefined {
+  if (parameters.has("service")) return undefined;
+  const take = (name: string): string => {
+    const value = parameters.getAll(name).join(",");
+    parameters.delete(name);
+    return value;
+  };
+  const [addresses, names] = [take("hostaddr"), take("host")];
+  const hosts = addresses || names ? hostsOf(addresses || names, take("port")) : given.hosts;
+  // The driver decodes a path with decodeURI.
+  const database = encodeURI(take("dbname")) || given.database;
+  // That is asyncpg's name.
+  const ssl = take("ssl");
+  if (ssl) parameters.set("sslmode", { true: "verify-full", false: "disable" }[ssl] ?? ssl);
+  const query = Array.from(parameters, ([name, value]) => `${name}=${encodeURIComponent(value)}`);
+  const port = hosts === given.hosts || /:\d+$/.test(hosts) ? "" : /:\d+$/.exec(given.hosts)?.[0];
+  return `postgresql://${given.login}${hosts}${port ?? ""}/${database}?${query.join("&")}`.replace(
+    /\?$/,
+    "",
+  );
+}
+
+function hostsOf(names: string, portList: string): string {
+  const ports = portList.split(",");
+  const hosts = names.split(",").map((name, index) => {
+    const port = ports[ports.length === 1 ? 0 : index];
+    const isIpv6 = /^[^[].*:.*:|^::/.test(name);
+    const host = name.startsWith("/") ? encodeURIComponent(name) : isIpv6 ? `[${name}]` : name;
+    return port ? `${host}:${port}` : host;
+  });
+  return hosts.join(",");
+}

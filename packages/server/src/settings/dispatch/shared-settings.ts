@@ -1,0 +1,146 @@
+/** Stores what this server states for the installation, and adopts the rest. */
+import { isDeepStrictEqual } from "node:util";
+
+import type { Logger } from "pino";
+
+import { AuditLog } from "../../access/dispatch/audit-log.ts";
+import { auditWriter } from "../../access/dispatch/audit-writer.ts";
+import { auditInsert } from "../../access/store/audit.ts";
+import type { Config } from "../../config/config.ts";
+import { readShared, type SharedConfig, type Stated } from "../../config/shared-settings.ts";
+import type { Database, Db } from "../../db/db.ts";
+import type { SecretKeys } from "../../engine/transactions/secrets.ts";
+import { changesOf, keyFindings, KEYS, settingsInForce } from "../domain/agreement.ts";
+import {
+  keyIdsInUse,
+  settingList,
+  settingLock,
+  settingPut,
+  settingSettle,
+} from "../store/setting.ts";
+
+interface SharedSettingsOptions extends Pick<Config, "serverName" | "stated" | "audit"> {
+  readonly db: Database;
+  readonly logger: Logger;
+  readonly secretKeys: SecretKeys;
+  /** Stated only where the installation has no value. */
+  readonly proposed?: Stated;
+}
+
+/** Sizes and stores are read once, by many parts. */
+const NEEDS_RESTART = /_BYTES_MAX$|^BATON_(VALUE_STORE|S3_|CHANNEL_)/;
+
+export class SharedSettings {
+  readonly #options: SharedSettingsOptions;
+  #stated: Stated;
+  /** What this server has last stored. */
+  #stored: Stated | undefined;
+  #texts: Stated = {};
+  #config = readShared({});
+
+  /** Before the server takes its lease. */
+  static async open(options: SharedSettingsOptions): Promise<SharedSettings> {
+    const { db, logger, stated, serverName } = options;
+    const settings = new SharedSettings(options);
+    const own = await settings.#store(0);
+    const stored = await settingList(db);
+    settings.#apply(settingsInForce(stated, stored));
+    const adopted = Object.entries(stored.values).filter(
+      ([name, value]) => value && name !== KEYS && !(name in stated),
+    );
+    if (adopted.length > 0)
+      logger.info({ settings: Object.fromEntries(adopted) }, "adopted the stored settings");
+    const running = { ...stored.running, [serverName]: own };
+    for (const { check, message, remedy } of keyFindings(running, await keyIdsInUse(db)))
+      logger.warn({ check }, `${message} ${remedy}`);
+    return settings;
+  }
+
+  private constructor(options: SharedSettingsOptions) {
+    this.#options = options;
+    this.#stated = options.stated;
+  }
+
+  /** As of the last refresh. */
+  get config(): SharedConfig {
+    return this.#config;
+  }
+
+  textOf(name: string): string | undefined {
+    return this.#texts[name] || undefined;
+  }
+
+  /** For a reload, which the next refresh stores. Removing a setting from a running server states its default. */
+  restate(name: string, value: string | undefined): void {
+    if ((value ?? "") === (this.#stated[name] ?? "")) return;
+    this.#stated = { ...this.#stated, [name]: value ?? "" };
+    this.#apply({ ...this.#texts, [name]: value ?? "" });
+  }
+
+  async refreshOnce(): Promise<void> {
+    const { db, logger } = this.#options;
+    await this.#store(1);
+    const stored = await settingList(db);
+    const texts = settingsInForce(this.#stated, stored);
+    const late = Object.keys(texts).filter(
+      (name) => NEEDS_RESTART.test(name) && texts[name] !== (this.#texts[name] ?? ""),
+    );
+    if (late.length > 0)
+      logger.warn(
+        { settings: late },
+        "another server has changed these settings; restart this one",
+      );
+    this.#apply(texts);
+  }
+
+  /** For a pass that deletes. It is read anew, because another server may just have raised it. */
+  async retention(): Promise<SharedConfig["retention"]> {
+    const { db, serverName } = this.#options;
+    await settingSettle(db, serverName);
+    return readShared(settingsInForce(this.#stated, await settingList(db))).retention;
+  }
+
+  #apply(texts: Stated): void {
+    if (!isDeepStrictEqual(texts, this.#texts)) this.#config = readShared(texts);
+    this.#texts = texts;
+  }
+
+  /** It waits while another server has its name, for which it may yet be refused. @returns all that it states */
+  async #store(ownLeaseCount: number): Promise<Stated> {
+    const { db, logger, serverName, secretKeys, proposed = {} } = this.#options;
+    const ids = (await secretKeys()).map(({ id }) => id).join(",");
+    const stated = { ...this.#stated, ...(ids && { [KEYS]: ids }) };
+    if (isDeepStrictEqual(stated, this.#stored)) return stated;
+    await db.transaction(async (tx) => {
+      if ((await settingLock(tx, serverName)) > ownLeaseCount) return;
+      const { values: before } = await settingList(tx);
+      const values = Object.fromEntries([
+        ...Object.entries(proposed).filter(([name]) => !before[name]),
+        // A reload must not undo what later servers have stored for its other settings.
+        ...Object.entries(stated).filter(([name, value]) => value !== this.#stored?.[name]),
+      ]);
+      await settingPut(tx, serverName, { stated, values });
+      const changes = changesOf(values, { ...proposed, ...before });
+      await this.#audit(tx, changes);
+      tx.onCommit(() => {
+        this.#stored = stated;
+        if (changes.length > 0)
+          logger.info({ changes }, "changed the settings of the installation");
+      });
+    });
+    return stated;
+  }
+
+  /** Also without an audit log of its own: a script has none, and changes the settings of servers that have. */
+  async #audit(tx: Db, changes: readonly string[]): Promise<void> {
+    const { db, serverName: server, audit: target = "database" } = this.#options;
+    const log = new AuditLog({
+      server,
+      write: target === "database" ? (link) => auditInsert(tx, link) : auditWriter(target, db),
+    });
+    const caller = { name: `server ${server}`, permissions: new Set<never>() };
+    for (const object of changes)
+      log.add(caller, { operation: "settingPut", object, result: "ok" });
+    await log.flushOnce();
+  }
+}

@@ -1,0 +1,69 @@
+/** Whose word counts for a setting of the installation (ADR 28). */
+import type { Finding } from "../../base/finding.ts";
+import { RETENTION_DAYS_MAX } from "../../base/limits.ts";
+
+type Texts = Readonly<Record<string, string>>;
+
+interface Stored {
+  readonly values: Readonly<Record<string, string | null>>;
+  readonly running: Readonly<Record<string, Texts>>;
+}
+
+/** Its stored value is the fingerprints of the keys, with commas. */
+export const KEYS = "BATON_SECRETS_KEY";
+/** Any server deletes the history of all, and that cannot be undone. */
+const RETENTIONS = [
+  "BATON_RETENTION_FINISHED_DAYS",
+  "BATON_RETENTION_DEAD_DAYS",
+  "BATON_AUDIT_DAYS",
+];
+
+/** A server's own statement, or else the stored value. Of a retention, the longest among these and those of running servers. */
+export function settingsInForce(own: Texts, { values, running }: Stored): Texts {
+  const stored = Object.entries(values).map(([name, value]) => [name, value ?? ""] as const);
+  const longest = RETENTIONS.map((name) => {
+    if (values[name] === null && !own[name]) return [name, String(RETENTION_DAYS_MAX)] as const;
+    const days = [own, values, ...Object.values(running)].map((one) => Number(one[name] ?? 0));
+    return [name, String(Math.max(...days) || "")] as const;
+  });
+  return Object.fromEntries([...stored, ...Object.entries(own), ...longest]);
+}
+
+/** For the audit log. A first key changes nothing. */
+export function changesOf(values: Texts, before: Stored["values"]): readonly string[] {
+  return Object.entries(values)
+    .filter(([name, value]) => value !== (before[name] ?? (name === KEYS ? value : "")))
+    .map(([name, value]) => {
+      const former = before[name] === null ? "unknown" : before[name] || "default";
+      return `${name}: ${former} to ${value || "default"}`;
+    });
+}
+
+/** Servers that lack a key which stored secrets need. One that has keys also needs those with which the others encrypt. */
+export function keyFindings(
+  running: Stored["running"],
+  idsInUse: readonly string[],
+): readonly Finding[] {
+  const idsOf = (stated: Texts): readonly string[] => stated[KEYS]?.split(",") ?? [];
+  const encrypting = Object.values(running).flatMap((stated) => idsOf(stated).slice(0, 1));
+  return Object.entries(running).flatMap(([server, stated]) => {
+    const own = new Set(idsOf(stated));
+    const lacked = new Set([...idsInUse, ...(own.size > 0 ? encrypting : [])]).difference(own);
+    if (lacked.size === 0) return [];
+    return {
+      severity: "warning",
+      check: "settings",
+      message: `The server ${server} lacks the secrets key with the fingerprint ${[...lacked].join(", ")}, so jobs that need its secrets fail there.`,
+      remedy: `Give all servers the same ${KEYS}.`,
+    };
+  });
+}
+
+export function retentionFindings(unsettled: readonly string[]): readonly Finding[] {
+  return unsettled.map((name) => ({
+    severity: "warning",
+    check: "settings",
+    message: `No server has stated ${name} since the upgrade, and the earlier value is unknown. That history is kept, and grows.`,
+    remedy: `Start a server once with ${name}.`,
+  }));
+}
