@@ -81,7 +81,7 @@ describe("embedBaton", () => {
     await assert.rejects(old.enqueue(greet, "Bo"), /closed/);
   });
 
-  it("starts with a role that owns its two schemas, and may create no other", async (t) => {
+  it("starts with a role that may create no schema, and says what its transactions need", async (t) => {
     const stage = aStage(t);
     const connection = await anEmptyDatabaseConnection(stage);
     const user = `embedder_${process.pid}`;
@@ -96,11 +96,17 @@ describe("embedBaton", () => {
       tasks: [greet],
     };
 
-    await assert.rejects(embedBaton(options), /own the schema baton_outbox/);
-    await admin.query(`create schema baton_outbox authorization ${user}`);
+    await using without = await embedBaton(options);
+    await admin.query("begin");
+    const refusal = await without.enqueue(greet, "Ada", { tx: admin }).then(() => "", String);
+    await admin.query(`${/create schema.*;/.exec(refusal)?.[0]} commit`);
+    await without.stop();
     await using baton = await embedBaton(options);
+    await admin.query("begin");
+    const job = await baton.enqueue(greet, "Ada", { tx: admin });
+    await admin.query("commit");
 
-    assert.equal(await (await baton.enqueue(greet, "Ada")).result(), "Hello, Ada!");
+    assert.equal(await job.result(), "Hello, Ada!");
   });
 
   it("installs the outbox from several processes at once, at any isolation level", async (t) => {

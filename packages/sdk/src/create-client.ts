@@ -319,6 +319,7 @@ export class BatonClient implements Client {
     if (specs.length === 0) return written;
     await this.#throughMiddleware(specs, async (jobs) => {
       written = await writeEntries(
+        this.#services.connection,
         tx,
         await Promise.all(
           jobs.map(async (job) => entryOfJob(await encoded(job, codec), namespace)),

@@ -97,6 +97,7 @@ export type { EntryRequest, Route } from "./outbox/delivery.ts";
 export { ACROSS_TASKS, PARKED, type OrderKeys, type Stuck } from "./outbox/held-keys.ts";
 export { OUTLINES_MAX, type EntryOutline } from "./outbox/line-store.ts";
 export { Line, type VersionedKeys } from "./outbox/line.ts";
+export { setOutboxProof } from "./outbox/proof.ts";
 export {
   CLAIM_ENTRIES_MAX,
   OUTLINE_BYTES_MAX,

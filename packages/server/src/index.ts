@@ -27,6 +27,8 @@ export interface EmbedOptions extends Omit<WorkerOptions, "tasks">, ClientOption
   readonly tasks?: readonly Task[] | undefined;
   /** Your PostgreSQL, usually the application's own. DATABASE_URL is not read. @default the embedded PostgreSQL */
   readonly databaseUrl?: string | undefined;
+  /** Called for new connections to it, as for an IAM token. @default the password of the URL */
+  readonly databasePassword?: (() => string | Promise<string>) | undefined;
   /** Of the embedded PostgreSQL. @default .baton in the working directory, except in production */
   readonly dataDirectory?: string | undefined;
   /** How many replicas run a server on this database, 1 to 1,000. Further ones use theirs. @default 4 */
@@ -99,7 +101,7 @@ const READERS = {
   ...{ tasks: WORKER, workflows: WORKER, queues: WORKER, slots: WORKER, prefetch: WORKER },
   ...{ name: WORKER, labels: WORKER, leaseMs: WORKER, source: WORKER, version: WORKER },
   ...{ codeVersion: WORKER, onError: WORKER, loader: WORKER, fatal: WORKER },
-  ...{ prune: WORKER, databaseSchema: WORKER },
+  ...{ prune: WORKER, databaseSchema: WORKER, databasePassword: SERVER },
   ...{ address: BOTH, namespace: BOTH, apiKey: BOTH, token: BOTH, tls: BOTH, credentials: BOTH },
   ...{ codec: BOTH, logger: BOTH, middleware: BOTH, secretsInText: BOTH },
 };

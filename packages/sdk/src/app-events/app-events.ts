@@ -98,7 +98,11 @@ export function makeEmit({ services }: Calls, limits: CallLimits) {
     const { codec, namespace } = services.connection;
     return {
       id,
-      ...(await writeEntry(tx, entryOfEvent(await encoded(request, codec), namespace))),
+      ...(await writeEntry(
+        services.connection,
+        tx,
+        entryOfEvent(await encoded(request, codec), namespace),
+      )),
     };
   }
   return emit;

@@ -11,6 +11,7 @@ import { readOptions } from "../time/time-options.ts";
 import { resolveConnection, type ConnectionOptions } from "../transport/connection.ts";
 import { openServices } from "../transport/services.ts";
 import { messageOf } from "../worker/job-error.ts";
+import { whileRelaying } from "./proof.ts";
 import { pruneStepResults } from "./prune.ts";
 import { runRelay } from "./relay.ts";
 import { OUTBOX_SQL } from "./schema.ts";
@@ -150,7 +151,7 @@ export function createOutbox(pool: OutboxPool): Outbox {
           logger.warn("idle database connection lost", { error: messageOf(error) }),
         );
       try {
-        await runRelay({ pool, services, logger, pollIntervalMs, signal });
+        await whileRelaying(runRelay({ pool, services, logger, pollIntervalMs, signal }));
       } finally {
         services.close();
       }

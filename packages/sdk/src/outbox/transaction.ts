@@ -1,5 +1,6 @@
 /** Writes an outbox entry through the transaction object of a driver or an ORM, without depending on any. */
 import { BatonError } from "../base/errors.ts";
+import { outboxProofOf, type OutboxProof } from "./proof.ts";
 
 type Method = (...parameters: never[]) => unknown;
 
@@ -42,6 +43,11 @@ export interface NewEntry {
   readonly options: object;
 }
 
+/** Of the client that writes. */
+interface Server {
+  readonly address: string;
+}
+
 /** Also true for `tx: undefined`, which must not pass for a call without a transaction. */
 export function hasTransaction(options: unknown): options is InTransaction {
   return typeof options === "object" && options !== null && "tx" in options;
@@ -58,19 +64,20 @@ export function takeTransaction<Options>(given: Options | InTransaction): {
 }
 
 /** @throws as {@link writeEntries} */
-export async function writeEntry(tx: unknown, entry: NewEntry): Promise<OutboxHandle> {
-  const [handle] = await writeEntries(tx, [entry]);
+export async function writeEntry(to: Server, tx: unknown, entry: NewEntry): Promise<OutboxHandle> {
+  const [handle] = await writeEntries(to, tx, [entry]);
   if (handle === undefined) throw new Error("the outbox answered one entry with no id");
   return handle;
 }
 
-/** @throws BatonError invalid_argument: `tx` is no open transaction, and nothing was written; the driver's errors */
+/** @throws BatonError invalid_argument: `tx` is no open transaction, and nothing was written; invalid_config: see proof.ts; the driver's errors */
 export async function writeEntries(
+  to: Server,
   tx: unknown,
   entries: readonly NewEntry[],
 ): Promise<readonly OutboxHandle[]> {
   if (entries.length === 0) return [];
-  const ids = await insert(tx, entries).catch((error: unknown) => {
+  const ids = await insert(tx, entries, outboxProofOf(to.address)).catch((error: unknown) => {
     const reasons = [error, Reflect.get(Object(error), "cause")].map(String);
     if (!reasons.some((reason) => reason.includes("kind_is_job_or_run"))) throw error;
     throw invalid("needs a newer outbox for signals; run baton outbox install again");
@@ -80,17 +87,27 @@ export async function writeEntries(
 }
 
 /** @returns their ids, with commas; undefined outside a transaction */
-async function insert(tx: unknown, entries: readonly NewEntry[]): Promise<string | undefined> {
+async function insert(
+  tx: unknown,
+  entries: readonly NewEntry[],
+  proof: OutboxProof | undefined,
+): Promise<string | undefined> {
   const [first] = entries;
+  const isProven = proof?.covers(tx) ?? true;
   // As a parameter of its own, a lone surrogate would silently become another character.
-  if (entries.length === 1 && first?.name.isWellFormed() && isIdleInTransaction(tx)) {
+  if (isProven && entries.length === 1 && first?.name.isWellFormed() && isIdleInTransaction(tx)) {
     const { kind, name, input, options, namespace } = first;
     const text = "select baton_outbox.enqueue($1, $2, $3::text, $4, $5)::text as id";
     return firstId(tx, text, [kind, name, input, JSON.stringify(options), namespace]);
   }
   // Two statements have the same id only inside one transaction. This finds pools, clients without BEGIN, and a transaction that
   // ends between the two, after which the insert would commit by itself.
-  const transactionId = await firstId(tx, "select pg_current_xact_id()::text as id", []);
+  const where = isProven
+    ? ""
+    : " || concat(' ', current_database(), inet_server_addr(), inet_server_port())";
+  const answer = await firstId(tx, `select pg_current_xact_id()::text${where} as id`, []);
+  const [transactionId, ...database] = answer?.split(" ") ?? [];
+  if (!isProven) await proof?.require(tx, database.join(" "), (text) => firstId(tx, text, []));
   return firstId(
     tx,
     `select string_agg(baton_outbox.enqueue(kind, name, input, options, namespace)::text, ',') as id

@@ -106,7 +106,11 @@ export function makeRunMessages(
   ): Promise<SentMessage | OutboxHandle> {
     const request = await requestOf(to, message);
     if (hasTransaction(options))
-      return writeEntry(options.tx, entryOfMessage(await encoded(request, codec), namespace));
+      return writeEntry(
+        services.connection,
+        options.tx,
+        entryOfMessage(await encoded(request, codec), namespace),
+      );
     refuseTransaction("send", options);
     return opaque.sendOne(request, (sealed) =>
       withWorkflow(workflowOf(to), () => callUnary(services, runs.send, sealed, repeated)),

@@ -39,7 +39,11 @@ export function makeSignal({
     if (within !== undefined) {
       checkMessage(request);
       const { codec, namespace } = services.connection;
-      return writeEntry(within.tx, entryOfSignal(await encoded(request, codec), namespace));
+      return writeEntry(
+        services.connection,
+        within.tx,
+        entryOfSignal(await encoded(request, codec), namespace),
+      );
     }
     for (const one of [options, others]) refuseTransaction("signal", one);
     await services.values.sendOne(request, (sealed) =>

@@ -238,7 +238,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const request = await startRequest(workflow, input, others);
       checkMessage(request);
       const entry = entryOfRun(await encoded(request, codec), namespace);
-      return withResult(await writeEntry(tx, entry), result);
+      return withResult(await writeEntry(services.connection, tx, entry), result);
     }
     const [unique] =
       options.uniqueKey === undefined ? [] : await startMany(workflow, [input], options);
@@ -274,6 +274,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     checkMessage({ runs: requests });
     if (within !== undefined) {
       const written = await writeEntries(
+        services.connection,
         within.tx,
         await Promise.all(
           requests.map(async (one) => entryOfRun(await encoded(one, codec), namespace)),

@@ -1,7 +1,9 @@
 /** The processes that use an embedded server. Each keeps a connection open, which the kernel closes even after `kill -9`. */
+import { EventEmitter, once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
+import { createInterface } from "node:readline";
 
-import type { Ready, Refusal } from "./protocol.ts";
+import { PASSWORD_QUESTION, type Ready, type Refusal } from "./protocol.ts";
 
 /** A reloaded application that is back within this time finds its server running. */
 const LINGER_MS = 2_000;
@@ -13,6 +15,8 @@ export class Holders {
   readonly #sockets = new Set<Socket>();
   readonly #stopping: AbortController;
   readonly #arrival = Promise.withResolvers<void>();
+  readonly #passwords = new EventEmitter();
+  #password = "";
   #timer: NodeJS.Timeout;
   #answer: string | undefined;
   #lingerMs = LINGER_MS;
@@ -42,6 +46,18 @@ export class Holders {
     if (this.#sockets.size === 0) this.#stopping.abort();
   }
 
+  /** Asks the holders in turn, since one may be frozen. The shutdown after the last one has its last answer. */
+  async password(signal: AbortSignal): Promise<string> {
+    const [socket] = this.#sockets;
+    if (socket === undefined) return this.#password;
+    this.#sockets.delete(socket);
+    this.#sockets.add(socket);
+    socket.write(PASSWORD_QUESTION);
+    const answer: unknown = JSON.parse(String(await once(this.#passwords, "line", { signal })));
+    if (typeof answer !== "string") throw new Error("see the application's log");
+    return (this.#password = answer);
+  }
+
   #add(socket: Socket): void {
     socket.on("error", () => undefined);
     if (this.#stopping.signal.aborted) return;
@@ -49,7 +65,9 @@ export class Holders {
     this.#sockets.add(socket);
     this.#arrival.resolve();
     if (this.#answer !== undefined) socket.write(this.#answer);
-    socket.once("data", () => {
+    const lines = createInterface(socket).on("error", () => undefined);
+    lines.on("line", (line) => {
+      if (line !== "") return void this.#passwords.emit("line", line);
       this.#sockets.delete(socket);
       if (this.#sockets.size === 0) this.#stopping.abort();
       else socket.destroy();

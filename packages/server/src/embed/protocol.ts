@@ -4,6 +4,8 @@ import path from "node:path";
 /** On standard input, because other users can read a command line. */
 export interface EmbedRequest {
   readonly databaseUrl?: string | undefined;
+  /** Whether its holders answer {@link PASSWORD_QUESTION}. */
+  readonly asksPassword?: boolean | undefined;
   readonly dataDirectory?: string | undefined;
   readonly serversMax?: number | undefined;
   readonly peerAddress?: string | undefined;
@@ -24,7 +26,12 @@ export interface Ready {
   readonly address: string;
   readonly httpSocket: string;
   readonly databaseUrl: string;
+  /** SQL that checks a transaction of the application. Absent with BATON_OUTBOX=off. */
+  readonly outboxProof?: string | undefined;
 }
+
+/** ASCII's "enquiry", which JSON never contains. A holder answers with a line: the password as a JSON string, or null. */
+export const PASSWORD_QUESTION = "\u0005";
 
 /** In place of either answer. */
 export interface Refusal {

@@ -18,6 +18,7 @@ const PEER_ADDRESS = /^(?!0\.0\.0\.0|\[::\])(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\
 
 const Request = z.strictObject({
   databaseUrl: z.string().min(1, "is empty").optional(),
+  asksPassword: z.boolean().default(false),
   dataDirectory: z.string().min(1, "is empty").optional(),
   serversMax: z.int().min(1).max(1_000).default(SERVERS_MAX_DEFAULT),
   peerAddress: z
@@ -30,6 +31,7 @@ const Request = z.strictObject({
 
 export interface Embedding extends Pick<ReplicaOptions, "serversMax" | "peerAddress"> {
   readonly config: Config;
+  readonly asksPassword: boolean;
   readonly warnings: readonly string[];
   /** Equal for processes that can share a server. */
   readonly identity: unknown;
@@ -38,7 +40,8 @@ export interface Embedding extends Pick<ReplicaOptions, "serversMax" | "peerAddr
 
 /** @throws AppError invalid_config */
 export function readRequest(json: string, environment: NodeJS.ProcessEnv): Embedding {
-  const { databaseUrl, dataDirectory, serversMax, peerAddress, settings, directory } = parse(json);
+  const { databaseUrl, dataDirectory, serversMax, peerAddress, settings, directory, asksPassword } =
+    parse(json);
   const { config, given, warnings } = loadConfig({
     environment: {
       ...environment,
@@ -57,7 +60,16 @@ export function readRequest(json: string, environment: NodeJS.ProcessEnv): Embed
   }
   const [, name, ipv6, port = 0] = PEER_ADDRESS.exec(peerAddress ?? "") ?? [];
   const host = name ?? ipv6;
-  const values = Array.from(given, ([setting, { value }]) => [setting, value]);
+  // Each process can have another token in its URL.
+  const values = Array.from(given, ([setting, { value }]) =>
+    asksPassword && setting === "DATABASE_URL"
+      ? ["asksPassword", value.replace(/(\/\/[^:/@]*):[^/]*@/, "$1@")]
+      : [setting, value],
+  );
+  // They complete the URL, and so can name another database or role.
+  const ofDriver = Object.entries(config.databaseUrl === undefined ? {} : environment)
+    .filter(([name, value]) => value && /^PG(?!APPNAME$|PASSWORD$)[A-Z]+$/.test(name))
+    .toSorted(([a], [b]) => a.localeCompare(b));
   return {
     config: {
       ...config,
@@ -66,15 +78,15 @@ export function readRequest(json: string, environment: NodeJS.ProcessEnv): Embed
         databaseConnections: ENGINE_CONNECTIONS_DEFAULT,
       }),
       metricsPort: config.metricsPort ?? "off",
-      outbox: { ...config.outbox, isOn: config.outbox.isOn ?? true },
       tls: undefined,
       // The application, when it mounts the dashboard.
       trustedProxies: ["127.0.0.1"],
     },
+    asksPassword: asksPassword && config.databaseUrl !== undefined,
     warnings,
     serversMax,
     peerAddress: host === undefined ? undefined : { host, port: Number(port) },
-    identity: [VERSION, process.cwd(), values, serversMax, peerAddress],
+    identity: [VERSION, process.cwd(), values, serversMax, peerAddress, ...ofDriver],
     directory,
   };
 }

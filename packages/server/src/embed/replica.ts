@@ -35,6 +35,7 @@ import {
   type Peer,
 } from "./store/seat.ts";
 import { acceptGuests, forwardTo, makeKeyPair } from "./tunnel.ts";
+import { outboxProofOf } from "../db/application/outbox-proof.ts";
 
 const RENEWAL_MS = SEAT_TIMEOUT_MS / 3;
 const SEARCH_PAUSE_MS = 250;
@@ -54,7 +55,7 @@ const RELEASE = Math.max(
 export interface ReplicaOptions {
   readonly databaseUrl: string;
   readonly serversMax: number;
-  readonly config: Pick<Config, "databaseConnections" | "outbox">;
+  readonly config: Pick<Config, "databaseConnections" | "databasePassword" | "outbox">;
   /** Loads the code of a server. */
   readonly preload: () => Promise<unknown>;
   /** @default the address from which it reaches the database, and a free port */
@@ -66,6 +67,8 @@ export interface ReplicaOptions {
 
 /** The connections of guests end with the process, and so outlast the server's graceful shutdown. */
 export class Replica implements Seat {
+  /** Known once it has a seat, or forwards. */
+  outboxProof: string | undefined;
   readonly #options: ReplicaOptions;
   readonly #keys = makeKeyPair();
   #session: Promise<pg.Client> | undefined;
@@ -94,7 +97,11 @@ export class Replica implements Seat {
     const applicationName = "baton-seat";
     // A new pool looks for the primary again. It opens no connection of its own.
     const session = openDatabase({
-      connection: { connectionString: this.#options.databaseUrl, pipeline: true },
+      connection: {
+        connectionString: this.#options.databaseUrl,
+        currentPassword: this.#options.config.databasePassword,
+        pipeline: true,
+      },
       connectionsMax: 1,
       applicationName,
       onError: () => undefined,
@@ -182,6 +189,7 @@ export class Replica implements Seat {
     for (let deadlineMs = performance.now() + START_WAIT_MS_MAX; performance.now() < deadlineMs;) {
       signal.throwIfAborted();
       const session = await this.#sessionWhenFree();
+      this.outboxProof ??= await outboxProofOf((statement) => session.query(statement));
       this.#room = roomWithin(
         await connectionLimit(session),
         serversMax,

@@ -130,7 +130,7 @@ async def emit(
     event_id = event.options["idempotencyKey"]
     if tx is not ...:
         transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
-        [entry_id] = await transaction.insert([entry_of(api.settings, "run", event)])
+        [entry_id] = await transaction.insert(api.settings, [entry_of(api.settings, "run", event)])
         return EmittedAppEvent(event_id, outbox_id=entry_id)
     if ids := take_detour(api.settings, "run", [event]):
         return EmittedAppEvent(event_id, outbox_id=ids[0].removeprefix(OUTBOX_PREFIX))

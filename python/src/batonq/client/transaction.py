@@ -11,13 +11,16 @@ from .api import Api
 from .guards import refuse_in_function
 from .http.driver import BlockingDriver
 from .outbox_entry import NewEntry, entry_of
+from .outbox_proof import proof_of
 from .remote import Remote
+from .settings import Settings
 from .submissions import Submission
 
 R = TypeVar("R", bound=Remote)
 
 # Both statements see one id only inside a transaction, whatever the driver and its settings.
 _TRANSACTION_ID = "select cast(pg_current_xact_id() as text)"
+_DATABASE = " || concat(' ', current_database(), inet_server_addr(), inet_server_port())"
 _INSERT = """
     select string_agg(
              cast(baton_outbox.enqueue(kind, name, input, options, namespace) as text), ',')
@@ -44,18 +47,25 @@ class Transaction:
         self._tx = tx
         self._is_async = is_async
 
-    async def insert(self, entries: Sequence[NewEntry]) -> list[str]:
+    async def insert(self, settings: Settings, entries: Sequence[NewEntry]) -> list[str]:
         """Returns their ids, which the database makes."""
         if not entries:
             return []
         text = json.dumps([entry._asdict() for entry in entries])
-        row = await self.first_row(_TRANSACTION_ID, {})
-        [transaction] = row.values() if isinstance(row, Mapping) else row
-        row = await self.first_row(_INSERT, {"entries": text, "transaction": transaction})
-        [ids] = row.values() if isinstance(row, Mapping) else row
+        proof = proof_of(settings)
+        answer = await self._value(_TRANSACTION_ID + (_DATABASE if proof else ""), {})
+        transaction, _, database = answer.partition(" ")
+        if proof and not proof.covers(database):
+            proof.judge(database, await self._value(proof.statement, {}))
+        ids = await self._value(_INSERT, {"entries": text, "transaction": transaction})
         if ids is None:
             refuse("the outbox needs an open transaction, got a connection in autocommit mode")
         return str(ids).split(",")
+
+    async def _value(self, sql: str, values: dict[str, str]) -> Any:
+        row = await self.first_row(sql, values)
+        [value] = row.values() if isinstance(row, Mapping) else row
+        return value
 
     async def first_row(self, sql: str, values: dict[str, str]) -> Any:
         if self._is_sqlalchemy:
@@ -77,7 +87,9 @@ async def submit_in(
     refuse_in_function()
     transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
     word: Literal["job", "run"] = "job" if kind.collection == "jobs" else "run"
-    ids = await transaction.insert([entry_of(api.settings, word, one) for one in submissions])
+    ids = await transaction.insert(
+        api.settings, [entry_of(api.settings, word, one) for one in submissions]
+    )
     remotes = [
         kind(api, id, getattr(target, "signature", None))
         for id, target in zip(ids, targets, strict=True)

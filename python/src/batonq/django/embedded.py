@@ -4,23 +4,23 @@ import logging
 import os
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import cache
 from threading import Lock, Thread
 from typing import Any, NoReturn
-from urllib.parse import quote, urlencode
 
 from django.core.exceptions import ImproperlyConfigured, MiddlewareNotUsed
 from django.db import connections
 
+from ..client.outbox_proof import RELAYS
 from ..embed.embedding import Embedding, in_background
 from ..embed.process import caller
 from ..middleware import read_around
 from . import outbox, settings
+from .database_login import login_options
 from .relay_process import relay_process
 from .worker import discover, like_a_request, queues_of
 
-_TLS_PARAMETERS = ("sslmode", "sslrootcert", "sslcert", "sslkey")
 _starting = Lock()
 
 
@@ -48,8 +48,10 @@ def _start() -> Embedding:
     options = _options()
     options.pop("worker", None)
     if not _shares_database():
+        RELAYS.add(relay_process)
         return Embedding(options)
-    own = Embedding({**options, "database_url": _database_url()})
+    options.pop("database_url", None)
+    own = Embedding(login_options() | {name: it for name, it in options.items() if it is not None})
     _stop_with_test_database(own)
     return own
 
@@ -113,17 +115,3 @@ def _shares_database() -> bool:
     is_elsewhere = any(map(_options().get, ("address", "database_url", "data_directory")))
     is_postgres = connections[settings.outbox_database()].vendor == "postgresql"
     return is_postgres and not is_elsewhere and not os.environ.get("BATON_ADDRESS")
-
-
-def _database_url() -> str:
-    """By a connection, because libpq also reads service files, .pgpass and the environment."""
-    database: Any = connections[settings.outbox_database()]
-    with closing(database.Database.connect(**database.get_connection_params())) as connection:
-        info = connection.info
-        given = getattr(info, "dsn_parameters", None) or info.get_parameters()  # psycopg 2 or 3
-        if "," in given.get("host", ""):
-            raise ImproperlyConfigured('With several hosts, set BATON["embed"]["database_url"].')
-        tls = {"sslmode": "prefer", **{it: given[it] for it in _TLS_PARAMETERS if it in given}}
-        query = {"host": info.host, "port": info.port, **({} if info.host[0] == "/" else tls)}
-        login = ":".join(quote(one, safe="") for one in (info.user, info.password) if one)
-        return f"postgresql://{login}@localhost/{quote(info.dbname)}?{urlencode(query)}"

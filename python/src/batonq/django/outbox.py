@@ -15,6 +15,7 @@ from ..client import default_client
 from ..client.http.driver import block
 from ..client.http.transport import SUBSTITUTES
 from ..client.outbox_entry import NewEntry, entry_of
+from ..client.outbox_proof import proof_of
 from ..client.remote import OUTBOX_PREFIX
 from ..client.settings import Settings
 from ..client.submissions import Submission
@@ -44,6 +45,7 @@ class DjangoOutbox(Outbox):
         # Only the function's ids become those of the jobs.
         sql = "select baton_outbox.enqueue(%s, %s, %s::text, %s::jsonb, %s)::text"
         ids = []
+        _prove(connection)
         with connection.cursor() as cursor:
             for one in entries:
                 options = json.dumps(one.options)
@@ -178,10 +180,19 @@ def insert(entry: NewEntry) -> str:
     row = {**entry._asdict(), "options": json.dumps(entry.options)}
     if connection.vendor == "sqlite":
         row.update(request_id=new_request_id(), created_at=time.time())
+    _prove(connection)
     sql = f"insert into {_table()} ({', '.join(row)}) values ({', '.join(['%s'] * len(row))})"
     with connection.cursor() as cursor:
         cursor.execute(sql, list(row.values()))
     return entry.id
+
+
+def _prove(connection: Any) -> None:
+    proof = proof_of(default_client()._api.settings) if connection.vendor == "postgresql" else None
+    if proof and not proof.covers(connection.alias):
+        with connection.cursor() as cursor:
+            cursor.execute(proof.statement)
+            proof.judge(connection.alias, cursor.fetchone()[0])
 
 
 def find(entry_id: str) -> Undelivered | None:

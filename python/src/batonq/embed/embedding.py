@@ -16,7 +16,7 @@ from ..worker.settings import WorkerOptions
 from ..worker.worker import Worker
 from . import process
 from .hold import Hold
-from .options import EmbedOptions, only, server_request
+from .options import EmbedOptions, only, read_login, server_request
 from .separate import url_of
 from .shutdown import watch_signals
 from .worker_life import in_background as in_background
@@ -42,7 +42,7 @@ class Embedding:
     def __init__(self, given: Mapping[str, Any]) -> None:
         for name in given.keys() - EmbedOptions.__annotations__.keys():
             refuse(f'embed_baton has no option "{name}"')
-        given = {name: value for name, value in given.items() if value is not None}
+        given = read_login({name: value for name, value in given.items() if value is not None})
         # The text of an application's users must not name secrets, unless it says so.
         chosen = read_secrets_in_text(worker_options(given).get("secrets_in_text"))
         given = {**given, "secrets_in_text": chosen is True}
@@ -69,7 +69,7 @@ class Embedding:
             return Place(address, url, given.get("database_url"))
         if given.get("url") or os.environ.get("BATON_URL"):
             refuse("url or BATON_URL names a separate server; set BATON_ADDRESS too, or neither")
-        self._hold = Hold(server_request(given))
+        self._hold = Hold(server_request(given), given.get("database_password"))
         ready = self._hold.ready
         return Place(ready["address"], f"unix:{ready['httpSocket']}", ready["databaseUrl"])
 

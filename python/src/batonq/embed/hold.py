@@ -14,8 +14,10 @@ from threading import Event, Thread, Timer
 from typing import Any
 
 from ..client.http.transport import backoff_seconds
+from ..client.outbox_proof import PROOFS, OutboxProof
 from ..errors import BatonError
 from ..server_command import baton_command
+from .password import answering
 
 # A server that is just stopping closes the connection without an answer.
 _START_TRIES = 5
@@ -34,7 +36,8 @@ _logger = logging.getLogger("batonq.embed")
 class Hold:
     """The server runs while any process has one. Raises the `BatonError` of a failed start."""
 
-    def __init__(self, request: dict[str, Any]) -> None:
+    def __init__(self, request: dict[str, Any], password: Callable[[], str] | None = None) -> None:
+        self._password = password
         self._request = request
         self._variable = _variable_of(request)
         self._inherited = json.loads(os.environ.pop(self._variable, "null"))
@@ -83,7 +86,7 @@ class Hold:
         failures, said = 0, ""
         while self._socket:
             since = time.monotonic()
-            _read_answer(self._socket.recv)
+            _read_answer(answering(self._socket, self._password))
             self.forget()
             failures = failures + 1 if time.monotonic() - since < _STABLE_SECONDS else 0
             if self._released.wait(backoff_seconds(failures)):
@@ -109,8 +112,10 @@ class Hold:
                 self._socket.settimeout(_START_MINUTES_MAX * 60)
                 if self._socket.connect_ex(located["hold"]) == 0:
                     self._leave_if_released()
-                    if ready := _read_answer(self._socket.recv):
+                    if ready := _read_answer(answering(self._socket, self._password)):
                         self._socket.settimeout(None)
+                        if proof := ready.get("outboxProof"):
+                            PROOFS[f"unix:{ready['httpSocket']}"] = OutboxProof(proof)
                         return ready
                 self.forget()
         problem = "the embedded server ended during its start; see standard error for the reason"
@@ -126,6 +131,11 @@ class Hold:
         timer.start()
         try:
             return _read_answer(process.stdout.readline)
+        except BatonError as error:
+            if "asksPassword" not in str(error) or not self._request.pop("asksPassword", None):
+                raise
+            _logger.warning("this server is too old to renew its database password; upgrade it")
+            return self._launch()
         finally:
             timer.cancel()
             process.stdout.close()
@@ -133,7 +143,7 @@ class Hold:
 
 def _variable_of(request: dict[str, Any]) -> str:
     """Its name depends on all that selects a server."""
-    settings = sorted(one for one in os.environ.items() if one[0].startswith("BATON_"))
+    settings = sorted(one for one in os.environ.items() if one[0].startswith(("BATON_", "PG")))
     identity = json.dumps([request, settings, os.getcwd()], default=os.fspath)
     return f"BATONQ_SERVER_{hashlib.sha256(identity.encode()).hexdigest()[:12]}"
 

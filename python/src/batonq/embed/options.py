@@ -1,14 +1,21 @@
 """The options of `embed_baton`."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from os import PathLike
 from types import ModuleType
-from typing import Any
+from typing import Any, Protocol
 
 from ..client.settings import ClientOptions
+from ..errors import refuse
 from ..tasks import Task
 from ..worker.activation import Function
 from ..worker.settings import WorkerOptions
+
+
+class _Url(Protocol):
+    """Of SQLAlchemy, whose `str` hides the password."""
+
+    def render_as_string(self, hide_password: bool = ...) -> str: ...
 
 
 class EmbedOptions(WorkerOptions, ClientOptions, total=False):
@@ -17,8 +24,10 @@ class EmbedOptions(WorkerOptions, ClientOptions, total=False):
     tasks: Iterable[Task[..., Any] | Function | ModuleType]
     workflows: Iterable[Function | ModuleType]
     """Without these and `tasks`, no worker starts."""
-    database_url: str | None
-    """Default: an embedded PostgreSQL."""
+    database_url: str | _Url | None
+    """As psycopg or SQLAlchemy take it. Default: an embedded PostgreSQL."""
+    database_password: Callable[[], str] | None
+    """Called in a thread for new connections, as for an IAM token. Default: that of the URL."""
     data_directory: str | PathLike[str] | None
     """Of the embedded PostgreSQL. Default: `.baton`."""
     servers_max: int | None
@@ -29,9 +38,21 @@ class EmbedOptions(WorkerOptions, ClientOptions, total=False):
     """Of the server, such as `{"BATON_LOG_LEVEL": "info"}`."""
 
 
+def read_login(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options, with the URL as text. Pydantic has a class for it, too."""
+    if not callable(options.get("database_password", str)):
+        refuse("database_password must be a function that returns the password")
+    url = options.get("database_url")
+    if url is None:
+        return dict(options)
+    render = getattr(url, "render_as_string", None)
+    return {**options, "database_url": render(hide_password=False) if render else str(url)}
+
+
 def server_request(options: Mapping[str, Any]) -> dict[str, Any]:
     request = {
         "databaseUrl": options.get("database_url"),
+        "asksPassword": True if options.get("database_password") else None,
         "dataDirectory": options.get("data_directory"),
         "serversMax": options.get("servers_max"),
         "peerAddress": options.get("peer_address"),

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from typing_extensions import Self, Unpack
 
+from ..client.outbox_proof import RELAYS
 from ..endpoint import EndpointOptions, read_endpoint
 from ..errors import BatonError, refuse
 from ..values import Codec, read_codec
@@ -60,6 +61,7 @@ class Relay:
         self._thread = Thread(target=self.run, name="baton-relay", daemon=True)
         self._unreleased: list[str] = []
         self._outage: str | None = None
+        RELAYS.add(self)
 
     def run(self) -> None:
         """Blocks until `stop()`, and waits out outages of the database and of Baton."""
@@ -83,6 +85,7 @@ class Relay:
     def stop(self) -> None:
         """Makes `run()` return after the entries in flight."""
         self._stopping.set()
+        RELAYS.discard(self)
 
     def __enter__(self) -> Self:
         self._thread.start()

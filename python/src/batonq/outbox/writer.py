@@ -73,7 +73,7 @@ class Outbox:
         return self._insert([event_entry(self._settings, name, payload, id, tags)])[0]
 
     def _insert(self, entries: Sequence[NewEntry]) -> list[str]:
-        return block(self._transaction.insert(entries))
+        return block(self._transaction.insert(self._settings, entries))
 
 
 class AsyncOutbox:
@@ -91,12 +91,12 @@ class AsyncOutbox:
     ) -> str:
         """Submits `task.prepare(...)`, or a task with its JSON input."""
         entry = job_entry(self._settings, task, input, options)
-        return (await self._transaction.insert([entry]))[0]
+        return (await self._transaction.insert(self._settings, [entry]))[0]
 
     async def enqueue_many(self, calls: Iterable[Call[Any]]) -> list[str]:
         """Submits prepared calls. Baton accepts or refuses each by itself."""
         entries = call_entries(self._settings, calls)
-        return await self._transaction.insert(entries)
+        return await self._transaction.insert(self._settings, entries)
 
     async def start(
         self,
@@ -106,21 +106,21 @@ class AsyncOutbox:
     ) -> str:
         """Starts `workflow.prepare(...)`, or a workflow with its JSON input."""
         entry = run_entry(self._settings, workflow, input, options)
-        return (await self._transaction.insert([entry]))[0]
+        return (await self._transaction.insert(self._settings, [entry]))[0]
 
     async def signal(
         self, run_id: str, name: str, payload: Any = None, *, id: str | None = None
     ) -> str:
         """Sends a signal. Those of one run keep their order."""
         entry = signal_entry(self._settings, run_id, Message(name, payload, id))
-        return (await self._transaction.insert([entry]))[0]
+        return (await self._transaction.insert(self._settings, [entry]))[0]
 
     async def send(
         self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None
     ) -> str:
         """Sends a message. Those to one address keep their order."""
         entry = message_entry(self._settings, to, Message(name, payload, id))
-        return (await self._transaction.insert([entry]))[0]
+        return (await self._transaction.insert(self._settings, [entry]))[0]
 
     async def emit(
         self,
@@ -132,4 +132,4 @@ class AsyncOutbox:
     ) -> str:
         """Emits an app event. Those of one namespace keep their order."""
         entry = event_entry(self._settings, name, payload, id, tags)
-        return (await self._transaction.insert([entry]))[0]
+        return (await self._transaction.insert(self._settings, [entry]))[0]

@@ -24,6 +24,9 @@ import { openLifetime } from "./lifetime.ts";
 import { createLogger } from "./log.ts";
 import { outliveRejections } from "./stray-errors.ts";
 import { startSystemWorker } from "./system-worker.ts";
+import { CurrentPassword } from "../../db/login/password.ts";
+import { outboxProofOf } from "../../db/application/outbox-proof.ts";
+import { openPlainPool } from "../../db/plain-pool.ts";
 
 const TOUCH_INTERVAL_MS = 5_000;
 
@@ -31,7 +34,7 @@ interface Host extends Embedding {
   readonly sockets: Sockets;
   readonly logger: Logger;
   readonly stopping: AbortController;
-  readonly onReady: (databaseUrl: string) => void;
+  readonly onReady: (databaseUrl: string, outboxProof: string | undefined) => void;
 }
 
 /** The process must exit when this resolves: that frees its sockets and its seat. */
@@ -54,8 +57,18 @@ export async function runEmbedded(): Promise<ExitCode> {
     refuse = (refusal) => holders.tell(refusal);
     const logger = createLogger(embedding.config.logLevel);
     const sockets = socketsIn(directory);
-    const onReady = (databaseUrl: string): void => {
-      holders.tell({ address: `unix:${sockets.grpc}`, httpSocket: sockets.http, databaseUrl });
+    const databasePassword = embedding.asksPassword
+      ? new CurrentPassword("The application's function", (signal) => holders.password(signal))
+      : embedding.config.databasePassword;
+    const config = { ...embedding.config, databasePassword };
+    const onReady: Host["onReady"] = (databaseUrl, proof) => {
+      const outboxProof = config.outbox.isOn === false ? undefined : proof;
+      holders.tell({
+        address: `unix:${sockets.grpc}`,
+        httpSocket: sockets.http,
+        databaseUrl,
+        outboxProof,
+      });
       refuse = ({ error }) => logger.fatal({ code: error.code }, error.message);
     };
     const insist = (): void =>
@@ -63,7 +76,7 @@ export async function runEmbedded(): Promise<ExitCode> {
     void openLifetime(insist).stopRequested.then(() => holders.stopAfterLast());
     await holders.arrived;
     await explainingDatabaseErrors(() =>
-      lead({ ...embedding, sockets, logger, stopping, onReady }, election),
+      lead({ ...embedding, config, sockets, logger, stopping, onReady }, election),
     );
     return EXIT.ok;
   } catch (error) {
@@ -91,7 +104,7 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
   const { databaseUrl } = config;
   if (databaseUrl === undefined) return serve(host);
   const replica = new Replica({ ...host, databaseUrl, preload: importServer });
-  await replica.awaitSeat(() => onReady(databaseUrl));
+  await replica.awaitSeat(() => onReady(databaseUrl, replica.outboxProof));
   const ended = new AbortController();
   void replica.keepSeat(ended.signal);
   try {
@@ -124,7 +137,8 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
   try {
     if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
     await replica?.openToGuests();
-    if (!signal.aborted) host.onReady(server.databaseUrl);
+    const proof = replica?.outboxProof ?? (await proofOf(server.databaseUrl));
+    if (!signal.aborted) host.onReady(server.databaseUrl, proof);
     const failure = await Promise.race([
       server.failed,
       (replica ?? server).failed,
@@ -136,4 +150,9 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
     const { withinMs } = await stopServer(server, (step) => logger.debug(step));
     if (!withinMs) await endHard(server.dataDirectory);
   }
+}
+
+function proofOf(databaseUrl: string): Promise<string> {
+  const pool = openPlainPool(databaseUrl);
+  return outboxProofOf((statement) => pool.query(statement)).finally(() => pool.close());
 }

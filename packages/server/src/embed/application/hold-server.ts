@@ -6,10 +6,18 @@ import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { BatonError, type WorkerLogger } from "@baton/sdk";
+import { setOutboxProof } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { supportedNode } from "../../cli/run/supported-node.ts";
-import type { EmbedRequest, Located, Ready, Refusal } from "../protocol.ts";
+import {
+  PASSWORD_QUESTION,
+  type EmbedRequest,
+  type Located,
+  type Ready,
+  type Refusal,
+} from "../protocol.ts";
+import { answerPasswords } from "./answer-passwords.ts";
 
 /** A server that is just stopping closes the connection without an answer. */
 const START_TRIES = 5;
@@ -38,15 +46,33 @@ interface Attached {
   readonly socket: Socket;
 }
 
-type Launch = (directory: string | undefined) => Promise<Located | undefined>;
+type Launch<Found = Omit<Attached, "ready">> = (
+  directory: string | undefined,
+) => Promise<Found | undefined>;
 
 /** @param program path of the `baton` command @throws BatonError the reason why the server does not start */
 export async function holdServer(
   program: string,
-  request: EmbedRequest,
+  {
+    databasePassword,
+    ...request
+  }: EmbedRequest & { readonly databasePassword?: (() => unknown) | undefined },
   logger: WorkerLogger,
 ): Promise<Hold> {
-  const launch = launcherOf(program, request);
+  if (databasePassword !== undefined && typeof databasePassword !== "function")
+    throw new BatonError(
+      "invalid_argument",
+      "option databasePassword must be a function that returns the password",
+      { option: "databasePassword" },
+    );
+  const locate = launcherOf(program, { ...request, asksPassword: databasePassword && true });
+  const launch: Launch = async (directory) => {
+    const located = await locate(directory);
+    if (located === undefined) return undefined;
+    const socket = connect(located.hold);
+    if (databasePassword !== undefined) answerPasswords(socket, databasePassword, logger);
+    return { ...located, socket };
+  };
   const released = new AbortController();
   const { signal } = released;
   let attached = await attach(launch, undefined, signal);
@@ -89,7 +115,7 @@ async function attach(
     released.throwIfAborted();
     const located = await launch(directory);
     if (located === undefined) continue;
-    const socket = connect(located.hold);
+    const { socket } = located;
     const leave = (): void =>
       void socket
         .ref()
@@ -105,7 +131,9 @@ async function attach(
     const timer = setTimeout(() => socket.destroy(late), START_MINUTES_MAX * 60_000);
     const ready = await answerOn<Ready>(socket).finally(() => clearTimeout(timer));
     if (socket.errored === late) throw late;
-    if (ready !== undefined) return { ready, directory: located.directory, socket };
+    if (ready === undefined) continue;
+    setOutboxProof(ready.address, ready.outboxProof);
+    return { ready, directory: located.directory, socket };
   }
   throw new BatonError(
     "connection_failed",
@@ -114,7 +142,7 @@ async function attach(
 }
 
 /** Each launch has the environment and working directory of the first. */
-function launcherOf(program: string, request: EmbedRequest): Launch {
+function launcherOf(program: string, request: EmbedRequest): Launch<Located> {
   const isNode = !("bun" in process.versions || "deno" in process.versions);
   const node = isNode ? supportedNode() : "node";
   const words = [...(program.endsWith(".ts") ? ["--conditions=source"] : []), program, "embed"];
@@ -151,7 +179,7 @@ async function answerOn<Answer extends object>(stream: Readable): Promise<Answer
     let text = "";
     stream.on("error", () => undefined).once("close", () => resolve(undefined));
     stream.setEncoding("utf8").on("data", (chunk: string) => {
-      text += chunk;
+      text += chunk.replaceAll(PASSWORD_QUESTION, "");
       if (text.endsWith("\n")) resolve(text);
     });
   });

@@ -1,0 +1,50 @@
+"""How Django connects, for its embedded server."""
+
+from contextlib import closing
+from typing import Any
+from urllib.parse import quote, urlencode
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db import connections
+
+from . import settings
+
+_TLS_PARAMETERS = ("sslmode", "sslrootcert", "sslcert", "sslkey")
+# Earlier releases assumed no role, so their schema belongs to the login, which must keep it.
+_ROLE = """
+    select role from coalesce(%s, nullif(current_user, session_user)) as role
+     where not exists (select from pg_namespace
+                        where nspname = 'baton' and not pg_has_role(role, nspowner, 'usage'))"""
+
+
+def login_options() -> dict[str, Any]:
+    """By a connection, because libpq also reads service files, .pgpass and the environment."""
+    database: Any = connections[settings.outbox_database()]
+    with _connect(database) as connection, connection.cursor() as cursor:
+        info = connection.info
+        given = getattr(info, "dsn_parameters", None) or info.get_parameters()  # psycopg 2 or 3
+        if "," in given.get("host", ""):
+            raise ImproperlyConfigured('With several hosts, set BATON["embed"]["database_url"].')
+        tls = {"sslmode": "prefer", **{it: given[it] for it in _TLS_PARAMETERS if it in given}}
+        query = {"host": info.host, "port": info.port, **({} if info.host[0] == "/" else tls)}
+        cursor.execute(_ROLE, [database.settings_dict["OPTIONS"].get("assume_role")])
+        if (row := cursor.fetchone()) and row[0]:
+            query["options"] = "-c role=" + row[0].replace("\\", "\\\\").replace(" ", "\\ ")
+        login = ":".join(quote(one, safe="") for one in (info.user, info.password) if one)
+        path = f"{quote(info.dbname)}?{urlencode(query, quote_via=quote)}"
+        return {
+            "database_url": f"postgresql://{login}@localhost/{path}",
+            "database_password": (lambda: _password(database)) if info.password else None,
+        }
+
+
+def _password(database: Any) -> str:
+    """Backends for IAM make a token with each call. Only libpq knows what its files say."""
+    if password := database.get_connection_params().get("password"):
+        return str(password)
+    with _connect(database) as connection:
+        return str(connection.info.password)
+
+
+def _connect(database: Any) -> Any:
+    return closing(database.Database.connect(**database.get_connection_params()))

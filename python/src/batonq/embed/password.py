@@ -1,0 +1,40 @@
+"""Gives the embedded server the current database password whenever it asks."""
+
+import json
+import socket
+from collections.abc import Callable
+from contextlib import suppress
+from threading import Thread
+
+from ..untidy import warn_once
+
+_QUESTION = b"\x05"
+
+
+def answering(hold: socket.socket, password: Callable[[], str] | None) -> Callable[[int], bytes]:
+    """`hold.recv` without the server's questions."""
+
+    def receive(size: int) -> bytes:
+        while _QUESTION in (data := hold.recv(size)) and password:
+            try:
+                # A function that hangs must not keep a crashed server from being restarted.
+                Thread(target=_answer, args=[hold, password], daemon=True).start()
+            except RuntimeError:  # Python is exiting, while the worker drains.
+                _answer(hold, password)
+            if rest := data.replace(_QUESTION, b""):
+                return rest
+        return data
+
+    return receive
+
+
+def _answer(hold: socket.socket, password: Callable[[], object]) -> None:
+    try:
+        answer = password()
+        if not isinstance(answer, str):
+            raise TypeError(f"it must return a str, got {type(answer).__name__}")
+    except Exception as error:
+        warn_once(f"database_password failed: {error}")
+        answer = None
+    with suppress(OSError):
+        hold.sendall(json.dumps(answer).encode() + b"\n")
