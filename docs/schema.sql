@@ -1737,6 +1737,13 @@ create table baton.server (
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
 
+create table baton.server_setting (
+  server text not null,
+  stated jsonb not null,
+  stated_at timestamp with time zone default baton.clock() not null,
+  constraint server_setting_pkey PRIMARY KEY (server)
+);
+
 create table baton.set_aside (
   loop text not null,
   item text not null,
@@ -1750,6 +1757,15 @@ create table baton.set_aside (
   constraint set_aside_pkey PRIMARY KEY (loop, item)
 );
 CREATE INDEX set_aside_by_time ON baton.set_aside USING btree (loop, last_at);
+
+create table baton.setting (
+  name text not null,
+  value text,
+  is_longer boolean default false not null,
+  changed_at timestamp with time zone default baton.clock() not null,
+  changed_by text,
+  constraint setting_pkey PRIMARY KEY (name)
+);
 
 create table baton.share_place (
   lane_id integer not null,
