@@ -18,6 +18,8 @@ export interface CheckOptions {
   readonly databaseConnections?: number | undefined;
   /** The server that is about to start, which needs connections too. */
   readonly startingServer?: string;
+  /** Of an embedded server's seat. */
+  readonly connectionsMax?: number | undefined;
   /** What the server has, if that is known. Otherwise the check opens connections to find out how many are free. */
   readonly connectionCount?: number | undefined;
 }
@@ -46,12 +48,17 @@ export async function checkDatabase(
 
 async function examine(
   db: Database,
-  { databaseConnections = 12, startingServer, connectionCount: knownCount }: CheckOptions,
+  {
+    databaseConnections = 12,
+    startingServer,
+    connectionsMax = Infinity,
+    connectionCount: knownCount,
+  }: CheckOptions,
 ): Promise<{ readonly findings: readonly Finding[]; readonly connectionCount: number }> {
   const facts = await factsOf(db);
   const names = facts.may_read_servers ? await runningServers(db) : [];
   const serverCount = new Set([...names, startingServer ?? names[0]]).size;
-  const wantedCount = connectionsWanted(databaseConnections);
+  const wantedCount = Math.min(connectionsMax, connectionsWanted(databaseConnections));
   // With the connection that asks.
   const allowedCount = Math.min(wantedCount, Math.max(0, facts.free_count) + 1);
   const freeCount = knownCount ?? (await db.poolerRoom(allowedCount - 1)) + 1;

@@ -7,11 +7,8 @@ import { nearestText, type Config } from "../config/config.ts";
 import { loadConfig } from "../config/load-config.ts";
 import { Settings } from "../config/settings.ts";
 import type { ReplicaOptions } from "./replica.ts";
+import { ENGINE_CONNECTIONS_DEFAULT, SERVERS_MAX_DEFAULT } from "./room.ts";
 
-/** Three replicas, and one more during a deployment. */
-const SERVERS_MAX_DEFAULT = 4;
-/** The database's connections are shared with the application. */
-const ENGINE_CONNECTIONS_DEFAULT = 4;
 /** In an application's environment, these mean the application. */
 const FOREIGN_VARIABLES = { DATABASE_URL: "", CONFIG_PATH: "", CONDUCTOR_PROFILE: "" };
 const PEER_ADDRESS = /^(?!0\.0\.0\.0|\[::\])(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?$/i;

@@ -2,8 +2,8 @@
 import { CONNECTIONS_MIN, connectionsWanted } from "../db/connection-budget.ts";
 
 /** Three replicas, and one more during a deployment. */
-const SERVERS_MAX_DEFAULT = 4;
-const ENGINE_CONNECTIONS_DEFAULT = 4;
+export const SERVERS_MAX_DEFAULT = 4;
+export const ENGINE_CONNECTIONS_DEFAULT = 4;
 /** Pools of three for those replicas, and three more for starting replicas and migrations. */
 const SPARED_COUNT = 15;
 

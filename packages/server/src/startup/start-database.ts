@@ -105,7 +105,7 @@ async function startPostgres(config: Config, logger: Logger): Promise<ServerData
  */
 async function joinCluster(
   db: Database,
-  { config, logger, signal }: StartOptions,
+  { config, logger, signal, seat }: StartOptions,
 ): Promise<number> {
   using _ = signal && addAbortListener(signal, () => db.abandon());
   try {
@@ -115,7 +115,7 @@ async function joinCluster(
         ? connectionsWanted(config.databaseConnections)
         : await requireUsableDatabase(
             db,
-            { ...config, startingServer: config.serverName },
+            { ...config, startingServer: config.serverName, connectionsMax: seat?.connectionsMax },
             (text, check) => logger.warn({ check }, text),
           );
     const { applied } = await migrate(db, {

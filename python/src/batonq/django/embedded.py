@@ -13,8 +13,9 @@ from django.core.exceptions import ImproperlyConfigured, MiddlewareNotUsed
 from django.db import connections
 
 from ..client.outbox_proof import RELAYS
-from ..embed.embedding import Embedding, in_background
+from ..embed.embedding import Embedding
 from ..embed.process import caller
+from ..embed.worker_life import in_background
 from ..middleware import read_around
 from . import outbox, settings
 from .database_login import login_options

@@ -19,7 +19,6 @@ from .hold import Hold
 from .options import EmbedOptions, only, read_login, server_request
 from .separate import url_of
 from .shutdown import watch_signals
-from .worker_life import in_background as in_background
 
 Work = Callable[[], AbstractContextManager[object]]
 
