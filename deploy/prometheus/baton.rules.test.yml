@@ -31,6 +31,27 @@ tests:
               summary: "Queue mail (default): 3 jobs wait, and none runs."
               runbook: docs/monitoring.md#batonqueuewithoutprogress
 
+  - name: a batch that fills, until its worker leaves
+    interval: 1m
+    input_series:
+      - series: baton_queue_jobs{namespace="default",queue="mail",state="queued"}
+        values: 3x20
+      - series: baton_queue_jobs{namespace="default",queue="mail",state="running"}
+        values: 0x20
+      - series: baton_queue_is_paused{namespace="default",queue="mail"}
+        values: 0x20
+      - series: baton_work_at_risk{kind="worker_missing"}
+        values: 0x10 1x9
+    alert_rule_test:
+      - { eval_time: 10m, alertname: BatonQueueWithoutProgress, exp_alerts: [] }
+      - eval_time: 17m
+        alertname: BatonQueueWithoutProgress
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: default, queue: mail }
+            exp_annotations:
+              summary: "Queue mail (default): 3 jobs wait, and none runs."
+              runbook: docs/monitoring.md#batonqueuewithoutprogress
+
   - name: a queue whose oldest job gets older
     interval: 1m
     input_series:

@@ -10,11 +10,13 @@ groups:
           summary: "Baton server {{ $labels.instance }} does not answer."
           runbook: docs/monitoring.md#batonserverdown
 
+      # These two stay silent while all waiting is healthy, as that of a filling batch.
       - alert: BatonQueueWithoutProgress
         expr: |
           max by (namespace, queue) (baton_queue_jobs{state="queued"}) > 0
             and max by (namespace, queue) (baton_queue_jobs{state="running"}) == 0
             and max by (namespace, queue) (baton_queue_is_paused) == 0
+            unless on () max(baton_work_at_risk{kind=~"worker_missing|queue_behind|code_version_missing|template_mismatch|check_failed"}) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -26,6 +28,7 @@ groups:
           max by (namespace, queue) (baton_queue_oldest_age_seconds) > 300
             and max by (namespace, queue) (deriv(baton_queue_oldest_age_seconds[10m])) > 0
             and max by (namespace, queue) (baton_queue_is_paused) == 0
+            unless on () max(baton_work_at_risk{kind=~"worker_missing|queue_behind|code_version_missing|template_mismatch|check_failed"}) == 0
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -81,7 +84,11 @@ groups:
           runbook: docs/monitoring.md#batonitemssetaside
 
       - alert: BatonWorkAtRisk
-        expr: max by (kind) (baton_work_at_risk{kind!~"attempt_lost|channel_deleted|subscription_gap"}) > 0
+        # Without the kinds that sound deployments cause, and those that have an alert above.
+        expr: |
+          max by (kind) (baton_work_at_risk{
+            kind!~"attempt_lost|channel_deleted|subscription_gap",
+            kind!~"jobs_dead|queue_behind|step_unresolved|code_version_missing|loop_stalled|item_set_aside|item_given_up"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

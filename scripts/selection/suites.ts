@@ -71,6 +71,13 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "risks",
+    tests: [`${SERVER_TESTS}/risks/*.slow.test.ts`],
+    inputs: [
+      `${SERVER}/{**/*risk*.ts,engine/**,cli/commands/**,base/command-line.ts,app/*/explanation*.ts}`,
+    ],
+  },
+  {
     name: "database",
     tests: [`${SERVER}/db/*.slow.test.ts`, "scripts/schema-dump.slow.test.ts"],
     inputs: [

@@ -27,6 +27,7 @@ import { PAYLOAD } from "./payload.ts";
 import { PROFILE } from "./profile.ts";
 import { PYTHON } from "./python.ts";
 import { RETRY_STORM } from "./retry-storm.ts";
+import { RISKS } from "./risks.ts";
 import { SCHEDULES_SCENARIO } from "./schedules.ts";
 import { SEARCH } from "./search.ts";
 import { SIZING } from "./sizing.ts";
@@ -82,6 +83,7 @@ export const SCENARIOS: readonly Scenario[] = [
   CHAT,
   DASHBOARD,
   SEARCH,
+  RISKS,
   HISTORY,
   OPEN_TRANSACTION,
   MEMORY_OF_SERVER,

@@ -24,6 +24,7 @@ import type {
   JobPage,
   LogLine,
   Diagnosis,
+  Risk,
   LoopView,
   NamespaceView,
   QueueView,
@@ -241,6 +242,8 @@ export interface Client {
   loops(): Promise<readonly LoopView[]>;
   /** Checks the installation, as `baton doctor` does. Needs `payloads:read` and all namespaces. */
   diagnose(): Promise<Diagnosis>;
+  /** The work of this namespace that needs a person, the most severe first. */
+  risks(): Promise<readonly Risk[]>;
   /** Lets another server lead. @returns the new leader @throws BatonError no_other_server */
   stepDown(): Promise<ServerView>;
   /**

@@ -71,6 +71,7 @@ import type {
   JobPage,
   LogLine,
   Diagnosis,
+  Risk,
   LoopView,
   NamespaceView,
   Quota,
@@ -510,6 +511,10 @@ export class BatonClient implements Client {
 
   async loops(): Promise<readonly LoopView[]> {
     return (await this.#ask(this.#services.servers.listLoops, {})).loops;
+  }
+
+  async risks(): Promise<readonly Risk[]> {
+    return toView(await this.#ask(this.#services.holds.listRisks, {})).risks;
   }
 
   async diagnose(): Promise<Diagnosis> {

@@ -154,6 +154,7 @@ export type {
   LogLevel,
   LogLine,
   Diagnosis,
+  Risk,
   Finding,
   LoopView,
   NamespaceView,

@@ -14,6 +14,7 @@ import type {
   PlannedTick,
   Queue,
   Refusal,
+  Risk,
   Schedule,
   ScheduleBody,
   Server,
@@ -305,6 +306,12 @@ export const redriveJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/r
 export const skipJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/skip`);
 
 /** Everything that is paused. */
+export const risks = queryOptions({
+  queryKey: ["risks"],
+  queryFn: ({ queryKey, signal }) => measured(queryKey, () => items<Risk>("risks", signal)),
+  refetchInterval: restMs,
+});
+
 export const pauses = list<Pause>("holds");
 
 export interface PauseTarget {

@@ -241,7 +241,7 @@ export type Channels = {
   })[];
   readonly rules: readonly ({
     readonly name?: string;
-    readonly events?: readonly ("job_dead" | "job_cancelled" | "job_succeeded" | "run_failed" | "run_cancelled" | "run_succeeded" | "run_unresolved" | "tick_skipped" | "worker_lost" | "worker_left")[];
+    readonly events?: readonly ("job_dead" | "job_cancelled" | "job_succeeded" | "run_failed" | "run_cancelled" | "run_succeeded" | "run_unresolved" | "tick_skipped" | "worker_lost" | "worker_left" | "work_at_risk")[];
     readonly channels?: readonly (string)[];
     /** Names or prefix patterns such as mail-*. Default: all. */
     readonly tasks?: readonly (string)[] | null;
@@ -356,10 +356,14 @@ export type Diagnosis = {
     readonly severity: "error" | "warning";
     /** What was checked. */
     readonly check: string;
+    /** Of the risks that it reports. */
+    readonly kind: string | null;
     readonly message: string;
     /** What to do. */
     readonly remedy: string;
   })[];
+  /** The subjects and repairs of the findings; at most 10 namespaces of each kind. */
+  readonly risks: readonly (Risk)[];
   /** The latest first; at most 100 of each loop. */
   readonly setAside: readonly ({
     readonly loop: string;
@@ -439,6 +443,8 @@ export type Explanation = {
   readonly summary: string;
   /** All wait reasons. */
   readonly holds: readonly (Hold)[];
+  /** What about the job or run needs a person. */
+  readonly risks: readonly (Risk)[];
   /** Jobs that wait in the queue, or that start before the job. */
   readonly waitingCount: number | null;
   /** Estimated job start or queue drain time, with a 95 % confidence interval. */
@@ -459,6 +465,8 @@ export type Finding = {
   readonly severity: "error" | "warning";
   /** What was checked. */
   readonly check: string;
+  /** Of the risks that it reports. */
+  readonly kind: string | null;
   readonly message: string;
   /** What to do. */
   readonly remedy: string;
@@ -903,6 +911,79 @@ export type RetryPlan = {
   readonly isKnown: boolean;
   /** Dangers that need no decision. The retry adds them to the run. */
   readonly warnings: readonly (string)[];
+};
+
+/** Work of one kind that needs a person. */
+export type Risk = {
+  /** Listed in docs/troubleshooting.md. */
+  readonly kind: string;
+  readonly severity: "error" | "warning" | "notice";
+  /** Absent: it concerns the installation. */
+  readonly namespace: string | null;
+  readonly cause: string;
+  /** What cannot go on. */
+  readonly blocks: string | null;
+  readonly remedy: string;
+  /** Of its oldest subject. */
+  readonly since: string | null;
+  /** The sum of all its subjects' counts. Counting is bounded. */
+  readonly count: number;
+  /** The latest 10. */
+  readonly subjects: readonly ({
+    /** For people. Programs read the other fields. */
+    readonly name: string;
+    /** What is wrong with it. */
+    readonly message: string | null;
+    /** An error or a reason. Needs payloads:read. */
+    readonly detail: string | null;
+    /** The jobs, runs or other items that it stands for. */
+    readonly count: number;
+    /** At least so many jobs wait for it. */
+    readonly blockedCount: number | null;
+    readonly since: string | null;
+    readonly jobId: string | null;
+    readonly runId: string | null;
+    readonly step: string | null;
+    readonly task: string | null;
+    readonly queue: string | null;
+    readonly workflow: string | null;
+    readonly codeVersion: string | null;
+    readonly schedule: string | null;
+    readonly limit: string | null;
+    /** Of the limit. Needs payloads:read. */
+    readonly key: string | null;
+    /** The name of an app event. */
+    readonly event: string | null;
+    readonly eventId: string | null;
+    readonly webhook: string | null;
+    readonly worker: string | null;
+    readonly server: string | null;
+    readonly loop: string | null;
+    /** Of an error group. */
+    readonly fingerprint: string | null;
+    /** What is paused under this name. */
+    readonly pauseKind: "namespace" | "queue" | "task" | "workflow" | "run" | "schedule" | "worker" | "key" | null;
+    /** Of an outbox entry, undelivered item, subscription, webhook delivery or stored value. */
+    readonly id: string | null;
+    /** Alternatives. */
+    readonly repairs: readonly ({
+      /** What it does, and when it is safe. */
+      readonly summary: string;
+      /** For a shell. */
+      readonly command: string;
+      /** The same as the arguments of baton. */
+      readonly words: readonly (string)[];
+    })[];
+  })[];
+  /** For many subjects at once. */
+  readonly repairs: readonly ({
+    /** What it does, and when it is safe. */
+    readonly summary: string;
+    /** For a shell. */
+    readonly command: string;
+    /** The same as the arguments of baton. */
+    readonly words: readonly (string)[];
+  })[];
 };
 
 export type Role = {

@@ -1,16 +1,13 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, Navigate, useNavigate, useSearch } from "@tanstack/react-router";
-import { CircleCheck, TriangleAlert } from "lucide-react";
-import type { ReactNode } from "react";
 
-import { serverNow } from "../api/client.ts";
 import { errors, isOpen } from "../api/errors.ts";
 import { useMay } from "../api/identity.ts";
-import { explanation, jobs, pauses, queues, schedules, tasks, workers } from "../api/queries.ts";
-import { approvals, runCounts } from "../api/run-triage.ts";
-import type { ErrorGroups, Pause, Queue, Schedule, Worker } from "../gen/api.ts";
-import { visibleText } from "../json/format-json.ts";
+import { jobs, queues, risks, tasks, workers } from "../api/queries.ts";
+import { runCounts } from "../api/run-triage.ts";
+import type { Queue, Worker } from "../gen/api.ts";
 import { COUNT_MAX, countText } from "../parts/count-text.ts";
+import { Note } from "../parts/note.tsx";
 import { Unread, Page, Section } from "../parts/page.tsx";
 import { Select } from "../parts/select.tsx";
 import { Time } from "../parts/time.tsx";
@@ -19,8 +16,7 @@ import { ErrorTable } from "./errors/error-table.tsx";
 import { FirstJob } from "./jobs/first-job.tsx";
 import { JobFlow } from "./jobs/job-flow.tsx";
 import { JobTable } from "./jobs/job-table.tsx";
-import { HoldText } from "./queues/holds.tsx";
-import { ResumeButton } from "./queues/pause-button.tsx";
+import { RiskList } from "./risks/risk-list.tsx";
 import { FailedRuns } from "./workflows/failed-runs.tsx";
 import { RunNumbers } from "./workflows/run-numbers.tsx";
 import styles from "./overview.module.css";
@@ -42,45 +38,44 @@ export function Home() {
 /** The first screen: warnings, counts, recent errors and the latest jobs. */
 function Overview() {
   const may = useMay();
-  const { data: inbox } = useInfiniteQuery({ ...approvals(1), enabled: may("runs:read") });
+  const found = useQuery(risks);
   const latest = useInfiniteQuery(jobs({}, SHOWN_JOBS));
   const { data: failed, error: failedError } = useQuery(errors({ finishedAfter: SINCE }));
   const { data: queueList, error: queueError } = useQuery(queues);
   const { data: workerList, error: workerError } = useQuery(workers);
-  const { data: scheduleList = [] } = useQuery({ ...schedules, enabled: may("schedules:read") });
-  const { data: pauseList = [] } = useQuery({ ...pauses, enabled: may("holds:read") });
   const { data: runs } = useQuery({
     ...runCounts({ state: "running" }),
     enabled: may("runs:read"),
   });
+  const isTroubled = found.isError || Boolean(found.data?.length);
   const recent = latest.data?.pages[0]?.items;
   if (recent === undefined || failed === undefined || !queueList || !workerList) {
     const error = latest.error ?? failedError ?? queueError ?? workerError;
+    // What makes the other lists fail may be in this one.
+    if (error !== null && found.data?.length)
+      return (
+        <Page title="Overview">
+          <RiskList query={found} />
+          <Note look="warning" title="Cannot load the rest">
+            {error.message}
+          </Note>
+        </Page>
+      );
     return <Unread title="Overview" error={error} />;
   }
-  const approvalCount = inbox?.pages[0]?.count ?? 0;
   const open = failed.items.filter(isOpen);
-  if (recent.length === 0 && approvalCount === 0 && !runs?.counts.running) {
+  if (recent.length === 0 && !runs?.counts.running) {
     return (
       <Page title="Overview">
+        {isTroubled && <RiskList query={found} />}
         <FirstJob />
         <FirstSteps />
       </Page>
     );
   }
-  const concerns = [
-    ...deadConcern({ ...failed, items: open }),
-    ...approvalConcern(approvalCount),
-    ...pausedRunsConcern(runs?.activities.paused ?? 0),
-    ...workerConcern(workerList),
-    ...queueConcerns(queueList),
-    ...scheduleConcerns(scheduleList),
-    // A deployment can pause thousands of runs, so they share one line.
-    ...pauseConcerns(pauseList.filter(({ kind }) => kind !== "run" || !may("runs:read"))),
-  ];
   return (
     <Page title="Overview">
-      <Concerns concerns={concerns} />
+      <RiskList query={found} />
       <Section title="Jobs">
         <Numbers queues={queueList} workers={workerList} />
       </Section>
@@ -135,149 +130,6 @@ function TaskFlow() {
     />
   );
   return <JobFlow of={task === undefined ? {} : { task }} beside={choice || undefined} />;
-}
-
-interface Concern {
-  readonly key: string;
-  readonly text: ReactNode;
-  /** What ends it. */
-  readonly action?: ReactNode;
-}
-
-function Concerns({ concerns }: { readonly concerns: readonly Concern[] }) {
-  if (concerns.length === 0) {
-    return (
-      <p className={styles.well}>
-        <CircleCheck size={20} aria-hidden="true" />
-        Nothing needs your attention.
-      </p>
-    );
-  }
-  return (
-    <ul className={styles.concerns} aria-label="Needs your attention">
-      {concerns.map(({ key, text, action }) => (
-        <li key={key}>
-          <TriangleAlert size={18} aria-hidden="true" />
-          <span>{text}</span>
-          {action}
-        </li>
-      ))}
-    </ul>
-  );
-}
-
-function deadConcern({ items, isPartial }: ErrorGroups): readonly Concern[] {
-  const count = items.reduce((sum, group) => sum + group.count, 0);
-  if (count === 0) return [];
-  const text = (
-    <>
-      <Link to="/errors">
-        {isPartial && "More than "}
-        {countText(count)} dead {count === 1 ? "job" : "jobs"}
-      </Link>{" "}
-      in the last 24 hours
-    </>
-  );
-  return [{ key: "dead", text }];
-}
-
-function approvalConcern(count: number): readonly Concern[] {
-  if (count === 0) return [];
-  const text = (
-    <>
-      <Link to="/approvals">
-        {countText(count)} {count === 1 ? "approval" : "approvals"}
-      </Link>{" "}
-      {count === 1 ? "waits" : "wait"} for a decision
-    </>
-  );
-  return [{ key: "approvals", text }];
-}
-
-function pausedRunsConcern(count: number): readonly Concern[] {
-  if (count === 0) return [];
-  const text = (
-    <>
-      <Link to="/runs" search={{ activity: "paused" }}>
-        {countText(count)} {count === 1 ? "run" : "runs"}
-      </Link>{" "}
-      {count === 1 ? "is" : "are"} paused
-    </>
-  );
-  return [{ key: "paused runs", text }];
-}
-
-function workerConcern(workerList: readonly Worker[]): readonly Concern[] {
-  if (workerList.some(({ state }) => state === "active")) return [];
-  const text = (
-    <>
-      <Link to="/cluster">No worker</Link> is connected: no job can start
-    </>
-  );
-  return [{ key: "workers", text }];
-}
-
-/** A queue whose first job has waited for so long is behind. */
-const LATE_MS = 5 * 60_000;
-const REASON_MS = 30_000;
-
-function queueConcerns(queueList: readonly Queue[]): readonly Concern[] {
-  return queueList.flatMap(({ name, isPaused, oldestQueuedAt: at }): readonly Concern[] => {
-    if (isPaused || at === null || serverNow() - Date.parse(at) < LATE_MS) return [];
-    const text = (
-      <>
-        Queue{" "}
-        <Link to="/queues/$name" params={{ name }}>
-          {name}
-        </Link>{" "}
-        is behind: its oldest job came <Time at={at} />. <QueueReason name={name} />
-      </>
-    );
-    return [{ key: `late ${name}`, text }];
-  });
-}
-
-/** The first reason why a queue is behind. */
-function QueueReason({ name }: { readonly name: string }) {
-  const { data } = useQuery({ ...explanation("queues", name), refetchInterval: REASON_MS });
-  const [hold] = data?.holds ?? [];
-  return hold !== undefined && <HoldText held={{ queue: name }} hold={hold} />;
-}
-
-function scheduleConcerns(scheduleList: readonly Schedule[]): readonly Concern[] {
-  return scheduleList
-    .filter(({ failureCount }) => failureCount > 0)
-    .map(({ name, failureCount }) => ({
-      key: `schedule ${name}`,
-      text: (
-        <>
-          Schedule{" "}
-          <Link to="/schedules/$name" params={{ name }}>
-            {name}
-          </Link>{" "}
-          fails: its last {failureCount === 1 ? "job" : `${failureCount} jobs`} died
-        </>
-      ),
-    }));
-}
-
-function pauseConcerns(pauseList: readonly Pause[]): readonly Concern[] {
-  return pauseList.map(({ kind, name, at, reason, until }) => ({
-    key: `${kind} ${name}`,
-    text: (
-      <>
-        The {kind} <Link to="/paused">{visibleText(name)}</Link> was paused <Time at={at} />
-        {reason !== null && `: ${visibleText(reason)}`}
-        {until !== null && (
-          <>
-            {" "}
-            (goes on <Time at={until} />)
-          </>
-        )}
-      </>
-    ),
-    action: <ResumeButton kind={kind} name={name} />,
-  }));
 }
 
 function Numbers({

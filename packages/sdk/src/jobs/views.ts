@@ -168,7 +168,13 @@ export interface RefusalView extends View<wire.Refusal> {}
 export interface LoopView extends View<wire.Loop> {}
 
 /** A problem of an installation, and what to do about it. */
-export interface Finding extends View<wire.Finding> {}
+export interface Finding extends Omit<View<wire.Finding>, "kind"> {
+  /** Of the risks that it reports. */
+  readonly kind?: string | undefined;
+}
+
+/** Work of one kind that needs a person, with its subjects and their repairs. */
+export interface Risk extends View<wire.Risk> {}
 
 /** An item that a background loop could not process. */
 export interface SetAsideItem extends View<wire.SetAsideItem> {}
@@ -176,6 +182,8 @@ export interface SetAsideItem extends View<wire.SetAsideItem> {}
 export interface Diagnosis {
   /** Errors first. Empty: no problem was found. */
   readonly findings: readonly Finding[];
+  /** The subjects and repairs of the findings; at most 10 namespaces of each kind. */
+  readonly risks: readonly Risk[];
   /** The latest first; at most 100 of each loop. */
   readonly setAside: readonly SetAsideItem[];
 }

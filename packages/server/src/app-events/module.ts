@@ -9,6 +9,7 @@ import type { Workflows } from "../workflows/module.ts";
 import { createStarts } from "./dispatch/create-starts.ts";
 import { Emits, type EmitParts } from "./dispatch/emits.ts";
 import { APP_EVENTS } from "./operations/app-events.ts";
+import { EVENT_RISKS } from "./operations/event-risks.ts";
 import { APP_SUBSCRIPTIONS } from "./operations/subscriptions.ts";
 import { eventPrune } from "./store/app-event.ts";
 import { deliveryNextRuns } from "./store/delivery.ts";
@@ -83,6 +84,7 @@ export function appEventModule(
         },
       },
     },
+    risks: EVENT_RISKS,
     prune: (pool, retention) => ({
       app_event: () =>
         untilDone((limit) =>

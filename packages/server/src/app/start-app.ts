@@ -27,7 +27,8 @@ import { activityRead } from "./store/activity.ts";
 /** The parts that count what they do. */
 type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"> &
   Pick<Core, "lease" | "counts" | "loops" | "idleness"> &
-  Pick<Announcer, "tally">;
+  Pick<Announcer, "tally"> &
+  Pick<Engine["parts"], "risks">;
 
 export interface App extends Pick<Engine, "retire" | "drain"> {
   /** The way to the operations, for all APIs. */
@@ -77,7 +78,8 @@ export function startApp(
 
   dispatch.manifests.audit = ({ caller, namespace }, call) =>
     access.audit?.add(caller, { namespace, ...call });
-  for (const { owners, declares, due = {} } of modules) {
+  for (const { owners, declares, risks = [], due = {} } of modules) {
+    engine.parts.risks.sources.push(...risks);
     Object.assign(dispatch.manifests.handlers, declares);
     Object.assign(core.owners, owners);
     for (const [name, pass] of Object.entries(due)) {
@@ -125,7 +127,7 @@ export function startApp(
     workerDoor: dispatch.workerDoor,
     serverName: core.name,
     serverId: () => String(lease.id),
-    counting: { ...core, ...dispatch, tally: dispatch.announcer.tally },
+    counting: { ...core, ...dispatch, tally: dispatch.announcer.tally, risks: engine.parts.risks },
     onSystemQueue: (listener) =>
       watchLanes(engine, ({ queue }) => queue === SYSTEM_QUEUE, listener),
     onEvents: (listener) => {

@@ -4,6 +4,8 @@ export interface Finding {
   readonly severity: "error" | "warning";
   /** What was checked, such as `fsync`. */
   readonly check: string;
+  /** Of the risks that it reports. */
+  readonly kind?: string;
   readonly message: string;
   /** What to do. */
   readonly remedy: string;

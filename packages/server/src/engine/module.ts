@@ -1,4 +1,6 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
+import { engineRisks } from "./dispatch/risks/engine-risks.ts";
+import { RiskReader } from "./dispatch/risks/risk-reader.ts";
 import { Untidy } from "./domain/untidy.ts";
 import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
 import { ERROR_GROUPS } from "./operations/errors.ts";
@@ -93,6 +95,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     databaseConnections: core.databaseConnections,
     connectionCount: core.connectionCount,
     loopReports: new LoopReports(core),
+    risks: new RiskReader(reads),
     summaries: summariesOf(core),
     sharedJobs: new SharedReads(),
     sharedErrors: new SharedReads(),
@@ -113,6 +116,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
       refresh_quotas: unlessIdle(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
     },
     due: enginePasses(core, dispatch),
+    risks: engineRisks(lanes, parts.loopReports),
     prune: pruneJobs,
     retire,
     drain: () => {

@@ -4,6 +4,7 @@ import type { LoopOptions } from "../base/loop.ts";
 import type { Declarations } from "../base/operation.ts";
 import type { Scope } from "../base/scope.ts";
 import type { Prune } from "./dispatch/loops/pruner.ts";
+import type { RiskSource } from "./dispatch/risks/risk-reader.ts";
 import type { JobOwners } from "./transactions/job-owner.ts";
 import type { ManifestParts } from "./dispatch/manifests/part.ts";
 
@@ -17,6 +18,8 @@ export interface Module {
   readonly owners?: JobOwners;
   /** Its resources that the code of workers can declare. */
   readonly declares?: ManifestParts;
+  /** Finds its work that needs a person. */
+  readonly risks?: readonly RiskSource[];
   /** Deletes the module's history when its retention is over. */
   readonly prune?: Prune;
   /** Wraps each operation of a caller, outside its pipeline. One module at most has it. */

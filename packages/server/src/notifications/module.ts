@@ -1,10 +1,12 @@
 /** Notifications: tells people and systems about events. */
 import { DueService } from "../base/due-service.ts";
+import { incidentSource } from "../engine/dispatch/risks/incident-source.ts";
 import { logFailure } from "../engine/log-failure.ts";
 import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
-import { provide, type Module } from "../engine/server-module.ts";
+import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
 import { NotificationService } from "./dispatch/notification-service.ts";
+import { RISK_POLL_MS, tellRisksOnce } from "./dispatch/tell-risks.ts";
 import type { ChannelKinds } from "./domain/channel.ts";
 import { NOTIFICATION_LOOP, type Send } from "./domain/notification.ts";
 import { CHANNELS } from "./operations/channels.ts";
@@ -53,6 +55,13 @@ export function notificationModule(
   loop.start();
   return {
     operations: provide(CHANNELS, { ...parts, send, channelKinds }),
+    loops: {
+      tell_risks: unlessIdle(
+        RISK_POLL_MS,
+        async () => core.lease.isLeader && tellRisksOnce(core.db, parts.risks),
+      ),
+    },
+    risks: [incidentSource({ channel_deleted: () => ({}) })],
     prune: (db, retention) => dropPartitions(db, historyDays(retention), "delivery"),
     wake: () => loop.wake(0),
     stop: async () => {

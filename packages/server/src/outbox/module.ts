@@ -14,6 +14,7 @@ import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
 import { linesOf } from "./dispatch/lines.ts";
 import { routeOf } from "./dispatch/route.ts";
 import { POLL_MS_MAX, Taker } from "./dispatch/taker.ts";
+import { ENTRY_RISKS } from "./entry-risks.ts";
 import {
   aliasPrune,
   outboxLast,
@@ -94,6 +95,7 @@ export async function outboxModule(
         rest: () => taker.rest(),
       },
     },
+    risks: [ENTRY_RISKS],
     prune: (pool, retention) => ({
       outbox_alias: () =>
         untilDone((limit) => aliasPrune(pool, Date.now() - historyDays(retention) * DAY_MS, limit)),

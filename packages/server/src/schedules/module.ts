@@ -11,6 +11,7 @@ import { NO_KINDS, type CustomKinds } from "./domain/custom-ticks.ts";
 import { loadTimeZones } from "./domain/zone-offsets.ts";
 import { SCHEDULE_CHANGES } from "./operations/schedule-changes.ts";
 import { SCHEDULE_READS } from "./operations/schedule-reads.ts";
+import { SCHEDULE_RISKS } from "./operations/schedule-risks.ts";
 import type { ScheduleParts } from "./transactions/advance-schedules.ts";
 import { scheduleOwner } from "./transactions/schedule-owner.ts";
 import { schedulePart } from "./operations/schedule-part.ts";
@@ -70,6 +71,7 @@ export function scheduleModule(
       ticks: tickPass({ ...core, announce }, schedules),
       backfills: backfillPass({ ...core, announce }, schedules),
     },
+    risks: SCHEDULE_RISKS,
     owners: { schedule: scheduleOwner(schedules) },
     // Longer than the jobs that they started, so that a backfill of a month can be compared with it.
     prune: (from, retention) => dropPartitions(from, historyDays(retention), "tick"),

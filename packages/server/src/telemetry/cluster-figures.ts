@@ -12,13 +12,10 @@ import {
   OTHER,
   QUEUES_COUNTED_MAX,
 } from "../base/limits.ts";
-import type { SetAsideCount } from "../engine/domain/findings.ts";
-import type { Risk } from "../engine/domain/risks.ts";
-import { codeVersionsMissing } from "../engine/store/code-version.ts";
-import { riskList } from "../engine/store/risk.ts";
-import { setAsideCounts } from "../engine/store/set-aside.ts";
 import type { Database } from "../db/db.ts";
 import { LineClock } from "../engine/dispatch/loops/line-clock.ts";
+import type { RiskReader } from "../engine/dispatch/risks/risk-reader.ts";
+import type { Found } from "../engine/domain/risk-list.ts";
 import {
   clusterCounts,
   databaseHealth,
@@ -32,7 +29,6 @@ import { unresolvedStepCount } from "../workflows/store/run-unresolved.ts";
 /** Jobs counted of one queue and task, and of each state. */
 const JOBS_COUNTED_MAX = 100_000;
 const QUEUES_READ_MAX = 10_000;
-const VERSIONS_COUNTED_MAX = 100;
 
 /** Queues that come when there are too many have the same name. */
 export interface QueueReading extends QueueFigures {
@@ -44,10 +40,8 @@ export interface ClusterReading {
   readonly queues: readonly QueueReading[];
   readonly counts: ClusterCounts;
   readonly database: DatabaseHealth;
-  readonly setAside: readonly SetAsideCount[];
-  readonly risks: readonly Risk[];
+  readonly risks: readonly Found[];
   readonly unresolvedCount: number;
-  readonly pinnedWithoutWorkerCount: number;
   /** When it was read, by the clock of this process. */
   readonly atMs: number;
 }
@@ -55,6 +49,7 @@ export interface ClusterReading {
 export interface ClusterFiguresOptions {
   /** For reads of users, so that a slow one costs no job its connection. */
   readonly reads: Database;
+  readonly risks: Pick<RiskReader, "find">;
   readonly now: () => number;
   readonly onError: (error: unknown) => void;
 }
@@ -89,25 +84,20 @@ export class ClusterFigures {
     const { reads, now, onError } = this.#options;
     const startMs = now();
     try {
-      const [[counts], queues, [database], setAside, unresolvedCount, missing, risks] =
-        await Promise.all([
-          clusterCounts(reads, JOBS_COUNTED_MAX),
-          queueFigures(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
-          databaseHealth(reads),
-          setAsideCounts(reads),
-          unresolvedStepCount(reads, JOBS_COUNTED_MAX),
-          codeVersionsMissing(reads, VERSIONS_COUNTED_MAX),
-          riskList(reads),
-        ]);
+      const [[counts], queues, [database], unresolvedCount, risks] = await Promise.all([
+        clusterCounts(reads, JOBS_COUNTED_MAX),
+        queueFigures(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
+        databaseHealth(reads),
+        unresolvedStepCount(reads, JOBS_COUNTED_MAX),
+        this.#options.risks.find(),
+      ]);
       if (counts === undefined || database === undefined) return;
       const atMs = now();
       this.#latest = {
         counts,
         database,
-        setAside,
         risks,
         unresolvedCount,
-        pinnedWithoutWorkerCount: missing.reduce((sum, { runCount }) => sum + runCount, 0),
         atMs,
         queues: queues.map((row) => ({
           ...row,

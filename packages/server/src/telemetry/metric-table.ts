@@ -14,10 +14,10 @@ import type { Outcomes } from "../engine/dispatch/outcomes/outcomes.ts";
 import type { Submissions } from "../engine/dispatch/submit/submit.ts";
 import type { Workers } from "../engine/dispatch/workers/workers.ts";
 import { FINAL_STATES, type FinalState } from "../engine/domain/job.ts";
-import { RISKS } from "../engine/domain/risks.ts";
 import type { ClusterReading, QueueReading } from "./cluster-figures.ts";
 import type { DatabaseMeasure } from "./database-measure.ts";
 import type { ProcessMeasure } from "./process-measure.ts";
+import { kindSamples, riskSamples, setAsideSamples } from "./risk-samples.ts";
 
 /** The parts of a server that count. */
 export interface MetricSources {
@@ -181,7 +181,7 @@ export const METRICS: readonly Metric[] = [
     "pinned_runs_without_worker",
     [],
     "Unfinished runs that are pinned to a code version which no connected worker has. Counts up to 100 versions.",
-    ({ pinnedWithoutWorkerCount }) => pinnedWithoutWorkerCount,
+    ({ risks }) => kindSamples(risks, "code_version_missing"),
   ),
 
   // Workers
@@ -320,22 +320,14 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "work_at_risk",
     ["kind"],
-    "Runs, tasks or other subjects whose work may be lost, doubled or stuck, up to 1,000 of each kind.",
-    ({ risks }) =>
-      Object.keys(RISKS).map((kind) => ({
-        labels: [kind],
-        value: risks.find((risk) => risk.kind === kind)?.count ?? 0,
-      })),
+    "Runs, tasks or other subjects whose work may be lost, doubled or stuck. Counting is bounded, for most kinds at 1,000.",
+    ({ risks }) => riskSamples(risks),
   ),
   cluster(
     "set_aside_items",
     ["loop", "state"],
     "Items that a loop cannot process: `retried`, or `given_up` during the last day.",
-    ({ setAside }) =>
-      setAside.map(({ loop, is_retried: isRetried, count }) => ({
-        labels: [loop, isRetried ? "retried" : "given_up"],
-        value: count,
-      })),
+    ({ risks }) => setAsideSamples(risks),
   ),
 
   // Calls

@@ -127,7 +127,12 @@ describe("the metrics of a server", () => {
 
   it("are read again a minute after a read that took long", async () => {
     let nowMs = 0;
-    const figures = new ClusterFigures({ reads: db, now: () => nowMs, onError: rethrow });
+    const figures = new ClusterFigures({
+      reads: db,
+      risks: engine.counting.risks,
+      now: () => nowMs,
+      onError: rethrow,
+    });
     const slow = figures.read();
     nowMs = 10_000;
     await slow;
@@ -177,7 +182,7 @@ async function read(
       certificate: undefined,
       version: "0.0.0",
     },
-    cluster: new ClusterFigures({ reads: db, now, onError: rethrow }),
+    cluster: new ClusterFigures({ reads: db, risks: engine.counting.risks, now, onError: rethrow }),
     now,
   });
   const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith("#"));

@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { asAddressInUse } from "../api/ports.ts";
 import type { Config } from "../config/config.ts";
 import type { Database } from "../db/db.ts";
-import { ClusterFigures } from "./cluster-figures.ts";
+import { ClusterFigures, type ClusterFiguresOptions } from "./cluster-figures.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import type { MetricSources } from "./metric-table.ts";
 import { ProcessMeasure } from "./process-measure.ts";
@@ -13,7 +13,7 @@ const PORT_DEFAULT = 9_090;
 
 export interface StartMetricsOptions {
   readonly config: Pick<Config, "metricsHost" | "metricsPort" | "metricsPrefix" | "compatibility">;
-  readonly sources: Omit<MetricSources, "process">;
+  readonly sources: Omit<MetricSources, "process"> & Pick<ClusterFiguresOptions, "risks">;
   readonly reads: Database;
   readonly logger: Logger;
 }
@@ -36,7 +36,7 @@ export async function startMetrics({
   const now = (): number => performance.now();
   const onError = (error: unknown): void =>
     logger.warn({ err: error }, "metrics could not be read");
-  const cluster = new ClusterFigures({ reads, now, onError });
+  const cluster = new ClusterFigures({ reads, risks: sources.risks, now, onError });
   const measure = new ProcessMeasure();
   try {
     const server = await serveMetrics({

@@ -1,6 +1,7 @@
 /** Incoming webhooks: signed requests that submit jobs, start runs or send signals. */
 import { atStart } from "../engine/core.ts";
 import { untilDone } from "../engine/dispatch/loops/pruner.ts";
+import { incidentSource } from "../engine/dispatch/risks/incident-source.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import { linkKey } from "../workflows/store/link-key.ts";
@@ -25,6 +26,14 @@ export async function webhookModule(
       receiver: new Receiver({ db, secretKeys, payloadBytesMax, enterAs, idKey }),
       baseUrl: () => publicUrl ?? `${lease.httpAddress ?? ""}/`,
     }),
+    risks: [
+      incidentSource({
+        webhook_failed: (subject) => {
+          const [webhook, ...id] = subject.split(" ");
+          return { webhook, id: id.join(" ") };
+        },
+      }),
+    ],
     prune: () => ({ webhook_delivery: () => untilDone((limit) => deliveryPrune(db, limit)) }),
   };
 }

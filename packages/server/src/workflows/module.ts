@@ -11,6 +11,7 @@ import type { OwnedWork } from "../engine/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
 import { RUN_HISTORIES } from "./operations/run-histories.ts";
+import { runRisks } from "./operations/run-risks.ts";
 import { STEP_READS } from "./operations/step-reads.ts";
 import { RUN_JOURNALS } from "./operations/run-journals.ts";
 import { RUN_LISTS } from "./operations/run-lists.ts";
@@ -182,6 +183,7 @@ export async function workflowModule(
       messages: messages.passOnce,
     },
     owners: { run: runOwner(runs) },
+    risks: runRisks(runs),
     prune: pruneRuns,
     stop: async () => {
       await parts.runStarts.idle();

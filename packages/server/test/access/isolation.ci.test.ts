@@ -26,9 +26,6 @@ import {
 
 type Rule = (typeof DECLARATIONS)[OperationName];
 
-/** The findings about the workers of earlier tests, whose leases and grace periods can end between two calls. */
-const EXPIRIES = /,?\{[^{}]*"risk: (attempt_lost|handler_abandoned)"[^{}]*\}/g;
-
 describe("another namespace with the same names", () => {
   const cleanup = suiteCleanup();
   let engine: App;
@@ -77,7 +74,7 @@ describe("another namespace with the same names", () => {
     for (const { through, ask } of same) {
       it(`is told the same by ${name} through ${through}`, async () => {
         const { mine, theirs } = await twoNamespaces(doors);
-        const told = async (as: Tenant) => (await seenBy(as, theirs, ask)).replace(EXPIRIES, "");
+        const told = (as: Tenant) => seenBy(as, theirs, ask);
 
         assert.equal(await told(mine), await told(theirs));
       });

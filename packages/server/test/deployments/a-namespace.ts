@@ -10,7 +10,7 @@ export function aNamespace(baton: TestedBaton, t: TestContext) {
   const namespace = randomUUID();
   const client = createClient({ address: baton.server.address, namespace });
   t.after(() => client.close());
-  const deploy = async (options: WorkerOptions) => {
+  const deploy = async (options: Parameters<TestedBaton["worker"]>[0]) => {
     const worker = await baton.worker({ namespace, ...options });
     t.after(() => worker.stop());
     return worker;

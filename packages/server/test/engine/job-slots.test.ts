@@ -99,7 +99,7 @@ describe("a job that takes several slots", () => {
 
     const message =
       'The job takes 4 slots of a worker, and no connected worker with the task "large" has them. ' +
-      "Start one: baton worker --tasks <file> --slots 4";
+      `Start one: baton worker --tasks <file> --slots 4 --namespace ${namespace}`;
     assert.deepEqual([holds, job?.warning], [[["slots_missing", message]], message]);
     assert.equal(refOf(await worker.job()).jobId, id);
   });

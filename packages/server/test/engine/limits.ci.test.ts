@@ -98,7 +98,7 @@ describe("a limit of jobs", () => {
         [
           "limit_reached",
           'The limit "api" is reached for "a": 1 of 1 in use. The job starts when others end. ' +
-            "To raise the limit: baton limits set api <count>",
+            `To raise the limit: baton limits set api <count> --key '\${input}' --namespace ${namespace}`,
         ],
       ],
     );

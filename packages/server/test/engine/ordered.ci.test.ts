@@ -9,7 +9,6 @@ import { pruneJobs } from "../../src/engine/dispatch/loops/prune-jobs.ts";
 import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
 import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
 import type { JobLimit } from "../../src/engine/domain/views/limit-view.ts";
-import { riskList } from "../../src/engine/store/risk.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
 import {
   anEngine,
@@ -93,13 +92,13 @@ describe("an ordered limit", () => {
     assert.deepEqual(await work(played, 2), others);
     assert.partialDeepStrictEqual(await holdOf(later[1] ?? ""), {
       kind: "key_blocked",
-      command: `baton dlq redrive ${dead}`,
+      command: `baton dlq redrive ${dead} --namespace ${namespace}`,
     });
     assert.deepEqual((await operations.limitList())[0]?.keys, [
       { key: "a", inUse: 0, waitingCount: 2, blockedBy: dead },
     ]);
     assert.equal((await operations.queueExplain("default")).forecast?.kind, "unknown");
-    assert.match(JSON.stringify(await riskList(db)), new RegExp(`key_blocked.*${dead}`));
+    assert.match(JSON.stringify(await operations.riskList()), new RegExp(`key_blocked.*${dead}`));
 
     await operations.redrive(dead);
 
@@ -153,7 +152,10 @@ describe("an ordered limit", () => {
     const [later = ""] = await submit(spec("a"));
     await end(played, await played.job(), "failed");
     await work(played, 1);
-    assert.equal((await holdOf(later))?.command, `baton runs retry ${runId}`);
+    assert.equal(
+      (await holdOf(later))?.command,
+      `baton runs retry ${runId} --namespace ${namespace}`,
+    );
     await operations.runRetry(runId);
     assert.equal((await work(played, 3))[2], later);
   });
@@ -176,7 +178,9 @@ describe("an ordered limit", () => {
     const ids = await submit({ task: "t", input: '{"key":["a","b"]}' });
 
     assert.deepEqual(await work(played, 1), ids);
-    await until(async () => (await riskList(db)).some(({ kind }) => kind === "order_list_key"));
+    await until(async () =>
+      (await operations.riskList()).some(({ kind }) => kind === "order_list_key"),
+    );
   });
 
   it("says that a job waits for a member of its list", async () => {
@@ -196,7 +200,10 @@ describe("an ordered limit", () => {
         values (gen_random_uuid(), 1, 1, 'paid', 'order 1', '', 'null') returning number, uuid)
       insert into baton.app_delivery (event_number, subscription_id, job_id, state, action)
       select number, uuid, ${dead}, 'quarantined', 'start' from event`);
-    assert.equal((await holdOf(later[0] ?? ""))?.command, "baton app-events retry paid 'order 1'");
+    assert.equal(
+      (await holdOf(later[0] ?? ""))?.command,
+      `baton app-events retry paid 'order 1' --namespace ${namespace}`,
+    );
   });
 
   it("keeps one order for the accounts of several tasks, fields and lists, also beside older code", async () => {
@@ -209,7 +216,9 @@ describe("an ordered limit", () => {
       return aPlayedWorker(engine, { namespace, tasks, queues: [queue], slots: 1 });
     };
     const isWarned = async () =>
-      (await riskList(db)).some(({ examples }) => examples.join().includes("book/from"));
+      (await operations.riskList()).some(({ subjects }) =>
+        subjects.some(({ limit }) => limit === "book/from"),
+      );
     await declare("other");
     assert.ok(await isWarned());
     await declare("other", "accounts");
@@ -336,9 +345,9 @@ describe("an ordered limit", () => {
     await end(older, await older.job(), "retry");
 
     assert.deepEqual(await work(older, 3), ids);
-    assert.match(JSON.stringify(await riskList(db)), /order_undeclared.*t\/order/);
+    assert.match(JSON.stringify(await operations.riskList()), /order_undeclared.*t\/order/);
     await worker({ ...ORDER, count: 1, ordered: false });
-    assert.doesNotMatch(JSON.stringify(await riskList(db)), /order_undeclared/);
+    assert.doesNotMatch(JSON.stringify(await operations.riskList()), /order_undeclared/);
   });
 
   it("keeps the order of each of a job's keys under concurrent submits", async () => {

@@ -179,8 +179,7 @@ describe("a pause", () => {
     await operations.holdLift({ kind: "key", name: "customers=42" });
 
     assert.equal(started.id, free);
-    const message =
-      'The key "customers=42" is paused by the administrator (unpaid). Resume it: baton resume key customers=42';
+    const message = `The key "customers=42" is paused by the administrator (unpaid). Resume it: baton resume key customers=42 --namespace n${number}`;
     assert.deepEqual(
       holds?.map((hold) => [hold.kind, hold.message]),
       [["key_paused", message.replace("the administrator", LOCAL_ADMINISTRATOR.name)]],

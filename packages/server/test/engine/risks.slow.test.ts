@@ -22,7 +22,12 @@ async function start(t: TestContext) {
     secretKeys: async () => readSecretKeys("0a".repeat(32)) ?? [],
   });
   const counted = async () => {
-    const figures = new ClusterFigures({ reads: db, now: Date.now, onError: assert.ifError });
+    const figures = new ClusterFigures({
+      reads: db,
+      risks: engine.counting.risks,
+      now: Date.now,
+      onError: assert.ifError,
+    });
     await until(async () => (await figures.read()) !== undefined);
     return (await figures.read())?.risks.map(({ kind }) => kind);
   };

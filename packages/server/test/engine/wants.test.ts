@@ -61,7 +61,7 @@ describe("a job that wants labels", () => {
         [
           "labels_missing",
           'No connected worker with the task "t" has the labels version>=2.1. ' +
-            "Start one: baton worker --tasks <file> --label version=2.1",
+            `Start one: baton worker --tasks <file> --label version=2.1 --namespace n${number}`,
         ],
       ],
     );

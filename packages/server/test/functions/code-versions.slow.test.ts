@@ -6,8 +6,6 @@ import { describe, it, type TestContext } from "node:test";
 import { task, workflow, type FunctionSettings, type WorkflowContext } from "@baton/sdk";
 
 import { LANES_MAX } from "../../src/base/limits.ts";
-import { openDatabase } from "../../src/db/db.ts";
-import { ClusterFigures } from "../../src/telemetry/cluster-figures.ts";
 import { runCli } from "../cli.ts";
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
@@ -46,18 +44,8 @@ describe("pinned runs in operation", () => {
   const go = (id: string) => baton.client.runs.signal(id, { name: "go" });
 
   it("are shown, counted and moved", async (t) => {
-    const db = openDatabase({
-      connection: { connectionString: baton.server.databaseUrl },
-      connectionsMax: 1,
-      applicationName: "test",
-      onError: assert.ifError,
-    });
-    t.after(() => db.close());
-    const counted = async () => {
-      const figures = new ClusterFigures({ reads: db, now: Date.now, onError: assert.ifError });
-      await until(async () => (await figures.read()) !== undefined);
-      return (await figures.read())?.pinnedWithoutWorkerCount;
-    };
+    const counted = async () =>
+      (await baton.client.risks()).find(({ kind }) => kind === "code_version_missing")?.count ?? 0;
     const { name, deploy, suspended } = aFunction();
     const first = await deploy("v1");
     const [id, other] = [await suspended(), await suspended()];

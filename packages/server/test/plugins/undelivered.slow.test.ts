@@ -10,7 +10,7 @@ import type { Operations } from "../../src/app/operations.ts";
 import { AppError } from "../../src/base/errors.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import { sql } from "../../src/db/sql.ts";
-import { riskList } from "../../src/engine/store/risk.ts";
+import { incidentList } from "../../src/engine/store/risk.ts";
 import { undeliveredKeep, undeliveredPrune } from "../../src/engine/store/undelivered.ts";
 import type { Send } from "../../src/notifications/domain/notification.ts";
 import { startPluginLoops } from "../../src/plugins/plugin-loops.ts";
@@ -261,7 +261,7 @@ describe("an undelivered item", () => {
       await undeliveredKeep(db, ITEM);
 
       assert.deepEqual(await oldest(), [{ item: "2" }]);
-      assert.ok((await riskList(db)).some(({ kind }) => kind === "undelivered_dropped"));
+      assert.ok((await incidentList(db, ["undelivered_dropped"], {})).length > 0);
       await undeliveredPrune(db, 1);
       assert.deepEqual(await oldest(), [{ item: "i" }]);
     });

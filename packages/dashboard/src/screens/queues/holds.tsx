@@ -95,7 +95,7 @@ interface HoldTextProps {
   readonly hold: Hold;
 }
 
-export function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
+function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
   const { kind, until } = hold;
   if (runAt !== null && TIMED.includes(kind)) {
     return (

@@ -29,6 +29,7 @@ import { JobWithAttempts, LogLine } from "../../engine/domain/views/job-view.ts"
 import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import { Namespace, Quota } from "../../engine/domain/views/namespace-view.ts";
 import { Queue } from "../../engine/domain/views/queue-view.ts";
+import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";
@@ -75,6 +76,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Quota,
   Refusal,
   RetryPlan,
+  Risk: RiskSchema,
   Role,
   Run,
   RunChanges,

@@ -386,7 +386,21 @@ function fullOperations(): Operations {
       items: [{ id: "u", loop: "l", item: "i", at: AT, isResending: false }],
     }),
     undeliveredResend: async () => ({ ids: ["u"] }),
+    riskList: async () => [
+      {
+        kind: "k",
+        severity: "error",
+        cause: "c",
+        remedy: "r",
+        count: 1,
+        repairs: [],
+        subjects: [
+          { name: "n", count: 1, repairs: [{ summary: "s", command: "c", words: ["w"] }] },
+        ],
+      },
+    ],
     diagnose: async () => ({
+      risks: [],
       findings: [{ severity: "error", check: "c", message: "m", remedy: "r" }],
       setAside: [
         { loop: "l", item: "i", reason: "r", count: 1, firstAt: AT, lastAt: AT, isRetried: true },

@@ -4,6 +4,7 @@ import { type Static, Type } from "@fastify/type-provider-typebox";
 import { memberOf } from "../../base/pages.ts";
 import { optional } from "../../base/schema.ts";
 import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../engine/domain/pause.ts";
+import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstant } from "./instant.ts";
@@ -27,6 +28,13 @@ export function holdRoutes(app: HttpApp): void {
     summary: "Lists all pauses",
     response: { 200: listOf(PauseSchema) },
     handler: async (request) => ({ items: await request.operations.holdList() }),
+  });
+
+  route("GET /risks", {
+    operationId: "listRisks",
+    summary: "Lists the work that needs a person, with its repairs",
+    response: { 200: listOf(RiskSchema) },
+    handler: async (request) => ({ items: await request.operations.riskList() }),
   });
 
   route("PUT /holds/:kind/:name", {

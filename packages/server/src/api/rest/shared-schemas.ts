@@ -29,6 +29,7 @@ import {
 import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import { Namespace } from "../../engine/domain/views/namespace-view.ts";
 import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
+import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";
@@ -93,6 +94,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   Delivery,
   DeclarationOverride,
   DeploymentList,
+  RiskSchema,
   Diagnosis,
   UndeliveredItem,
   AuditEntry,

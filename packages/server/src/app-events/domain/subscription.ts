@@ -1,4 +1,5 @@
 /** The subscriptions that start jobs and runs: their checks, and who may change them. */
+import { commandText } from "../../base/command-line.ts";
 import { compareVersions } from "../../base/compare-versions.ts";
 import { checkFilter, checkInput } from "../../base/expression/trigger.ts";
 import { hashedId, hashText } from "../../base/hash-text.ts";
@@ -11,7 +12,6 @@ import type { SubscriptionSpec } from "./app-event.ts";
 import { checkStartOptions } from "./start-options.ts";
 import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
 import { templateHash } from "../../engine/domain/manifests/templates.ts";
-import { inNamespace } from "../../engine/domain/manifests/notes.ts";
 
 export interface Subscription {
   readonly id: string;
@@ -112,7 +112,7 @@ export function maybeRenamed(
 }
 
 export function unsubscribeCommand(id: string, namespace: string): string {
-  return inNamespace(`baton app-events unsubscribe ${id}`, namespace);
+  return commandText({ name: "app-events unsubscribe", operands: [id] }, namespace);
 }
 
 export function renamedWarning(id: string, spec: SubscriptionSpec, namespace: string): string {

@@ -2,9 +2,14 @@
 import assert from "node:assert/strict";
 
 import { queryViews, sql, type Db } from "../../db/sql.ts";
-import { isLatestRule } from "../../engine/store/risk.ts";
 import type { RuleRow } from "../../workflows/store/run-subscription.ts";
 import { type Subscription, declaredTemplate } from "../domain/subscription.ts";
+
+/** Whether a row of `run_rule` belongs to the latest version of its workflow. */
+export const isLatestRule = sql`(
+  select program_id from baton.workflow
+   where workflow.namespace_id = run_rule.namespace_id and name = run_rule.workflow
+   order by version desc limit 1) = any(program_ids)`;
 
 /** So that concurrent emits take the locks of their targets in one order. */
 const byTarget = sql`order by definition ->> 'workflow', definition ->> 'task'`;

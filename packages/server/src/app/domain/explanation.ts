@@ -1,7 +1,8 @@
 /** Says why a job, a run or a queue does not go on, and when it will. */
 import { Type } from "typebox";
 
-import { instant, optional, refTo, resource, type View } from "../../base/schema.ts";
+import { commandText } from "../../base/command-line.ts";
+import { instant, optional, refTo, resource, withDefault, type View } from "../../base/schema.ts";
 import {
   forecastDrain,
   forecastStart,
@@ -20,6 +21,7 @@ import {
 } from "../../engine/domain/holds.ts";
 import type { Pause } from "../../engine/domain/pause.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
+import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import type { RunView, StepView } from "../../workflows/domain/run-view.ts";
 
 export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;
@@ -43,6 +45,10 @@ export const ExplanationSchema = resource(
     name: Type.String({ description: "Job id, run id or queue name." }),
     summary: Type.String(),
     holds: Type.Array(refTo(HoldSchema), { description: "All wait reasons." }),
+    risks: withDefault(
+      Type.Array(refTo(RiskSchema), { description: "What about the job or run needs a person." }),
+      [],
+    ),
     waitingCount: optional(
       Type.Integer({
         description: "Jobs that wait in the queue, or that start before the job.",
@@ -80,6 +86,7 @@ export interface QueueFacts {
 
 /** @param lane absent: it could not be read, or the job does not wait */
 export function explainJob(
+  namespace: string,
   job: JobView,
   lane: LaneFacts | undefined,
   queue: QueueFacts,
@@ -87,9 +94,9 @@ export function explainJob(
 ): Explanation {
   const about = { kind: "job", name: job.id } as const;
   if (job.state !== "queued" && job.state !== "scheduled" && job.state !== "waiting") {
-    return { ...about, summary: endText(job), holds: [] };
+    return { ...about, summary: endText(job, namespace), holds: [] };
   }
-  const holds = lane === undefined ? [] : allHolds(job, lane);
+  const holds = lane === undefined ? [] : allHolds(job, lane, namespace);
   const waitingCount = job.state === "queued" ? queue.aheadCount : undefined;
   const forecast = inTime(startOf(job, holds, queue, nowMs), nowMs);
   const summary =
@@ -106,10 +113,10 @@ export function explainSetAside(kind: "job" | "run", name: string): Explanation 
 }
 
 /** Also what will hold a scheduled job when its time has come. */
-function allHolds(job: JobView, lane: LaneFacts): readonly Hold[] {
-  const now = holdsOf(job, lane);
+function allHolds(job: JobView, lane: LaneFacts, namespace: string): readonly Hold[] {
+  const now = holdsOf(job, lane, namespace);
   if (job.state !== "scheduled") return now;
-  const then = holdsOf({ ...job, state: "queued" }, lane);
+  const then = holdsOf({ ...job, state: "queued" }, lane, namespace);
   return [...now, ...then.filter(({ kind }) => kind !== "slots_busy")];
 }
 
@@ -126,7 +133,12 @@ const DEATHS: ReadonlyMap<string, string> = new Map([
   ],
 ]);
 
-function endText({ id, state, worker, attempt, error }: JobView): string {
+function endText({ id, state, worker, attempt, error, runId }: JobView, namespace: string): string {
+  // A run refuses the redrive of a job whose failure it has caught or undone.
+  const next =
+    runId === undefined
+      ? `Run it again: ${commandText({ name: "dlq redrive", operands: [id] }, namespace)}`
+      : `See its run: ${commandText({ name: "explain", operands: [runId] }, namespace)}`;
   switch (state) {
     case "running":
       return `The job runs${worker === undefined ? "" : ` on the worker "${worker}"`}${attempt > 1 ? `, in attempt ${attempt}` : ""}.`;
@@ -135,7 +147,7 @@ function endText({ id, state, worker, attempt, error }: JobView): string {
     case "cancelled":
       return "The job was cancelled.";
     case "dead":
-      return `The job is dead: ${DEATHS.get(error?.code ?? "") ?? "it used all its attempts, or failed permanently."} Run it again: baton dlq redrive ${id}`;
+      return `The job is dead: ${DEATHS.get(error?.code ?? "") ?? "it used all its attempts, or failed permanently."} ${next}`;
     case "waiting":
     case "queued":
     case "scheduled":
@@ -198,6 +210,7 @@ export interface WaitingTask {
 const KEYS_SHOWN_MAX = 5;
 
 export function explainQueue(
+  namespace: string,
   name: string,
   { pauses, limits }: { readonly pauses: readonly Pause[]; readonly limits: readonly LimitFacts[] },
   waiting: readonly WaitingTask[],
@@ -206,12 +219,13 @@ export function explainQueue(
 ): Explanation {
   const waitingCount = waiting.reduce((sum, { count }) => sum + count, 0);
   const holds = new Map<string, Hold>();
-  for (const hold of pauses.map(pauseHold)) holds.set(hold.message, hold);
-  for (const hold of limits.slice(0, KEYS_SHOWN_MAX).map(limitHold)) holds.set(hold.message, hold);
+  for (const hold of pauses.map((one) => pauseHold(one, namespace))) holds.set(hold.message, hold);
+  for (const hold of limits.slice(0, KEYS_SHOWN_MAX).map((one) => limitHold(one, namespace)))
+    holds.set(hold.message, hold);
   for (const { task, lane } of waiting) {
     if (lane === undefined) continue;
     const job = { task, queue: name, state: "queued", attempt: 0, createdAt: EVER } as const;
-    for (const hold of holdsOf(job, lane)) holds.set(hold.message, hold);
+    for (const hold of holdsOf(job, lane, namespace)) holds.set(hold.message, hold);
   }
   const all = [...holds.values()];
   const blocking = all.filter(({ kind }) => kind !== "slots_busy");
@@ -247,14 +261,19 @@ export interface RunFacts {
   readonly jobHolds: ReadonlyMap<string, readonly Hold[]>;
 }
 
-export function explainRun(run: RunView, { pauses, jobHolds }: RunFacts): Explanation {
+export function explainRun(
+  namespace: string,
+  run: RunView,
+  { pauses, jobHolds }: RunFacts,
+): Explanation {
   const about = { kind: "run", name: run.id } as const;
   if (run.state !== "running") {
     const error = run.error === undefined ? "" : `: ${run.error.message}`;
     return { ...about, summary: `The run has ${RUN_ENDS[run.state]}${error}.`, holds: [] };
   }
-  const holds: Hold[] = pauses.map(pauseHold);
-  if (run.pause !== undefined) holds.push(pauseHold({ kind: "run", name: run.id, ...run.pause }));
+  const holds: Hold[] = pauses.map((one) => pauseHold(one, namespace));
+  if (run.pause !== undefined)
+    holds.push(pauseHold({ kind: "run", name: run.id, ...run.pause }, namespace));
   if (run.isWaiting) {
     holds.push({
       kind: "run_limit_reached",
@@ -267,8 +286,8 @@ export function explainRun(run: RunView, { pauses, jobHolds }: RunFacts): Explan
     holds.push({ kind: "time_awaited", message, since: run.startedAt, until: run.startsAt });
   }
   const active = run.steps.filter(({ state }) => state === "running");
-  holds.push(...active.flatMap((step) => stepHolds(run, step, jobHolds)));
-  const working = active.filter((step) => stepHolds(run, step, jobHolds).length === 0);
+  holds.push(...active.flatMap((step) => stepHolds(namespace, run, step, jobHolds)));
+  const working = active.filter((step) => stepHolds(namespace, run, step, jobHolds).length === 0);
   const names = working.slice(0, STEPS_SHOWN_MAX).map((step) => `"${step.name}"`);
   const more = working.length > STEPS_SHOWN_MAX ? ", …" : "";
   const summary =
@@ -284,6 +303,7 @@ const RUN_ENDS = { succeeded: "succeeded", failed: "failed", cancelled: "been ca
 const STEPS_SHOWN_MAX = 5;
 
 function stepHolds(
+  namespace: string,
   run: RunView,
   { name, kind, jobId, signal, dueAt, startedAt: since, childId, waitsFor }: StepView,
   jobHolds: ReadonlyMap<string, readonly Hold[]>,
@@ -291,7 +311,7 @@ function stepHolds(
   const step = `The step "${name}"`;
   switch (kind) {
     case "approval": {
-      const command = `baton runs approve ${run.id} ${name}`;
+      const command = commandText({ name: "runs approve", operands: [run.id, name] }, namespace);
       const message = `${step} is awaiting approval, in the dashboard or by its approval link. Approve it: ${command}`;
       return [{ kind: "approval_awaited", message, since, until: dueAt, command }];
     }
@@ -304,13 +324,13 @@ function stepHolds(
         const end = dueAt === undefined ? "" : ` until ${dueAt.toISOString()}`;
         return [{ kind: "time_awaited", message: `${step} waits${end}.`, since, until: dueAt }];
       }
-      const command = `baton runs signal ${run.id} ${signal}`;
+      const command = commandText({ name: "runs signal", operands: [run.id, signal] }, namespace);
       const message = `${step} waits for the signal "${signal}". Send it: ${command}`;
       return [{ kind: "signal_awaited", message, since, until: dueAt, command }];
     }
     case "run": {
       if (childId === undefined) return [];
-      const command = `baton explain ${childId}`;
+      const command = commandText({ name: "explain", operands: [childId] }, namespace);
       const message = `${step} waits for its child run. For details: ${command}`;
       return [{ kind: "run_awaited", message, since, command }];
     }

@@ -1,5 +1,7 @@
 /** Operations that say why jobs, runs and queues do not go on, and when they will. */
 import { isFinal } from "../../engine/domain/job.ts";
+import { riskViews } from "../../engine/domain/risk-list.ts";
+import { RISK_PAYLOADS } from "../../engine/domain/views/risk-view.ts";
 import { setAsideHas } from "../../engine/store/set-aside.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
@@ -32,7 +34,7 @@ const KEYS_MAX = 50;
 /** Jobs of a run that are looked at. */
 const STEPS_MAX = 50;
 
-const READS = { ...IN_NAMESPACE, object: itself, payloads: "none" } as const;
+const READS = { ...IN_NAMESPACE, object: itself, payloads: { risks: RISK_PAYLOADS } } as const;
 
 export const EXPLANATIONS = {
   /** Every reason why a job does not run, and when it will. @throws AppError job_not_found */
@@ -57,7 +59,11 @@ export const EXPLANATIONS = {
         limits: limits.get(job.id),
         crashCount: crashes.get(job.id),
       };
-      return explainJob(job, known, queue, Date.now());
+      return withRisks(
+        context,
+        "job",
+        explainJob(context.namespace, job, known, queue, Date.now()),
+      );
     },
   }),
   /** Every reason why a run does not go on. @throws AppError run_not_found */
@@ -76,7 +82,7 @@ export const EXPLANATIONS = {
         holdsOfSteps(context, jobIds),
         read(reads, () => pauseFind(reads, namespaceId, "workflow", run.workflow)),
       ]);
-      return explainRun(run, { pauses, jobHolds });
+      return withRisks(context, "run", explainRun(context.namespace, run, { pauses, jobHolds }));
     },
   }),
   /** What holds a queue, and when it will be empty. @throws AppError queue_not_found */
@@ -101,6 +107,7 @@ export const EXPLANATIONS = {
         ),
       ]);
       return explainQueue(
+        context.namespace,
         name,
         { pauses, limits: [...limits.values()].flat() },
         waiting.map(({ task, wants, count }) => ({
@@ -114,6 +121,15 @@ export const EXPLANATIONS = {
     },
   }),
 };
+
+async function withRisks(
+  context: EngineContext,
+  kind: "job" | "run",
+  explanation: Explanation,
+): Promise<Explanation> {
+  const found = await context.risks.find(context, { of: { kind, id: explanation.name } });
+  return { ...explanation, risks: riskViews(found) };
+}
 
 function isSetAside({ reads }: EngineContext, item: string): Promise<boolean> {
   return read(reads, () => setAsideHas(reads, item));

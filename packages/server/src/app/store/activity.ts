@@ -26,7 +26,7 @@ export async function activityRead(db: Db): Promise<Activity> {
              or exists (select from baton.step_claim where line is not null)
              or exists (select from baton.function_rollout where is_mixed)
              or exists (select from baton.undelivered where resend_at is not null)
-             or exists (select from baton.notification_rule where definition::text like '%"expect"%')
+             or exists (select from baton.notification_rule where definition::text ~ '"(expect|work_at_risk)"')
              -- Readers get these events when an older transaction ends.
              or latest.sequence >= baton.event_horizon()
              or baton.clock() + ${LOOK_AHEAD_MS}::integer * interval '1 ms' > least(

@@ -7,6 +7,7 @@ import { EXIT } from "../exit-codes.ts";
 import { countText } from "../output/count-text.ts";
 import { findingPage, manualLine } from "../output/manual-link.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
+import { subjectLines } from "../output/risk-text.ts";
 import { paint, printable, withCommandName } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 
@@ -30,7 +31,7 @@ const REMEDIES: ReadonlyMap<string, string> = new Map([
 export function createCommand(): Command {
   return clientCommand(
     "doctor",
-    "Checks the database, background loops and workers, and says what to do. Without a server, it checks DATABASE_URL.",
+    "Checks the database, lists the work that needs a person, and says what to do. Without a server, it checks DATABASE_URL.",
   ).action(async (flags: ClientFlags) => {
     const diagnosis = await useClient(
       flags,
@@ -56,9 +57,9 @@ async function withoutServer(error: unknown): Promise<Diagnosis> {
     message: reasonOf(error),
     remedy: `${remedy}${url === undefined ? " To check its database from here, set DATABASE_URL." : ""}`,
   };
-  if (url === undefined) return { findings: [server], setAside: [] };
+  if (url === undefined) return { findings: [server], risks: [], setAside: [] };
   const { examineDatabase } = await import("../examine-database.ts");
-  return { findings: [server, ...(await examineDatabase(url))], setAside: [] };
+  return { findings: [server, ...(await examineDatabase(url))], risks: [], setAside: [] };
 }
 
 function notePages({ findings }: Diagnosis, address: string): void {
@@ -67,14 +68,24 @@ function notePages({ findings }: Diagnosis, address: string): void {
     note(manualLine(page, checks.includes("server") ? undefined : address));
 }
 
-function diagnosisText({ findings, setAside }: Diagnosis): string {
+function diagnosisText({ findings, risks, setAside }: Diagnosis): string {
   const errorCount = findings.filter(({ severity }) => severity === "error").length;
   const summary =
     findings.length === 0
       ? "No problems found."
       : `${countText(errorCount, "error", "errors")}, ${countText(findings.length - errorCount, "warning", "warnings")}.`;
   const byLoop = Map.groupBy(setAside, ({ loop }) => loop);
-  return [...findings.map(findingText), ...Array.from(byLoop, setAsideText), summary].join("\n\n");
+  const texts = Array.from(
+    Map.groupBy(findings, (one) => one.kind ?? one),
+    ([kind, own]) => {
+      const said = own.map(findingText).join("\n\n");
+      const subjects = risks
+        .filter((risk) => risk.kind === kind)
+        .flatMap((risk) => subjectLines(risk, new Date(), said));
+      return [said, ...subjects].join("\n");
+    },
+  );
+  return [...texts, ...Array.from(byLoop, setAsideText), summary].join("\n\n");
 }
 
 function findingText({ severity, check, message, remedy }: Finding): string {

@@ -12,11 +12,12 @@ import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
 import { limitOption } from "../input/list-limit.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
+import { hintText } from "../output/hint-text.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
 import { retryPlanText } from "../output/repair-text.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";
-import { commandName, printable } from "../output/terminal.ts";
+import { printable } from "../output/terminal.ts";
 import { watchRun } from "../output/watch-run.ts";
 import { tokenCommand } from "./access/run-token.ts";
 import {
@@ -126,7 +127,9 @@ function startCommand(): Command {
         if (flags.json) return writeJson({ runId: run.id });
         await writeLine(run.id);
         if (process.stderr.isTTY)
-          note(`"${commandName()} runs watch ${run.id}" shows how it is doing.`);
+          note(
+            `"${hintText({ name: "runs watch", operands: [run.id] }, flags)}" shows how it is doing.`,
+          );
       });
     },
   );
@@ -148,7 +151,7 @@ function statusCommand(): Command {
       const run = await useClient(flags, async (client) =>
         client.runs.get(id ?? (await latestRunId(client))),
       );
-      await (flags.json ? writeJson(run) : writeLine(runText(run)));
+      await (flags.json ? writeJson(run) : writeLine(runText(run, flags.namespace)));
     });
 }
 

@@ -18,6 +18,7 @@ import {
   type RuleFlags,
 } from "../input/rule-options.ts";
 import { countText } from "../output/count-text.ts";
+import { hintText } from "../output/hint-text.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import {
@@ -312,7 +313,7 @@ function backfillCommand(): Command {
       if (flags.json) return writeJson(backfill);
       const more = backfill.isCountExact ? "" : "more than ";
       await writeLine(
-        `${more}${countText(backfill.tickCount, "tick")} will run: baton schedules ticks ${printable(name)}`,
+        `${more}${countText(backfill.tickCount, "tick")} will run: ${hintText({ name: "schedules ticks", operands: [name] }, flags)}`,
       );
     });
 }

@@ -144,7 +144,7 @@ describe("baton mcp", () => {
   it("only reads by default, even with an administrator's key", async () => {
     const { tools } = await reader.mcp.listTools();
 
-    assert.equal(tools.length, 13);
+    assert.equal(tools.length, 14);
     assert(tools.every(({ annotations }) => annotations?.readOnlyHint));
     await assert.rejects(plan(reader, "retry_runs", runId), /not found/);
   });
@@ -166,6 +166,7 @@ describe("baton mcp", () => {
       ["list_errors", {}, /chatty/],
       ["plan_retry", { runId }, /charge/],
       ["explain", { kind: "run", id: runId }, /why\.md/],
+      ["list_risks", {}, /risks/],
       ["doctor", {}, /findings/],
     ];
 

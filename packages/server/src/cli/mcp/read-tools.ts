@@ -133,6 +133,12 @@ export const READ_TOOLS: readonly ClientTool[] = [
     }),
   }),
   clientTool({
+    name: "list_risks",
+    description: "Lists the work that needs a person, with the commands that repair it.",
+    input: {},
+    run: async (client) => ({ risks: await client.risks(), manual: findingPage("risk") }),
+  }),
+  clientTool({
     name: "doctor",
     description: "Checks the database, background loops and workers, and says what to do.",
     input: {},

@@ -2,8 +2,9 @@
 import type { PausableKind, Pause } from "@baton/sdk";
 import { Argument } from "commander";
 
+import { hintText } from "./hint-text.ts";
 import type { Column } from "./table.ts";
-import { commandName, printable } from "./terminal.ts";
+import { printable } from "./terminal.ts";
 import { agoText } from "./time-text.ts";
 
 const KINDS = [
@@ -21,9 +22,9 @@ export function kindArgument(): Argument {
   return new Argument("<kind>", "what it is").choices(KINDS);
 }
 
-export function pausedText({ kind, name, until }: Pause): string {
+export function pausedText({ kind, name, until }: Pause, namespace: string): string {
   const end = until === undefined ? "" : ` until ${until.toISOString()} (${agoText(until)})`;
-  return `The ${kind} ${printable(name)} is paused${end}. Resume it: ${commandName()} resume ${kind} ${printable(name)}`;
+  return `The ${kind} ${printable(name)} is paused${end}. Resume it: ${hintText({ name: `resume ${kind}`, operands: [name] }, { namespace })}`;
 }
 
 export const PAUSE_COLUMNS: readonly Column<Pause>[] = [

@@ -3,8 +3,9 @@ import type { PlannedStep, RetryPlan, Run, UnresolvedStep } from "@baton/sdk";
 import { DANGER_TEXTS, DANGERS } from "@baton/sdk/internal";
 
 import { countText } from "./count-text.ts";
+import { hintText } from "./hint-text.ts";
 import { tableText, type Column } from "./table.ts";
-import { commandName, printable } from "./terminal.ts";
+import { printable } from "./terminal.ts";
 
 const UNRESOLVED_COLUMNS: readonly Column<UnresolvedStep>[] = [
   { head: "UNRESOLVED", cell: ({ step }) => step, style: () => "red" },
@@ -13,14 +14,17 @@ const UNRESOLVED_COLUMNS: readonly Column<UnresolvedStep>[] = [
   { head: "ERROR", cell: ({ message }) => message ?? "", isElastic: true },
 ];
 
-export function unresolvedStepsText({ id, unresolved, unresolvedCount }: Run): string {
+export function unresolvedStepsText(
+  { id, unresolved, unresolvedCount }: Run,
+  namespace: string,
+): string {
   const table = partText(UNRESOLVED_COLUMNS, unresolved, unresolvedCount);
   const advice = Map.groupBy(unresolved, (one) => one.advice)
     .entries()
     .flatMap(([text, [first]]) =>
       text && first ? [`\n${printable(`${first.step}: ${text}`)}`] : [],
     );
-  return `${table}${[...advice].join("")}\nTheir effects may remain. Resolve each: ${commandName()} runs undo|dismiss ${id} STEP`;
+  return `${table}${[...advice].join("")}\nTheir effects may remain. To see how to undo or dismiss each: ${hintText({ name: "explain", operands: [id] }, { namespace })}`;
 }
 
 const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [

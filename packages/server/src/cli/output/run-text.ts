@@ -82,7 +82,7 @@ export function runLogLineText({ step, branch, ...line }: RunLogLine): string {
 }
 
 /** A run with its graph and a timeline. */
-export function runText(run: Run, now = new Date()): string {
+export function runText(run: Run, namespace: string, now = new Date()): string {
   const { pause, error, output } = run;
   const sheet = sheetText([
     ["run", run.id],
@@ -113,7 +113,7 @@ export function runText(run: Run, now = new Date()): string {
     ...run.steps.map(approversRow),
     ...waitRows(run.steps),
   ]);
-  const unresolved = run.unresolvedCount === 0 ? [] : [unresolvedStepsText(run)];
+  const unresolved = run.unresolvedCount === 0 ? [] : [unresolvedStepsText(run, namespace)];
   return [sheet, ...stackText(run), ...unresolved, runGraphText(run, now)].join("\n\n");
 }
 

@@ -11,9 +11,12 @@ import { clockText } from "./time-text.ts";
 export async function watchRun(
   client: Client,
   id: string,
-  { json }: { readonly json?: true },
+  { json, namespace }: { readonly json?: true; readonly namespace: string },
 ): Promise<Run> {
-  const show = json === true || !process.stdout.isTTY ? changesOf(json === true) : pictureOf();
+  const show =
+    json === true || !process.stdout.isTTY
+      ? changesOf(json === true, namespace)
+      : pictureOf(namespace);
   // A watch waits for minutes for a server to come; a person should hear at once that there is none.
   await client.runs.get(id, { stepLimit: 0 });
   for await (const run of client.runs.watch(id)) {
@@ -24,10 +27,10 @@ export async function watchRun(
 }
 
 /** Draws over what it drew before; what does not fit on the screen is left out. */
-function pictureOf(): (run: Run) => Promise<void> {
+function pictureOf(namespace: string): (run: Run) => Promise<void> {
   let lineCount = 0;
   return async (run) => {
-    const all = runText(run).split("\n");
+    const all = runText(run, namespace).split("\n");
     const linesMax = Math.max(5, process.stdout.rows - 2);
     // The end of a run is printed whole, to be read and scrolled.
     const lines =
@@ -41,7 +44,7 @@ function pictureOf(): (run: Run) => Promise<void> {
   };
 }
 
-function changesOf(isJson: boolean): (run: Run) => Promise<void> {
+function changesOf(isJson: boolean, namespace: string): (run: Run) => Promise<void> {
   const shown = new Map<string, string>();
   return async (run) => {
     for (const { name, state, error, jobId, startedAt, finishedAt } of run.steps) {
@@ -55,7 +58,7 @@ function changesOf(isJson: boolean): (run: Run) => Promise<void> {
         : writeLine(`${clockText(at)}  ${state.padEnd(9)}  ${name}${message}`));
     }
     if (run.state === "running") return;
-    if (!isJson && run.unresolvedCount > 0) await writeLine(unresolvedStepsText(run));
+    if (!isJson && run.unresolvedCount > 0) await writeLine(unresolvedStepsText(run, namespace));
     await (isJson
       ? writeJsonLine({ runId: run.id, state: run.state, output: run.output ?? null })
       : writeLine(

@@ -66,7 +66,7 @@ export class HoldReader {
       const lane = facts.get(laneKey(job));
       if (lane === undefined || !isWaiting(job)) return job;
       const own = { limits: limits.get(job.id), crashCount: crashes.get(job.id) };
-      return { ...job, holds: holdsOf(job, { ...lane, ...own }) };
+      return { ...job, holds: holdsOf(job, { ...lane, ...own }, scope.namespace) };
     });
   }
 
@@ -86,13 +86,13 @@ export class HoldReader {
    * and reads for one call at a time: others meanwhile go without.
    */
   warn(
-    namespaceId: number,
+    scope: Scope,
     specs: readonly JobSpec[],
     results: readonly SubmitResult[],
   ): readonly SubmitResult[] | Promise<readonly SubmitResult[]> {
-    const unserved = this.#unservedHere(namespaceId, specs, results);
+    const unserved = this.#unservedHere(scope.namespaceId, specs, results);
     if (unserved.size === 0 || this.#isWarningRead) return results;
-    return this.#warnOf(namespaceId, unserved, results);
+    return this.#warnOf(scope, unserved, results);
   }
 
   /** Lanes of queued jobs that no worker of this server can run, by the place of their first job. */
@@ -122,7 +122,7 @@ export class HoldReader {
   }
 
   async #warnOf(
-    namespaceId: number,
+    { namespaceId, namespace }: Scope,
     unserved: ReadonlyMap<number, LaneName>,
     results: readonly SubmitResult[],
   ): Promise<readonly SubmitResult[]> {
@@ -137,7 +137,7 @@ export class HoldReader {
         const result = results[index];
         if (lane === undefined || result === undefined) continue;
         const job = { ...name, state: "queued", attempt: 0, createdAt: now } as const;
-        const hold = holdsOf(job, lane).find(isWithoutWorker);
+        const hold = holdsOf(job, lane, namespace).find(isWithoutWorker);
         if (hold !== undefined) warned[index] = { ...result, warning: hold.message };
       }
       return warned;

@@ -28,7 +28,7 @@ const served: LaneFacts = {
 describe("why a job does not run", () => {
   it("has no reason for a job that is about to start, runs or has ended", () => {
     const holds = (["queued", "running", "succeeded", "dead"] as const).map((state) =>
-      holdsOf({ ...queued, state }, served),
+      holdsOf({ ...queued, state }, served, "default"),
     );
 
     assert.deepEqual(holds, [[], [], [], []]);
@@ -168,7 +168,7 @@ describe("why a job does not run", () => {
   };
   for (const [what, [job, lane, expected]] of Object.entries(cases)) {
     it(`says ${what}`, () => {
-      assert.deepEqual(holdsOf({ ...queued, ...job }, { ...served, ...lane }), expected);
+      assert.deepEqual(holdsOf({ ...queued, ...job }, { ...served, ...lane }, "default"), expected);
     });
   }
 });

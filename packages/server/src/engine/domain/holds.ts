@@ -4,11 +4,14 @@
  */
 import { Type } from "typebox";
 
+import { commandText, type CommandLine } from "../../base/command-line.ts";
 import { cutText } from "../../base/cut-text.ts";
 import { instant, optional, resource, type View } from "../../base/schema.ts";
 import type { JobError, JobState } from "./job.ts";
-import type { Pausable, Pause } from "./pause.ts";
+import { blockerRepairs, type Blocker } from "./orders/blocker.ts";
+import { resumeCommand, type Pausable, type Pause } from "./pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
+import type { JobLimit } from "./views/limit-view.ts";
 import type { TaskBatch } from "./views/task-view.ts";
 import {
   MISSING_VERSION_REMEDY,
@@ -102,6 +105,8 @@ export interface LimitFacts {
   readonly key: string;
   /** Absent: only its rate counts. */
   readonly count: number | null;
+  readonly definition?: Partial<JobLimit>;
+  readonly rate?: JobLimit["rate"] | null;
   readonly inUse: number;
   /** When more jobs can start. Absent: when others end. */
   readonly opensAt: Date | null;
@@ -120,18 +125,6 @@ export interface LimitFacts {
   readonly pause?: Pause | undefined;
 }
 
-/** The first job of an ordered key. Without a state and a task, it is deleted or does not exist yet. */
-interface Blocker {
-  readonly jobId: string;
-  readonly task: string | null;
-  readonly state: JobState | null;
-  /** Of a dead job: the run that its failure has reached. It has no state if it is deleted. */
-  readonly runId?: string | null;
-  readonly runState?: string | null;
-  /** The app event whose quarantined delivery would make the job. */
-  readonly event?: { readonly name: string; readonly id: string } | null;
-}
-
 /** What a hold depends on in the job itself. */
 export interface HeldJob {
   readonly task: string;
@@ -148,11 +141,11 @@ const KEY_SHOWN_MAX = 100;
 const QUEUES_SHOWN_MAX = 5;
 
 /** Every reason why a job does not run; none when it runs, has ended, or is about to start. */
-export function holdsOf(job: HeldJob, lane: LaneFacts): readonly Hold[] {
+export function holdsOf(job: HeldJob, lane: LaneFacts, namespace: string): readonly Hold[] {
   if (job.state === "scheduled") return [timeHold(job)];
   if (job.state !== "queued" && job.state !== "waiting") return [];
   const pauses = lane.pauses.map((pause) => {
-    const hold = pauseHold(pause);
+    const hold = pauseHold(pause, namespace);
     return { ...hold, since: later(hold.since, job.createdAt) };
   });
   // A shared order and its limits name the same blocker.
@@ -163,7 +156,11 @@ export function holdsOf(job: HeldJob, lane: LaneFacts): readonly Hold[] {
       index ===
         all.findIndex((one) => one.pause === undefined && one.blocker?.jobId === blocker.jobId),
   );
-  const holds = [...limits.map(limitHold), ...pauses, workerHold(job, lane)];
+  const holds = [
+    ...limits.map((one) => limitHold(one, namespace)),
+    ...pauses,
+    workerHold(job, lane, namespace),
+  ];
   return holds.filter((hold) => hold !== undefined);
 }
 
@@ -199,9 +196,9 @@ export function limitWithin(
   };
 }
 
-export function limitHold(facts: LimitFacts): Hold {
+export function limitHold(facts: LimitFacts, namespace: string): Hold {
   const { limit, key, count, inUse, opensAt, pause, overdue } = facts;
-  if (pause !== undefined) return pauseHold(pause);
+  if (pause !== undefined) return pauseHold(pause, namespace);
   if (limit === RUNNING_QUOTA) {
     return {
       kind: "limit_reached",
@@ -215,7 +212,7 @@ export function limitHold(facts: LimitFacts): Hold {
     ? ` (the key ${cutText(facts.list, KEY_SHOWN_MAX)} is a list, which orders by each member; for one key of several parts, write "\${input.a}/\${input.b}")`
     : "";
   const rule = `The limit "${limit}" keeps the order${ofKey}${ofList}`;
-  if (facts.blocker) return turnHold(rule, facts.blocker);
+  if (facts.blocker) return turnHold(rule, facts.blocker, namespace);
   if (facts.hiddenTurn) {
     const effect = facts.hiddenTurn === "key_blocked" ? "blocks it" : "comes first";
     const message = `${rule}, and another job ${effect}. A caller with access to all tasks can see which.`;
@@ -228,7 +225,10 @@ export function limitHold(facts: LimitFacts): Hold {
       until: opensAt,
     };
   }
-  const command = `baton limits set ${limit} <count>`;
+  const command = commandText(
+    { name: "limits set", operands: [limit, { blank: "count" }], flags: limitFlags(facts) },
+    namespace,
+  );
   const outlook = overdue
     ? `Job ${overdue.jobId} was cancelled or has timed out, but keeps its permit while its handler runs on the worker "${overdue.worker}". Stopping that worker ends it.`
     : "The job starts when others end.";
@@ -241,49 +241,56 @@ export function limitHold(facts: LimitFacts): Hold {
   };
 }
 
-function turnHold(rule: string, blocker: Blocker): Hold {
-  const { jobId, state, event } = blocker;
-  if (state !== "dead" && state !== null) {
-    const message = `${rule}, and job ${jobId} comes first. It is ${state}: baton explain ${jobId}`;
-    return { kind: "turn_awaited", message };
-  }
-  if (event) {
-    const named = `${quoted(event.name)} ${quoted(event.id)}`;
-    const command = `baton app-events retry ${named}`;
-    const message = `${rule}, and the quarantined app event ${named} blocks it. Fix the cause, and run "${command}". Or, to go on without it: baton app-events dismiss ${named}`;
-    return { kind: "key_blocked", message, command };
-  }
-  const skip = `baton dlq skip ${jobId}`;
-  const { outlook, command = skip } = repairOf(blocker);
+/** The command replaces the limit: without these flags, it would lose its key and apply to all jobs. */
+function limitFlags({ definition = {}, rate }: LimitFacts): NonNullable<CommandLine["flags"]> {
+  const { queue, task, key, permits, weight, ordered, counts } = definition;
   return {
-    kind: "key_blocked",
-    message: `${rule}, and the dead job ${jobId} blocks it. ${outlook} go on without it: ${skip}`,
-    command,
+    ...{ queue, task, key, permits, weight, ordered, counts },
+    "when-full": definition.whenFull,
+    "when-dead": definition.whenDead,
+    "shared-as": definition.sharedAs,
+    ...(rate && {
+      rate: `${rate.count}/${rate.perMs}ms`,
+      burst: rate.burst?.toString(),
+      windowed: rate.isWindowed,
+    }),
   };
 }
 
-/** A run refuses the redrive of a job whose failure it has caught or undone. */
-function repairOf({ jobId, state, runId, runState }: Blocker): {
-  outlook: string;
-  command?: string;
-} {
-  if (state === null) return { outlook: "That job was deleted. To" };
-  // Its compensation may wait for a key that the asking run blocks, and then neither ends by itself.
-  if (runState === "running") {
-    const command = `baton explain ${runId}`;
-    const outlook = `Its run has not ended; "${command}" shows why. If two runs block each other, or to`;
-    return { outlook, command };
+function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
+  const { jobId, state, event, runId, runState } = blocker;
+  const explain = (id: string): string =>
+    commandText({ name: "explain", operands: [id] }, namespace);
+  if (state !== "dead" && state !== null) {
+    const message = `${rule}, and job ${jobId} comes first. It is ${state}: ${explain(jobId)}`;
+    return { kind: "turn_awaited", message };
   }
-  if (runId && (runState ?? "succeeded") === "succeeded")
-    return { outlook: `Its run ${runId} will not repeat it. To` };
-  const command = runId ? `baton runs retry ${runId}` : `baton dlq redrive ${jobId}`;
-  return { outlook: `Run it again with "${command}". Or, to`, command };
+  const [first, last = first] = blockerRepairs(blocker);
+  const [again, skip] = [commandText(first, namespace), commandText(last, namespace)];
+  const what = event
+    ? `quarantined app event ${event.name} ${JSON.stringify(event.id)}`
+    : `dead job ${jobId}`;
+  const blocked = (outlook: string, command = again): Hold => ({
+    kind: "key_blocked",
+    message: `${rule}, and the ${what} blocks it. ${outlook} go on without it: ${skip}`,
+    command,
+  });
+  if (event) return blocked(`Fix the cause, and run "${again}". Or, to`);
+  if (first !== last) return blocked(`Run it again with "${again}". Or, to`);
+  if (!runId) return blocked("That job was deleted. To");
+  if (runState !== "running") return blocked(`Its run ${runId} will not repeat it. To`);
+  // Its compensation may wait for a key that the asking run blocks, and then neither ends by itself.
+  const why = explain(runId);
+  return blocked(
+    `Its run has not ended; "${why}" shows why. If two runs block each other, or to`,
+    why,
+  );
 }
 
 /** The hold that a pause is. */
-export function pauseHold(pause: Pause): Hold {
+export function pauseHold(pause: Pause, namespace: string): Hold {
   const { at, by, until } = pause;
-  const command = resumeCommand(pause);
+  const command = commandText(resumeCommand(pause), namespace);
   return {
     kind: KIND_OF_PAUSE[pause.kind],
     message: `${pauseText(pause)} Resume it: ${command}`,
@@ -313,23 +320,20 @@ function pauseText({ kind, name, by, reason, until }: Pause): string {
   return `The ${kind} "${name}" is paused${who}${end}${why}.`;
 }
 
-function resumeCommand({ kind, name }: Pausable): string {
-  return kind === "namespace" ? "baton resume namespace" : `baton resume ${kind} ${quoted(name)}`;
-}
-
-/** A name as a shell takes it. */
-function quoted(name: string): string {
-  return /^[\w.:/=-]+$/.test(name) ? name : `'${name.replaceAll("'", String.raw`'\''`)}'`;
-}
-
-function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
+function workerHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | undefined {
   const { task, queue, createdAt } = job;
-  const { slots = 1, slotsKept } = lane;
+  const { slots = 1 } = lane;
   const since = later(lane.workerSeenAt, createdAt);
-  const start = `baton worker --tasks <file>${queueOption(queue)}`;
+  const queues = queue === "default" ? undefined : queue;
+  const startWith = (flags: CommandLine["flags"]): string =>
+    commandText(
+      { name: "worker", flags: { tasks: { blank: "file" }, queues, ...flags } },
+      namespace,
+    );
+  const start = startWith({});
   const [paused] = lane.pausedWorkers;
   if (lane.workerCount === 0 && paused !== undefined) {
-    const command = resumeCommand({ kind: "worker", name: paused });
+    const command = commandText(resumeCommand({ kind: "worker", name: paused }), namespace);
     const workers =
       lane.pausedWorkers.length === 1
         ? `The worker "${paused}" for this task is`
@@ -362,13 +366,13 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
   }
   if (lane.workerCount === 0 && lane.requires !== undefined && lane.taskQueues.includes(queue)) {
     const { [VALUES_LABEL]: readsValues, ...requires } = lane.requires;
-    const labels = Object.entries(requires)
-      .map(([name, value]) => ` --label ${name}=${value.replace(/^>=\s*/, "")}`)
-      .join("");
-    const command = `${start}${labels}${slots === 1 ? "" : ` --slots ${slots}`}`;
+    const labels = Object.entries(requires).map(
+      ([name, value]) => `${name}=${value.replace(/^>=\s*/, "")}`,
+    );
+    const command = startWith({ label: labels, slots: slots !== 1 && String(slots) });
     const wanted = [
       readsValues !== undefined && "an SDK that reads large and encrypted values",
-      labels !== "" && `the labels ${labelsText(requires)}`,
+      labels.length > 0 && `the labels ${labelsText(requires)}`,
       slots !== 1 && `${slots} slots`,
     ]
       .filter(Boolean)
@@ -381,7 +385,7 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
     };
   }
   if (lane.workerCount === 0 && slots > 1 && lane.taskQueues.includes(queue)) {
-    const command = `${start} --slots ${slots}`;
+    const command = startWith({ slots: String(slots) });
     return {
       kind: "slots_missing",
       message: `The job takes ${slots} slots of a worker, and no connected worker with the task "${task}" has them. Start one: ${command}`,
@@ -390,12 +394,12 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
     };
   }
   if (lane.workerCount === 0) {
-    const queues = lane.taskQueues.slice(0, QUEUES_SHOWN_MAX).join(", ");
+    const served = lane.taskQueues.slice(0, QUEUES_SHOWN_MAX).join(", ");
     const more = lane.taskQueues.length > QUEUES_SHOWN_MAX ? ", …" : "";
     return {
       kind: "queue_not_served",
       message:
-        `Workers with the task "${task}" take no jobs from the queue "${queue}", only from ${queues}${more}. ` +
+        `Workers with the task "${task}" take no jobs from the queue "${queue}", only from ${served}${more}. ` +
         `Start one that does: ${start}`,
       since,
       command: start,
@@ -409,6 +413,13 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
         "It starts when a worker has finished enough other jobs. More workers make that faster.",
     };
   }
+  return slotHold(job, lane, namespace);
+}
+
+function slotHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | undefined {
+  const { slots = 1, slotsKept } = lane;
+  const command = commandText({ name: "worker", flags: { slots: { blank: "n" } } }, namespace);
+  const remedy = `Start more workers, or give them more slots: ${command}`;
   if (lane.freeSlotsMax >= slots) {
     if (lane.isReserved === true) {
       return {
@@ -421,29 +432,23 @@ function workerHold(job: HeldJob, lane: LaneFacts): Hold | undefined {
     if (slotsKept === undefined) return batchHold(job, lane);
     return {
       kind: "slots_busy",
-      message:
-        `A job that takes ${slotsKept} slots waits too, and a worker keeps its free slots for that one. ` +
-        "Start more workers, or give them more slots: baton worker --slots <n>",
-      command: "baton worker --slots <n>",
+      message: `A job that takes ${slotsKept} slots waits too, and a worker keeps its free slots for that one. ${remedy}`,
+      command,
     };
   }
   if (slots > 1) {
     return {
       kind: "slots_busy",
-      message:
-        `The job takes ${slots} slots of a worker, and no worker for this task has ${slots} free ones. ` +
-        "Start more workers, or give them more slots: baton worker --slots <n>",
-      command: "baton worker --slots <n>",
+      message: `The job takes ${slots} slots of a worker, and no worker for this task has ${slots} free ones. ${remedy}`,
+      command,
     };
   }
   const all = lane.slotCount === 1 ? "The only slot" : `All ${lane.slotCount} slots`;
   const workers = lane.workerCount === 1 ? "the worker" : `the ${lane.workerCount} workers`;
   return {
     kind: "slots_busy",
-    message:
-      `${all} of ${workers} for this task ${lane.slotCount === 1 ? "is" : "are"} busy. ` +
-      "Start more workers, or give them more slots: baton worker --slots <n>",
-    command: "baton worker --slots <n>",
+    message: `${all} of ${workers} for this task ${lane.slotCount === 1 ? "is" : "are"} busy. ${remedy}`,
+    command,
   };
 }
 
@@ -455,10 +460,6 @@ function batchHold({ state }: HeldJob, { batch, pauses }: LaneFacts): Hold | und
     kind: "batch_filling",
     message: `The job's batch starts when ${jobs} are ready, or when one has waited for ${batch.waitMs} ms.`,
   };
-}
-
-function queueOption(queue: string): string {
-  return queue === "default" ? "" : ` --queues ${queue}`;
 }
 
 function later(one: Date | undefined, other: Date): Date {

@@ -1,6 +1,7 @@
 /** What people can pause: while it is paused, it starts nothing new. What runs goes on. */
 import { Type } from "typebox";
 
+import type { CommandLine } from "../../base/command-line.ts";
 import { instant, optional, resource, type View, withDefault } from "../../base/schema.ts";
 
 export const PAUSABLE_KINDS = [
@@ -45,4 +46,8 @@ export function splitKeyName(name: string): { readonly limit: string; readonly v
   return at === -1
     ? { limit: name, value: "" }
     : { limit: name.slice(0, at), value: name.slice(at + 1) };
+}
+
+export function resumeCommand({ kind, name }: Pausable): CommandLine {
+  return { name: `resume ${kind}`, operands: kind === "namespace" ? [] : [name] };
 }

@@ -1,5 +1,9 @@
-/** The ways in which work can be lost, doubled or stuck. Each is a finding of `baton doctor`, and a label of `work_at_risk`. */
-import type { Finding } from "../../base/finding.ts";
+/** The ways in which work can be lost, doubled or stuck, or waits for a person. The modules' sources find them (ADR 27). */
+import type { Permission } from "../../base/scope.ts";
+import { MISSING_VERSION_REMEDY } from "./workers/code-versions.ts";
+
+/** A job that could have started for so long is late. */
+export const BEHIND_MS_MIN = 5 * 60_000;
 
 /** A shorter block of a worker is not reported. */
 export const BLOCKED_MS_MIN = 30_000;
@@ -7,156 +11,308 @@ export const BLOCKED_MS_MIN = 30_000;
 /** Also the error of such a job. */
 export const MISMATCH_CODE = "template_mismatch";
 
-export const RISKS = {
+interface RiskRule {
+  readonly what: string;
+  /** What cannot go on. */
+  readonly blocks?: string;
+  /** Without commands that change something: those are repairs, which have their arguments. */
+  readonly remedy: string;
+  /** To see it. */
+  readonly needs: readonly Permission[];
+  /** Callers that are restricted to tasks see the subjects of these. */
+  readonly isOfTasks?: true;
+  /** An error fails `doctor`. A notice is intended, and so is left out of `doctor`, metrics and alerts. @default warning */
+  readonly severity?: "error" | "notice";
+  /** Sound deployments cause it too, so it raises no alert. */
+  readonly isRoutine?: true;
+  /** The released name of its findings in `doctor`, which has one for each subject. @default one `risk: <kind>` for all */
+  readonly check?: string;
+}
+
+const OF_TASKS = { needs: ["jobs:read"], isOfTasks: true } as const;
+
+const RULES = {
   undelivered: {
     what: "Notifications, events or broker messages were not delivered",
     remedy:
-      "Read the reasons in `baton undelivered`, fix the cause, and run `baton undelivered resend`. An item stays at (resending) while no server runs its loop.",
+      "Fix the cause, and resend them. An item stays at (resending) while no server runs its loop.",
+    needs: ["channels:read", "jobs:read"],
   },
   undelivered_dropped: {
     what: "Loops deleted their oldest undelivered items to stay within the limits",
-    remedy: "Fix the cause that `baton undelivered` shows. Deleted items cannot be resent.",
+    remedy: "Fix the cause of the undelivered items. Deleted items cannot be resent.",
+    needs: ["channels:read"],
   },
   outbox_waiting: {
     what: "Outbox entries have waited for over 5 minutes",
     remedy:
       "Read their errors in `baton outbox list`. If nothing takes them, start a relay, or run `baton outbox install` and set BATON_OUTBOX=on.",
+    needs: ["jobs:read"],
+    blocks: "Their jobs and runs, and later entries with their keys",
   },
   outbox_set_aside: {
     what: "Outbox entries were refused, and are quarantined",
-    remedy: "Fix the cause that `baton outbox list` shows, and run `baton outbox retry`.",
+    remedy: "Fix the cause, and retry them. The commands need BATON_OUTBOX_DATABASE_URL.",
+    needs: ["jobs:read"],
+    blocks: "Their jobs and runs",
   },
   messages_unread: {
     what: "Runs left messages unread, or may have",
     remedy: "Read the run's warnings. Retry a failed run, or send the messages again with new ids.",
+    needs: ["runs:read"],
   },
   webhook_failed: {
     what: "Webhook deliveries failed, and no retry has succeeded",
     remedy:
-      "Fix the cause that `baton webhooks deliveries` shows, and redeliver them at the sender. GitHub does not retry.",
+      "Fix the cause that the webhook's deliveries show, and redeliver them at the sender. GitHub does not retry.",
+    needs: ["webhooks:read"],
+    blocks: "The work that they would start",
   },
   app_event_quarantined: {
     what: "App events have quarantined deliveries",
-    remedy:
-      "Fix the cause that `baton app-events get` shows, and run `baton app-events retry` or `dismiss`.",
+    remedy: "Fix the cause and retry them, or dismiss them.",
+    needs: ["app_events:read"],
+    blocks: "The work that they would start, cancel or signal",
   },
   subscription_undeclared: {
     what: "Subscriptions to app events are in force although the running code declares them differently, or not at all",
-    remedy: "Remove or replace them: see `baton deployments` and `baton app-events subscriptions`.",
+    remedy: "Remove or replace them.",
+    needs: ["app_events:read"],
   },
   run_unsubscribed: {
     what: "App events cannot cancel or signal runs whose keys could not be computed",
     remedy:
       "Read the run's warnings. Correct runKey or the input, and cancel or signal these runs by their ids.",
+    needs: ["runs:read"],
   },
   publish_unroutable: {
     what: "AMQP exchanges dropped messages that no queue was bound to",
     remedy: "Bind a queue, or correct the routing key. Then rerun the EVENT tasks.",
+    needs: ["servers:read"],
   },
   subscription_gap: {
     what: "Plain NATS subscriptions started, and missed any message that was sent while no server listened",
     remedy: "Use JetStream: replace nats: with jsm: in the event handler.",
+    needs: ["servers:read"],
+    isRoutine: true,
   },
   channel_deleted: {
     what: "Applying channels deleted others, or their rules",
     remedy: "If that was a mistake, apply one file with all channels and rules of the namespace.",
+    needs: ["channels:read"],
+    isRoutine: true,
   },
   server_lost: {
     what: "Servers lost their lease. One that was killed may have lost its last half second of audit records",
     remedy: "Look for the cause in the server's log. Stop servers with SIGTERM.",
+    needs: ["servers:read"],
   },
   database_restored: {
     what: "The database may have gone back to an earlier state",
     remedy:
       "Submit the jobs again that were accepted after that state, and check for work that ran twice.",
+    needs: ["servers:read"],
   },
   attempt_lost: {
     what: "Tasks lost running attempts, so their work may run twice",
     remedy:
       "Look for crashed workers, database outages and short stop timeouts. Remove containers that a dead worker has left.",
+    ...OF_TASKS,
+    isRoutine: true,
   },
   handler_abandoned: {
     what: "Handlers ignored a timeout or a cancel. Unless they are isolated, they can run beside their retries",
     remedy: "Make the handler stop when it is aborted, or set isolate on the task.",
+    ...OF_TASKS,
   },
   schedule_undeclared: {
     what: "Schedules still fire although their source no longer declares them",
-    remedy: "Delete them with `baton schedules delete`, or give the worker a `source` and `prune`.",
+    remedy: "Delete them, or give the worker a `source` and `prune`.",
+    needs: ["schedules:read"],
   },
   task_undeclared: {
     what: "Tasks have left the running code, and still accept jobs",
-    remedy: "Delete them with `baton tasks delete`, or give the worker a `source` and `prune`.",
+    remedy:
+      "Delete them after their schedules and subscriptions, or give the worker a `source` and `prune`.",
+    needs: ["tasks:read"],
   },
   declaration_refused: {
     what: "Declarations of the running code are not in force",
-    remedy: "Read the reasons in `baton deployments`.",
+    remedy: "Correct the code, or hand what is stored over to it.",
+    needs: ["workers:read"],
   },
   template_mismatch: {
     what: "Jobs wait because another version's template has made their input, and it cannot be made again",
     remedy:
       'Start a worker of that version, or declare a template that fits: an entry of `on` with the filter "false" starts nothing new. Or cancel the work, and submit it again.',
+    needs: ["jobs:read"],
+    blocks: "These jobs",
   },
   applications_overlap: {
     what: "Several applications declare the same tasks or workflows, and can run each other's jobs",
     remedy:
       "Give each application a namespace of its own. If they are one application, give them the same `source`.",
+    needs: ["workers:read"],
   },
   key_blocked: {
     what: "Dead jobs block the later jobs of their ordered keys",
-    remedy:
-      "Fix the cause and run `baton dlq redrive <job>`, or `baton runs retry` for the job of a run. Or go on without the job: `baton dlq skip <job>`. For a quarantined app event, use `baton app-events retry` or `dismiss`.",
+    remedy: "Fix the cause and run the job again, or go on without it.",
+    ...OF_TASKS,
+    blocks: "All later jobs with these keys",
   },
   order_list_key: {
     what: "Jobs of these tasks have a list as their ordered key, so only those with equal lists keep their order",
     remedy:
       'To order by each member, give the limit a `sharedAs`. For one key of several parts, write "${input.a}/${input.b}".',
+    ...OF_TASKS,
   },
   order_split: {
     what: "Ordered limits look alike but keep separate orders, so their jobs can overtake each other",
     remedy:
       "If they order the same things, give them the same `sharedAs`. Delete the limit of a task that no longer exists once its jobs are done.",
+    needs: ["queues:read"],
   },
   order_undeclared: {
     what: "Limits stay ordered although a worker does not declare that",
     remedy:
-      "Finish the deployment. To end the order, declare `ordered: false`, or run `baton limits delete`.",
+      "Finish the deployment. To end the order, declare `ordered: false`, or delete the limit.",
+    needs: ["queues:read"],
   },
   worker_blocked: {
     what: `Workers were blocked for over ${BLOCKED_MS_MIN / 1_000} s, and kept their jobs`,
     remedy: "Restart the worker if it is deadlocked, and set isolate on the task that blocks it.",
+    needs: ["workers:read"],
   },
   runs_deadlocked: {
     what: "Runs have asked or joined each other in a cycle for over a minute",
     remedy: "Cancel one of them, and give the ask or join a timeout.",
+    needs: ["runs:read"],
+    blocks: "These runs",
   },
   runs_paused: {
     what: "Runs were paused because their code cannot continue them",
-    remedy:
-      "Read the reason with `baton explain`, and deploy code that fits. Check deployments with `baton workflows check`.",
+    remedy: "Deploy code that fits their histories; they then go on by themselves.",
+    needs: ["runs:read"],
+    blocks: "These runs",
   },
-} as const;
+  step_unresolved: {
+    what: "Steps are unresolved, so their effects may remain",
+    remedy: "Check each effect, then undo or dismiss the step.",
+    needs: ["runs:read"],
+  },
+  code_version_missing: {
+    what: "Runs are pinned to a code version that no worker has",
+    remedy: MISSING_VERSION_REMEDY,
+    needs: ["runs:read"],
+    blocks: "These runs",
+    check: "code versions",
+  },
+  worker_missing: {
+    what: "Jobs have no worker",
+    remedy: "Start a worker with this task and queue, or cancel the jobs.",
+    ...OF_TASKS,
+    blocks: "These jobs, and their runs",
+    check: "workers",
+  },
+  queue_behind: {
+    what: `Jobs have waited for a free worker for over ${BEHIND_MS_MIN / 60_000} minutes`,
+    remedy: "Start or resume workers, or give them more slots.",
+    ...OF_TASKS,
+    blocks: "These jobs, and their runs",
+  },
+  jobs_dead: {
+    what: "Jobs died during the last day",
+    remedy:
+      "Fix the cause, and redrive them or retry their runs. Or mark the error as known, in the dashboard.",
+    ...OF_TASKS,
+  },
+  schedule_failing: {
+    what: "Schedules are failing",
+    remedy: "Fix the cause. The next tick that succeeds ends this.",
+    needs: ["schedules:read"],
+  },
+  task_name_shared: {
+    what: "Workers define one task in different places",
+    remedy:
+      'If the function has moved, finish the deployment. Otherwise give one another name, with name="...".',
+    needs: ["workers:read"],
+    check: "task names",
+  },
+  polled_before_restore: {
+    what: "A restore may have lost the reports of polled jobs",
+    remedy: "If its worker has finished, report the task again, or as FAILED to run it again now.",
+    needs: ["jobs:read"],
+    blocks: "These jobs, until their timeouts",
+    check: "restore",
+  },
+  value_lost: {
+    what: "Stored values are missing from the bucket",
+    remedy:
+      "Check BATON_VALUE_STORE on every server, and the permissions s3:ListBucketVersions and s3:GetObjectVersion. Otherwise restore the objects from a backup, or cancel that work.",
+    needs: ["jobs:read"],
+    blocks: "The jobs and runs that refer to them",
+    severity: "error",
+    check: "values",
+  },
+  item_set_aside: {
+    what: "Background loops cannot process some items",
+    remedy:
+      "Fix the reason, or cancel or delete the item. The loop retries it by itself. `baton doctor` lists the items.",
+    needs: ["jobs:read"],
+    blocks: "These items",
+    severity: "error",
+    check: "set aside",
+  },
+  item_given_up: {
+    what: "Background loops gave up some items",
+    remedy:
+      "Fix the reason, then retry or resend the item if you still need it. `baton doctor` lists the items.",
+    needs: ["jobs:read"],
+    check: "set aside",
+  },
+  loop_stalled: {
+    what: "Background loops are behind",
+    remedy:
+      "Fix the error, if there is one. Look for locks and long queries in pg_stat_activity, and check the load of the server and the database.",
+    needs: ["servers:read"],
+    blocks: "The work of these loops",
+    severity: "error",
+    check: "loops",
+  },
+  loop_failing: {
+    what: "Background loops are failing",
+    remedy:
+      "Fix the cause; the loop retries by itself. The server's log has the details, with the field `loop`.",
+    needs: ["servers:read"],
+    check: "loops",
+  },
+  check_failed: {
+    what: "Some kinds could not be checked, so this list may be incomplete",
+    remedy: "Try again. If it lasts, look for locks and long queries in pg_stat_activity.",
+    needs: [],
+    severity: "error",
+  },
+  approval_awaited: {
+    what: "Approvals wait for a decision",
+    remedy: "Approve or reject them.",
+    needs: ["runs:read"],
+    blocks: "Their runs",
+    severity: "notice",
+  },
+  paused: {
+    what: "Work is paused",
+    remedy: "Resume it when the reason is gone.",
+    needs: ["holds:read"],
+    severity: "notice",
+  },
+} as const satisfies Record<string, RiskRule>;
 
-export type RiskKind = keyof typeof RISKS;
+export type RiskKind = keyof typeof RULES;
+export const RISKS: Readonly<Record<RiskKind, RiskRule>> = RULES;
+export const RISK_KINDS = Object.keys(RULES).filter((kind): kind is RiskKind => kind in RULES);
 
-export interface Risk {
-  readonly kind: RiskKind;
-  /** Of the runs, tasks or other subjects that it concerns. */
-  readonly count: number;
-  /** The latest of them. */
-  readonly examples: readonly string[];
-}
-
-export function riskFindings(risks: readonly Risk[]): readonly Finding[] {
-  return risks.map(({ kind, count, examples }) => {
-    const more = count > examples.length ? `, and ${count - examples.length} more` : "";
-    const { what, remedy } = RISKS[kind];
-    return {
-      severity: "warning",
-      check: `risk: ${kind}`,
-      message: `${what}: ${examples.join(", ")}${more}.`,
-      remedy,
-    };
-  });
+export function severityOf(kind: RiskKind): "error" | "warning" | "notice" {
+  return RISKS[kind].severity ?? "warning";
 }
 
 /** Whether a worker ended an attempt in its handler's place. Released SDKs say so only in these words. */

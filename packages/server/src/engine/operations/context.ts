@@ -1,6 +1,7 @@
 import type { LoopReports } from "../dispatch/loops/loop-reports.ts";
 import type { Page } from "../../base/page.ts";
 import type { Scope } from "../../base/scope.ts";
+import type { RiskReader } from "../dispatch/risks/risk-reader.ts";
 import type { Untidy } from "../domain/untidy.ts";
 import type { Database } from "../../db/db.ts";
 import type { HoldReader } from "../dispatch/hold-reader.ts";
@@ -32,6 +33,7 @@ export interface EngineParts {
   readonly quotas: Quotas;
   readonly watchers: Watchers;
   readonly holds: HoldReader;
+  readonly risks: RiskReader;
   readonly workerDoor: WorkerDoor;
   readonly owners: JobOwners;
   readonly databaseConnections: number | undefined;

@@ -11,12 +11,14 @@ import { checkFilter } from "../domain/check-spec.ts";
 import { isFingerprint } from "../domain/error-fingerprint.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import type { ErrorGroups } from "../domain/views/job-statistics.ts";
-import { errorGroups, knownErrorDelete, knownErrorPut } from "../store/jobs/error-group.ts";
+import {
+  errorGroups,
+  GROUPED_JOBS_MAX,
+  knownErrorDelete,
+  knownErrorPut,
+} from "../store/jobs/error-group.ts";
 import type { EngineContext } from "./context.ts";
 import { OF_FILTER } from "./job-policy.ts";
-
-/** Dead jobs whose errors are grouped. */
-const GROUPED_JOBS_MAX = 100_000;
 
 const CHANGES = {
   ...IN_NAMESPACE,

@@ -1,28 +1,12 @@
 /** Operations that tell whether an installation works. */
-import { GLOBAL, operation } from "../../base/operation.ts";
+import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { checkDatabase } from "../../db/check-database.ts";
 import { read } from "../../db/read.ts";
-import {
-  codeVersionFindings,
-  loopFindings,
-  lostValueFindings,
-  restoreFindings,
-  setAsideFindings,
-  workerFindings,
-} from "../domain/findings.ts";
-import { riskFindings } from "../domain/risks.ts";
+import { riskFindings, riskViews } from "../domain/risk-list.ts";
 import type { DiagnosisView, LoopView } from "../domain/views/health-view.ts";
-import { codeVersionsMissing } from "../store/code-version.ts";
-import { sharedNameFindings } from "../domain/workers/namesakes.ts";
-import { laneUnserved } from "../store/hold.ts";
-import { sharedNames } from "../store/namesake.ts";
-import { jobsPolledBeforeRestore } from "../store/lineage.ts";
-import { lostValueList } from "../store/lost-value.ts";
-import { riskList } from "../store/risk.ts";
-import { setAsideCounts, setAsideList } from "../store/set-aside.ts";
+import { RISK_PAYLOADS, type RiskView } from "../domain/views/risk-view.ts";
+import { setAsideList } from "../store/set-aside.ts";
 import type { EngineContext } from "./context.ts";
-
-const TASKS_MAX = 100;
 
 const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
 
@@ -33,6 +17,17 @@ export const HEALTH = {
     run: async ({ reads, loopReports }: EngineContext): Promise<readonly LoopView[]> =>
       (await read(reads, () => loopReports.list())).map(({ error: _error, ...loop }) => loop),
   }),
+  /** What needs a person in the namespace and in the installation, as far as the caller may see it. */
+  riskList: operation({
+    ...IN_NAMESPACE,
+    permission: "jobs:read",
+    // The reader applies the caller's tasks and other permissions, before it counts.
+    tasks: "unrestricted",
+    object: "none",
+    payloads: RISK_PAYLOADS,
+    run: async (context: EngineContext): Promise<readonly RiskView[]> =>
+      riskViews(await context.risks.find(context, { hasNotices: true })),
+  }),
   /** Checks the whole installation. */
   diagnose: operation({
     ...READS,
@@ -40,27 +35,22 @@ export const HEALTH = {
     needsAllNamespaces: true,
     run: ({
       reads,
-      loopReports,
+      risks,
       databaseConnections,
       connectionCount,
     }: EngineContext): Promise<DiagnosisView> =>
       read(reads, async () => {
+        const found = await risks.find();
         const findings = [
           ...(await checkDatabase(reads, {
             databaseConnections,
             connectionCount: connectionCount?.(),
           })),
-          ...loopFindings(await loopReports.list()),
-          ...setAsideFindings(await setAsideCounts(reads)),
-          ...riskFindings(await riskList(reads)),
-          ...restoreFindings(await jobsPolledBeforeRestore(reads, TASKS_MAX)),
-          ...lostValueFindings(await lostValueList(reads, TASKS_MAX)),
-          ...workerFindings(await laneUnserved(reads, TASKS_MAX)),
-          ...sharedNameFindings(await sharedNames(reads, TASKS_MAX)),
-          ...codeVersionFindings(await codeVersionsMissing(reads, TASKS_MAX)),
+          ...riskFindings(found),
         ];
         return {
           findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),
+          risks: riskViews(found),
           setAside: await setAsideList(reads),
         };
       }),

@@ -225,7 +225,7 @@ async function submitJobs(
       { cause: error.cause },
     );
   });
-  return holds.warn(namespaceId, specs, results);
+  return holds.warn(context, specs, results);
 }
 
 function hasOrdered({ lanes, namespaceId }: EngineContext, specs: readonly JobSpec[]): boolean {

@@ -23,7 +23,7 @@ export async function submitGroup(
   const results = await withRequestId(db, { namespaceId, requestId }, () =>
     quotas.submit(namespaceId, specs.length, submit, "bulk_rejected"),
   );
-  return holds.warn(namespaceId, specs, results);
+  return holds.warn(context, specs, results);
 }
 
 /** The jobs of a group belong to different traces. */

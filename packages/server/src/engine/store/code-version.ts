@@ -1,11 +1,9 @@
 /** Statements about the code versions of workers, and the runs that are pinned to them. */
 import { sql, type Db, type Statement } from "../../db/sql.ts";
-import {
-  CODE_LABEL_PREFIX,
-  CODE_VALUE_PREFIX,
-  type MissingVersion,
-} from "../domain/workers/code-versions.ts";
+import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
+import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../domain/workers/code-versions.ts";
 import { isOpen } from "./hold.ts";
+import { isAsked, isAskedWork, namespaceName, type RiskRow } from "./risk.ts";
 
 /** The connected workers that have the `version` of the `workflow` in the relation `pin`. */
 const workersOfPin: Statement = sql`baton.worker
@@ -30,9 +28,20 @@ export async function codeVersionQueues(
 /** Of one version. */
 const RUNS_COUNTED_MAX = 100_000;
 
-/** Of all namespaces. It skips through the index from version to version, and counts only the runs of those that it returns. */
-export function codeVersionsMissing(db: Db, limit: number): Promise<readonly MissingVersion[]> {
-  const pinned = sql`select namespace_id, workflow, pinned_version from baton.run where pinned_version is not null`;
+const OTHERS_MAX = 3;
+
+/** A version with pinned runs that no connected worker has. It is missing since its last worker left, if that is still known. */
+interface MissingVersion extends RiskRow<"workflow" | "codeVersion"> {
+  readonly count: number;
+  /** Versions that connected workers have, the latest first. */
+  readonly others: readonly string[];
+}
+
+/** It skips through the index from version to version, and counts only the runs of those that it returns. */
+export function codeVersionsMissing(db: Db, query: RiskQuery): Promise<readonly MissingVersion[]> {
+  const pinned = sql`select namespace_id, workflow, pinned_version from baton.run where pinned_version is not null
+    and ${isAsked(query)} and ${isAskedWork(query, sql`id`)}`;
+  const label = sql`worker.labels ->> (${CODE_LABEL_PREFIX}::text || pin.workflow)`;
   const first = sql`order by namespace_id, workflow, pinned_version limit 1`;
   return db.query(sql`
     with recursive pin(namespace_id, workflow, version) as (
@@ -41,13 +50,17 @@ export function codeVersionsMissing(db: Db, limit: number): Promise<readonly Mis
       select next.* from pin cross join lateral (
         ${pinned} and (namespace_id, workflow, pinned_version) > (pin.namespace_id, pin.workflow, pin.version) ${first}) as next
     )
-    select namespace.name as namespace, pin.workflow, pin.version,
+    select ${namespaceName}, pin.workflow, pin.version as "codeVersion",
+           (select max(coalesce(detached_at, gone_at)) from baton.worker
+             where worker.namespace_id = pin.namespace_id and ${label} = ${CODE_VALUE_PREFIX}::text || pin.version) as since,
+           array(select substr(${label}, ${CODE_VALUE_PREFIX.length + 1}::integer) from baton.worker
+                  where worker.namespace_id = pin.namespace_id and ${isOpen} and ${label} is not null
+                  group by 1 order by max(worker.id) desc limit ${OTHERS_MAX}) as others,
            (select count(*)::integer
               from (${pinned} and (namespace_id, workflow, pinned_version) = (pin.namespace_id, pin.workflow, pin.version)
-                     limit ${RUNS_COUNTED_MAX}) as run) as "runCount"
+                     limit ${RUNS_COUNTED_MAX}) as run) as count
       from pin
-      join baton.namespace on namespace.id = pin.namespace_id
      where not exists (select from ${workersOfPin})
      order by 1, 2, 3
-     limit ${limit}`);
+     limit ${GROUPS_MAX}`);
 }

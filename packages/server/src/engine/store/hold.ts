@@ -1,5 +1,4 @@
 /** What decides whether queued jobs can start, as far as the tables know. */
-import type { UnservedTask } from "../domain/findings.ts";
 import { textArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
@@ -38,22 +37,6 @@ export function workerOffers(
 ): Promise<readonly { readonly id: number; readonly labels: Labels; readonly slots: number }[]> {
   return db.query(sql`
     select id, labels, slots from baton.worker where namespace_id = ${namespaceId} and gone_at is null and detached_at is null`);
-}
-
-/** Of all namespaces. What is paused is left out. */
-export function laneUnserved(db: Db, limit: number): Promise<readonly UnservedTask[]> {
-  return db.query(sql`
-    select distinct namespace.name as namespace, queue, task
-      from baton.lane
-      join baton.namespace on namespace.id = lane.namespace_id
-     where not is_held
-       -- The offset keeps this from becoming a join with all queued jobs.
-       and exists (select from baton.job where job.lane_id = lane.id and job.is_in_line and job.state = 'queued' offset 0)
-       and not exists (select from baton.worker
-                        where worker.namespace_id = lane.namespace_id and ${isOpen}
-                          and lane.task = any(worker.tasks) and lane.queue = any(worker.queues))
-     order by 1, 2, 3
-     limit ${limit}`);
 }
 
 /** A row of pauses as JSON. */
@@ -204,7 +187,7 @@ export async function limitFacts(
     select job.id, job_limit.name as limit, substr(taken.key, strpos(taken.key, ':') + 1) as key, turn.blocker,
            (select min(substr(own.key, strpos(own.key, ':') + 1)) from json_object_keys(job.permits) as own(key)
              where own.key like job_limit.id || ':%[%]%' and length(own.key) > length(taken.key)) as list,
-           job_limit.count, limit_key.in_use + (select count(*)::integer from ${keepersOf(sql`limit_key.key`)}) as "inUse",
+           job_limit.definition, job_limit.rate, job_limit.count, limit_key.in_use + (select count(*)::integer from ${keepersOf(sql`limit_key.key`)}) as "inUse",
            limit_key.opens_at as "opensAt", row_to_json(pause) as pause, ${overdueHolderOf(sql`limit_key.key`)} as overdue
       from baton.job
      cross join lateral json_object_keys(job.permits) as taken(key)

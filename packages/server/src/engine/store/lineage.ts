@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { sql, type Db } from "../../db/sql.ts";
+import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import { FUNCTION_LANES } from "./jobs/error-fingerprint.ts";
 import { runsWith } from "./jobs/lease-batch.ts";
+import { isAsked, namespaceName, type RiskRow } from "./risk.ts";
 
 export interface Lineage {
   /** Changes with each restore. Null until a server has adopted the restored database. */
@@ -84,14 +86,18 @@ export async function epochBegin(tx: Db, originId: string): Promise<void> {
        and strpos(entry.head, '"isPolled":true') > 0 and strpos(job.input, job.run_id || '_w') = 0`);
 }
 
-/** The ids of running jobs that were polled before the latest restore, which may have lost their reports. */
-export async function jobsPolledBeforeRestore(db: Db, limit: number): Promise<readonly string[]> {
-  const pollers = sql`array(select id from baton.worker where is_polling and gone_at is null)`;
-  const rows = await db.query<{ id: string }>(sql`
-    select job.id from baton.job
+/** Running jobs that were polled before the latest restore, which may have lost their reports. */
+export function jobsPolledBeforeRestore(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly RiskRow<"jobId" | "task">[]> {
+  const pollers = sql`array(select id from baton.worker where is_polling and gone_at is null and ${isAsked(query)})`;
+  return db.query(sql`
+    select ${namespaceName}, job.id as "jobId", task, (select to_timestamp(epoch / 1000.0) from baton.lineage) as since
+      from baton.job
+      join baton.lane on lane.id = job.lane_id
      where (select epoch > 0 from baton.lineage) and ${runsWith(pollers)}
        and job.leased_at < (select to_timestamp(epoch / 1000.0) from baton.lineage)
      order by job.id
-     limit ${limit}`);
-  return rows.map(({ id }) => id);
+     limit ${GROUPS_MAX}`);
 }

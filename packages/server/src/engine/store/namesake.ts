@@ -1,9 +1,11 @@
 /** Tasks whose connected workers define them in different places. A job of such a task runs either code. */
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
+import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
-import { NAMESAKES_MAX, type Namesake, type SharedName } from "../domain/workers/namesakes.ts";
+import { NAMESAKES_MAX, type Namesake } from "../domain/workers/namesakes.ts";
 import { isOpen } from "./hold.ts";
+import { isAsked, type RiskRow } from "./risk.ts";
 
 /** Those of a worker's tasks that other workers define elsewhere. */
 export function namesakesOf(
@@ -22,15 +24,19 @@ export function namesakesOf(
      limit ${NAMESAKES_MAX}`);
 }
 
-/** Of all namespaces. */
-export function sharedNames(db: Db, limit: number): Promise<readonly SharedName[]> {
+export function sharedNames(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly (RiskRow<"task"> & { readonly sources: readonly string[] })[]> {
   return db.query(sql`
-    select namespace.name as namespace, source.key as task, array_agg(distinct source.value order by source.value) as sources
-      from (select distinct namespace_id, sources from baton.worker where ${isOpen}) as kind
+    select namespace.name as namespace, source.key as task, array_agg(distinct source.value order by source.value) as sources,
+           max(kind.since) as since
+      from (select namespace_id, sources, min(connected_at) as since from baton.worker
+             where ${isOpen} and ${isAsked(query)} group by 1, 2) as kind
       join baton.namespace on namespace.id = kind.namespace_id
      cross join jsonb_each_text(kind.sources) as source
      group by 1, 2
     having count(distinct source.value) > 1
      order by 1, 2
-     limit ${limit}`);
+     limit ${GROUPS_MAX}`);
 }

@@ -1,10 +1,11 @@
 /** Statements about items that background loops could not process. */
-import type { SetAsideCount } from "../domain/findings.ts";
+import { FOUND_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import type { SetAsideView } from "../domain/views/health-view.ts";
 import { cutText, storableText } from "../../base/cut-text.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
+import { isAsked, namespaceName, type RiskRow } from "./risk.ts";
 
 /** For each loop. The record that changed longest ago makes room. */
 const RECORDS_MAX = 1_000;
@@ -83,13 +84,18 @@ export async function setAsideHas(db: Db, item: string): Promise<boolean> {
 }
 
 /** Items that are still retried, and those that were given up during the last day. */
-export function setAsideCounts(db: Db): Promise<readonly SetAsideCount[]> {
+export function setAsideCounts(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly (RiskRow<"loop"> & { readonly isRetried: boolean; readonly count: number })[]> {
   return db.query(sql`
-    select loop, retry_at is not null as is_retried, count(*) as count
+    select loop, retry_at is not null as "isRetried", ${namespaceName}, count(*) as count, min(first_at) as since
       from baton.set_aside
-     where ${isOpen} or retry_at is null and last_at > baton.clock() - interval '1 day'
-     group by loop, is_retried
-     order by loop, is_retried`);
+     where (${isOpen} or retry_at is null and last_at > baton.clock() - interval '1 day')
+       and (${isAsked(query)} or namespace_id is null)
+     group by 1, 2, namespace_id
+     order by 2 desc, 1
+     limit ${FOUND_MAX}`);
 }
 
 /** Items that are still retried or were given up, the latest first. */

@@ -5,9 +5,10 @@ import { cutText, storableText } from "../../base/cut-text.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { Db } from "../../db/db.ts";
 import { queryViews, sql } from "../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import type { UndeliveredView } from "../domain/views/undelivered-view.ts";
 import type { AnyEventRow } from "./event-reader.ts";
-import { incidentInsert } from "./risk.ts";
+import { dayAgo, incidentInsert, isAsked, namespaceName, type RiskRow } from "./risk.ts";
 
 /** For each loop in each namespace. The oldest items make room. */
 const ITEMS_MAX = 10_000;
@@ -178,4 +179,19 @@ export async function undeliveredPrune(db: Db, daysKept: number): Promise<void> 
 
 function shown(text: string): string {
   return storableText(cutText(text, TEXT_CHARACTERS_MAX));
+}
+
+/** Those of the last day, and those that are being resent. */
+export function undeliveredRecent(
+  db: Db,
+  query: RiskQuery,
+): Promise<
+  readonly (RiskRow<"id" | "name" | "loop" | "detail"> & { readonly isResending: boolean })[]
+> {
+  return db.query(sql`
+    select ${namespaceName}, id, item as name, loop, reason as detail, at as since, resend_at is not null as "isResending"
+      from baton.undelivered
+     where (at > ${dayAgo} or resend_at is not null) and ${isAsked(query)}
+     order by at desc
+     limit ${FOUND_MAX}`);
 }

@@ -14,6 +14,9 @@ import { mustBe, readShape } from "../../base/shape/read-shape.ts";
 import * as shape from "../../base/shape/shapes.ts";
 import { checkMessageTemplate } from "./message-template.ts";
 
+/** Its subject is a kind of risk. */
+export const RISK_EVENT = "work_at_risk";
+
 /** Events that people can be told of. */
 export const NOTIFICATION_EVENTS = [
   "job_dead",
@@ -26,6 +29,7 @@ export const NOTIFICATION_EVENTS = [
   "tick_skipped",
   "worker_lost",
   "worker_left",
+  RISK_EVENT,
 ] as const;
 
 /** What did not happen in time, of a task or a schedule. */

@@ -1,10 +1,11 @@
 /** Messages about events: what they say, and when they are sent. */
 import { cutText, storableText } from "../../base/cut-text.ts";
 import type { JobError } from "../../engine/domain/job.ts";
+import { RISK_KINDS, RISKS } from "../../engine/domain/risks.ts";
 import type { Channel, ChannelKind } from "./channel.ts";
 import { escaped, oneLine, printable } from "./message-markup.ts";
 import { asTitle, fillMessageTemplate, type MessageTemplates } from "./message-template.ts";
-import type { NotificationEvent } from "./notification-rule.ts";
+import { RISK_EVENT, type NotificationEvent } from "./notification-rule.ts";
 
 /** Its name in metrics and among the items that were set aside. */
 export const NOTIFICATION_LOOP = "notifications";
@@ -108,7 +109,7 @@ export function composeMessage(
     runs: isRunEvent(event) ? shown : [],
   };
   const usual = titleOf(event, subject, count);
-  const lines = linesOf(shown, count, kind);
+  const lines = event === RISK_EVENT ? riskLines(group) : linesOf(shown, count, kind);
   const values = { ...facts, title: usual, text: [usual, ...lines].join("\n") };
   const fill = (template: string | undefined): string | undefined =>
     template === undefined ? undefined : fillMessageTemplate(template, values, kind);
@@ -127,14 +128,31 @@ function shownItem(
     ? /^(?:Step (.+?) failed: )+/.exec(error?.message ?? "")?.[1]
     : undefined;
   const page = `ui/${isRunEvent(event) ? "runs" : "jobs"}/${id}`;
-  const query = namespace === "default" ? "" : `?namespace=${encodeURIComponent(namespace)}`;
   return {
     id,
-    url: baseUrl && `${baseUrl}${page}${query}`,
+    url: baseUrl && `${baseUrl}${page}${queryOf(namespace)}`,
     correlationId,
     step: step && shown(step),
     error: error && { code: shown(error.code), message: shown(error.message) },
   };
+}
+
+function queryOf(namespace: string): string {
+  return namespace === "default" ? "" : `?namespace=${encodeURIComponent(namespace)}`;
+}
+
+/** A later server may know more kinds. */
+function riskOf(subject: string) {
+  const kind = RISK_KINDS.find((one) => one === subject);
+  return kind && RISKS[kind];
+}
+
+/** The overview has the subjects, for those who may see them. */
+function riskLines({ subject, baseUrl, namespace }: NotificationGroup): readonly string[] {
+  return [
+    riskOf(subject)?.remedy ?? [],
+    baseUrl ? `${baseUrl}ui/${queryOf(namespace)}` : [],
+  ].flat();
 }
 
 /** What `baton channels test` sends. */
@@ -181,6 +199,8 @@ function titleOf(event: NotificationEvent, subject: string, count: number): stri
       return `The worker ${subject} was lost${times}`;
     case "worker_left":
       return `The worker ${subject} has left${times}`;
+    case RISK_EVENT:
+      return riskOf(subject)?.what ?? subject;
     case "start_late":
       return `${jobs} ${have} not started in time`;
     case "finish_late":
@@ -202,6 +222,7 @@ export function composeResolved(
 }
 
 function resolvedText({ event, subject }: NotificationGroup): string {
+  if (event === RISK_EVENT) return titleOf(event, subject, 0);
   if (event === "start_late") return `jobs of ${subject} start in time again`;
   if (event === "finish_late") return `jobs of ${subject} finish in time again`;
   return `${subject} succeeds again`;

@@ -104,6 +104,12 @@ export function notificationRuleAll(db: Db): Promise<readonly RuleRow[]> {
   );
 }
 
+/** Those that may have the event `work_at_risk`. */
+export function riskRuleAll(db: Db): Promise<readonly RuleRow[]> {
+  return db.query(sql`
+    select namespace_id, created_at, definition from baton.notification_rule where definition::text like '%"work_at_risk"%'`);
+}
+
 /** Something whose definition can have `notify`. */
 export interface Notifying {
   readonly namespaceId: number;

@@ -5,6 +5,7 @@ import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import {
   LATE_EVENTS,
+  RISK_EVENT,
   type LateEvent,
   type NotificationEvent,
   type NotificationRule,
@@ -150,8 +151,21 @@ export function groupLate(tx: Db): Promise<readonly LateGroup[]> {
      where event = any(${LATE_EVENTS}::text[]) and recovered_at is null`);
 }
 
-/** Notes that groups about what was late are over. Those without a sent message are dropped. */
-export async function groupRecoverLate(tx: Db, groups: readonly LateGroup[]): Promise<void> {
+export interface RiskGroup extends GroupKey {
+  readonly total: number;
+  readonly lastAt: Date;
+}
+
+/** Groups about risks that have not ended. */
+export function groupOfRisks(db: Db, namespaceId: number): Promise<readonly RiskGroup[]> {
+  return db.query(sql`
+    select namespace_id as "namespaceId", rule, channel, event, subject, total, last_at as "lastAt"
+      from baton.notification_group
+     where namespace_id = ${namespaceId} and event = ${RISK_EVENT} and recovered_at is null`);
+}
+
+/** Notes that groups about what was late or at risk are over. Those without a sent message are dropped. */
+export async function groupRecoverLate(tx: Db, groups: readonly GroupKey[]): Promise<void> {
   await tx.query(sql`
     with over as materialized (
       select * from json_to_recordset(${JSON.stringify(groups)}::json)

@@ -6,7 +6,7 @@ import type { Database, Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { setAsideNote } from "../../engine/store/set-aside.ts";
 import type { ChannelKind } from "../domain/channel.ts";
-import { isLateEvent, NOTIFY_RULE } from "../domain/notification-rule.ts";
+import { isLateEvent, NOTIFY_RULE, RISK_EVENT } from "../domain/notification-rule.ts";
 import {
   composeMessage,
   composeResolved,
@@ -129,7 +129,8 @@ async function noteMissing(tx: Db, group: DueGroup): Promise<void> {
 }
 
 /** Whether it may still turn out that what a group told of is over. */
-function canRecover({ event, last_at: lastAt, now }: GroupRow): boolean {
+function canRecover({ event, last_at: lastAt, now, rule_definition: rule }: GroupRow): boolean {
+  if (event === RISK_EVENT) return rule?.events.includes(event) === true;
   if (event === "job_dead") return now.getTime() - lastAt.getTime() < RECOVERY_MS_MAX;
   return isLateEvent(event);
 }

@@ -3,6 +3,7 @@ import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits
 import { IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { isPermitted } from "../../base/scope.ts";
+import type { Db } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import type { ApprovalListView } from "../domain/approvals/approval-view.ts";
@@ -84,8 +85,13 @@ export const APPROVALS = {
   }),
 };
 
-async function waitingApprovals(
-  { reads, runs, namespaceId, caller }: WorkflowContext,
+export async function waitingApprovals(
+  {
+    reads,
+    runs,
+    namespaceId,
+    caller,
+  }: Pick<WorkflowContext, "runs" | "namespaceId" | "caller"> & { readonly reads: Db },
   after: ApprovalPlace | undefined,
   limit: number,
 ): Promise<ApprovalListView> {

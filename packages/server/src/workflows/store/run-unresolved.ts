@@ -1,6 +1,8 @@
 /** The index of the runs that have unresolved steps. It changes together with their states. */
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
+import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
 import type { RunNotices } from "../domain/repairs/unresolved.ts";
 
 /** Writes the counts of locked live runs, and an event for each count that rises. */
@@ -12,8 +14,8 @@ export async function unresolvedPut(tx: Db, counts: ReadonlyMap<string, number>)
     ), resolved as (
       delete from baton.run_unresolved where run_id = any(array(select id from new where count = 0))
     ), put as (
-      insert into baton.run_unresolved (run_id, step_count)
-      select id, count from new where count > 0
+      insert into baton.run_unresolved (run_id, step_count, namespace_id)
+      select id, count, (select namespace_id from baton.run where run.id = new.id) from new where count > 0
       on conflict (run_id) do update set step_count = excluded.step_count
     )
     insert into baton.event (sequence, kind, namespace_id, subject, data)
@@ -50,4 +52,23 @@ export function unresolvedRead(
     select id, state from baton.run where id = any(${uuidArray(ids)}::uuid[])
     union all
     select id, state from baton.run_finished where id = any(${uuidArray(ids)}::uuid[])`);
+}
+
+/** The latest first, with the numbers of their steps. */
+export function unresolvedRuns(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly (RiskRow<"runId" | "workflow"> & { readonly count: number })[]> {
+  return db.query(sql`
+    select ${namespaceName}, run_id as "runId", workflow, step_count as count, coalesce(since, created_at) as since
+      from (select run_id, step_count, since from baton.run_unresolved
+             where (${isAsked(query)} or namespace_id is null) and ${isAskedWork(query, sql`run_id`)}
+             order by since desc nulls last, run_id desc) as open
+     cross join lateral (
+             select namespace_id, workflow, created_at from baton.run where id = open.run_id
+              union all
+             select namespace_id, workflow, created_at from baton.run_finished where id = open.run_id
+              limit 1) as run
+     where ${isAsked(query)}
+     limit ${FOUND_MAX}`);
 }

@@ -42,6 +42,7 @@ export const QUEUE_CASES = {
       rpc(HoldServiceService.explain, () => ({ kind: "queue", name: "paused" })),
     ],
   },
+  riskList: { shows: [rest("GET /api/v1/risks"), rpc(HoldServiceService.listRisks, nothing)] },
   holdList: { shows: [rest("GET /api/v1/holds"), rpc(HoldServiceService.list, nothing)] },
   holdSet: {
     changes: [

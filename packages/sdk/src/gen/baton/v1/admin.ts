@@ -19,6 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { Risk } from "./hold.ts";
 import { TaskDefinition } from "./worker.ts";
 
 export interface ListQueuesRequest {
@@ -162,6 +163,8 @@ export interface Diagnosis {
   findings: Finding[];
   /** The latest first; at most 100 of each loop. */
   setAside: SetAsideItem[];
+  /** The subjects and repairs of the findings; at most 10 namespaces of each kind. */
+  risks: Risk[];
 }
 
 export interface Finding {
@@ -172,6 +175,8 @@ export interface Finding {
   message: string;
   /** What to do. */
   remedy: string;
+  /** Of the risks that it reports. */
+  kind?: string | undefined;
 }
 
 /** An item that a background loop could not process. */
@@ -1843,7 +1848,7 @@ export const DiagnoseRequest: MessageFns<DiagnoseRequest> = {
 };
 
 function createBaseDiagnosis(): Diagnosis {
-  return { findings: [], setAside: [] };
+  return { findings: [], setAside: [], risks: [] };
 }
 
 export const Diagnosis: MessageFns<Diagnosis> = {
@@ -1853,6 +1858,9 @@ export const Diagnosis: MessageFns<Diagnosis> = {
     }
     for (const v of message.setAside ?? []) {
       SetAsideItem.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.risks ?? []) {
+      Risk.encode(v!, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1886,6 +1894,14 @@ export const Diagnosis: MessageFns<Diagnosis> = {
             message.setAside.push(SetAsideItem.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.risks.push(Risk.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1905,12 +1921,13 @@ export const Diagnosis: MessageFns<Diagnosis> = {
     const message = createBaseDiagnosis();
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
     message.setAside = object.setAside?.map((e) => SetAsideItem.fromPartial(e)) || [];
+    message.risks = object.risks?.map((e) => Risk.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseFinding(): Finding {
-  return { severity: "", check: "", message: "", remedy: "" };
+  return { severity: "", check: "", message: "", remedy: "", kind: undefined };
 }
 
 export const Finding: MessageFns<Finding> = {
@@ -1926,6 +1943,9 @@ export const Finding: MessageFns<Finding> = {
     }
     if (message.remedy !== "") {
       writer.uint32(34).string(message.remedy);
+    }
+    if (message.kind !== undefined) {
+      writer.uint32(42).string(message.kind);
     }
     return writer;
   },
@@ -1975,6 +1995,14 @@ export const Finding: MessageFns<Finding> = {
             message.remedy = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1996,6 +2024,7 @@ export const Finding: MessageFns<Finding> = {
     message.check = object.check ?? "";
     message.message = object.message ?? "";
     message.remedy = object.remedy ?? "";
+    message.kind = object.kind ?? undefined;
     return message;
   },
 };

@@ -91,7 +91,11 @@ export interface Explanation {
     | number
     | undefined;
   /** Recent arrival rate of the queue. */
-  arrivedPerSecond?: number | undefined;
+  arrivedPerSecond?:
+    | number
+    | undefined;
+  /** What about the job or run needs a person. */
+  risks: Risk[];
 }
 
 /** When a job starts, or when nothing waits in a queue any more, from the pace of the last minutes. */
@@ -107,6 +111,103 @@ export interface Forecast {
     | undefined;
   /** Why it is not known. "" when it is. */
   reason: string;
+}
+
+export interface ListRisksRequest {
+}
+
+export interface ListRisksResponse {
+  /** The most severe first. */
+  risks: Risk[];
+}
+
+/** Work of one kind that needs a person. */
+export interface Risk {
+  /** Listed in docs/troubleshooting.md; later servers may know more. */
+  kind: string;
+  /** error, warning or notice. */
+  severity: string;
+  /** Absent: it concerns the installation. */
+  namespace?: string | undefined;
+  cause: string;
+  /** What cannot go on. */
+  blocks?: string | undefined;
+  remedy: string;
+  /** Of its oldest subject. */
+  since:
+    | Date
+    | undefined;
+  /** The sum of all its subjects' counts. Counting is bounded. */
+  count: number;
+  /** The latest 10. */
+  subjects: RiskSubject[];
+  /** For many subjects at once. */
+  repairs: RiskRepair[];
+}
+
+export interface RiskSubject {
+  /** For people. Programs read the other fields. */
+  name: string;
+  /** What is wrong with it. */
+  message?:
+    | string
+    | undefined;
+  /** An error or a reason. Needs payloads:read. */
+  detail?:
+    | string
+    | undefined;
+  /** The jobs, runs or other items that it stands for. */
+  count: number;
+  /** At least so many jobs wait for it. */
+  blockedCount?: number | undefined;
+  since:
+    | Date
+    | undefined;
+  /** Alternatives. */
+  repairs: RiskRepair[];
+  jobId?: string | undefined;
+  runId?: string | undefined;
+  step?: string | undefined;
+  task?: string | undefined;
+  queue?: string | undefined;
+  workflow?: string | undefined;
+  codeVersion?: string | undefined;
+  schedule?: string | undefined;
+  limit?:
+    | string
+    | undefined;
+  /** Of the limit. Needs payloads:read. */
+  key?:
+    | string
+    | undefined;
+  /** The name of an app event. */
+  event?: string | undefined;
+  eventId?: string | undefined;
+  webhook?: string | undefined;
+  worker?: string | undefined;
+  server?: string | undefined;
+  loop?:
+    | string
+    | undefined;
+  /** Of an error group. */
+  fingerprint?:
+    | string
+    | undefined;
+  /** What is paused under this name. */
+  pauseKind?:
+    | string
+    | undefined;
+  /** Of an outbox entry, undelivered item, subscription, webhook delivery or stored value. */
+  id?: string | undefined;
+}
+
+export interface RiskRepair {
+  /** What it does, and when it is safe. */
+  summary: string;
+  /** For a shell. */
+  command: string;
+  /** The same as the arguments of baton. */
+  words: string[];
 }
 
 function createBaseListHoldsRequest(): ListHoldsRequest {
@@ -624,6 +725,7 @@ function createBaseExplanation(): Explanation {
     forecast: undefined,
     startedPerSecond: undefined,
     arrivedPerSecond: undefined,
+    risks: [],
   };
 }
 
@@ -652,6 +754,9 @@ export const Explanation: MessageFns<Explanation> = {
     }
     if (message.arrivedPerSecond !== undefined) {
       writer.uint32(65).double(message.arrivedPerSecond);
+    }
+    for (const v of message.risks ?? []) {
+      Risk.encode(v!, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -733,6 +838,14 @@ export const Explanation: MessageFns<Explanation> = {
             message.arrivedPerSecond = reader.double();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.risks.push(Risk.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -760,6 +873,7 @@ export const Explanation: MessageFns<Explanation> = {
       : undefined;
     message.startedPerSecond = object.startedPerSecond ?? undefined;
     message.arrivedPerSecond = object.arrivedPerSecond ?? undefined;
+    message.risks = object.risks?.map((e) => Risk.fromPartial(e)) || [];
     return message;
   },
 };
@@ -855,6 +969,739 @@ export const Forecast: MessageFns<Forecast> = {
   },
 };
 
+function createBaseListRisksRequest(): ListRisksRequest {
+  return {};
+}
+
+export const ListRisksRequest: MessageFns<ListRisksRequest> = {
+  encode(_: ListRisksRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRisksRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRisksRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListRisksRequest>, I>>(base?: I): ListRisksRequest {
+    return ListRisksRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListRisksRequest>, I>>(_: I): ListRisksRequest {
+    const message = createBaseListRisksRequest();
+    return message;
+  },
+};
+
+function createBaseListRisksResponse(): ListRisksResponse {
+  return { risks: [] };
+}
+
+export const ListRisksResponse: MessageFns<ListRisksResponse> = {
+  encode(message: ListRisksResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.risks ?? []) {
+      Risk.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRisksResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRisksResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.risks.push(Risk.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListRisksResponse>, I>>(base?: I): ListRisksResponse {
+    return ListRisksResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListRisksResponse>, I>>(object: I): ListRisksResponse {
+    const message = createBaseListRisksResponse();
+    message.risks = object.risks?.map((e) => Risk.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRisk(): Risk {
+  return {
+    kind: "",
+    severity: "",
+    namespace: undefined,
+    cause: "",
+    blocks: undefined,
+    remedy: "",
+    since: undefined,
+    count: 0,
+    subjects: [],
+    repairs: [],
+  };
+}
+
+export const Risk: MessageFns<Risk> = {
+  encode(message: Risk, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.severity !== "") {
+      writer.uint32(18).string(message.severity);
+    }
+    if (message.namespace !== undefined) {
+      writer.uint32(26).string(message.namespace);
+    }
+    if (message.cause !== "") {
+      writer.uint32(34).string(message.cause);
+    }
+    if (message.blocks !== undefined) {
+      writer.uint32(42).string(message.blocks);
+    }
+    if (message.remedy !== "") {
+      writer.uint32(50).string(message.remedy);
+    }
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(58).fork()).join();
+    }
+    if (message.count !== 0) {
+      writer.uint32(64).int64(message.count);
+    }
+    for (const v of message.subjects ?? []) {
+      RiskSubject.encode(v!, writer.uint32(74).fork()).join();
+    }
+    for (const v of message.repairs ?? []) {
+      RiskRepair.encode(v!, writer.uint32(82).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Risk {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRisk();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.severity = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.namespace = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.blocks = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.remedy = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.count = longToNumber(reader.int64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.subjects.push(RiskSubject.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.repairs.push(RiskRepair.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Risk>, I>>(base?: I): Risk {
+    return Risk.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Risk>, I>>(object: I): Risk {
+    const message = createBaseRisk();
+    message.kind = object.kind ?? "";
+    message.severity = object.severity ?? "";
+    message.namespace = object.namespace ?? undefined;
+    message.cause = object.cause ?? "";
+    message.blocks = object.blocks ?? undefined;
+    message.remedy = object.remedy ?? "";
+    message.since = object.since ?? undefined;
+    message.count = object.count ?? 0;
+    message.subjects = object.subjects?.map((e) => RiskSubject.fromPartial(e)) || [];
+    message.repairs = object.repairs?.map((e) => RiskRepair.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRiskSubject(): RiskSubject {
+  return {
+    name: "",
+    message: undefined,
+    detail: undefined,
+    count: 0,
+    blockedCount: undefined,
+    since: undefined,
+    repairs: [],
+    jobId: undefined,
+    runId: undefined,
+    step: undefined,
+    task: undefined,
+    queue: undefined,
+    workflow: undefined,
+    codeVersion: undefined,
+    schedule: undefined,
+    limit: undefined,
+    key: undefined,
+    event: undefined,
+    eventId: undefined,
+    webhook: undefined,
+    worker: undefined,
+    server: undefined,
+    loop: undefined,
+    fingerprint: undefined,
+    pauseKind: undefined,
+    id: undefined,
+  };
+}
+
+export const RiskSubject: MessageFns<RiskSubject> = {
+  encode(message: RiskSubject, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.message !== undefined) {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.detail !== undefined) {
+      writer.uint32(26).string(message.detail);
+    }
+    if (message.count !== 0) {
+      writer.uint32(32).int64(message.count);
+    }
+    if (message.blockedCount !== undefined) {
+      writer.uint32(40).int64(message.blockedCount);
+    }
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(50).fork()).join();
+    }
+    for (const v of message.repairs ?? []) {
+      RiskRepair.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.jobId !== undefined) {
+      writer.uint32(66).string(message.jobId);
+    }
+    if (message.runId !== undefined) {
+      writer.uint32(74).string(message.runId);
+    }
+    if (message.step !== undefined) {
+      writer.uint32(82).string(message.step);
+    }
+    if (message.task !== undefined) {
+      writer.uint32(90).string(message.task);
+    }
+    if (message.queue !== undefined) {
+      writer.uint32(98).string(message.queue);
+    }
+    if (message.workflow !== undefined) {
+      writer.uint32(106).string(message.workflow);
+    }
+    if (message.codeVersion !== undefined) {
+      writer.uint32(114).string(message.codeVersion);
+    }
+    if (message.schedule !== undefined) {
+      writer.uint32(122).string(message.schedule);
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(130).string(message.limit);
+    }
+    if (message.key !== undefined) {
+      writer.uint32(138).string(message.key);
+    }
+    if (message.event !== undefined) {
+      writer.uint32(146).string(message.event);
+    }
+    if (message.eventId !== undefined) {
+      writer.uint32(154).string(message.eventId);
+    }
+    if (message.webhook !== undefined) {
+      writer.uint32(162).string(message.webhook);
+    }
+    if (message.worker !== undefined) {
+      writer.uint32(170).string(message.worker);
+    }
+    if (message.server !== undefined) {
+      writer.uint32(178).string(message.server);
+    }
+    if (message.loop !== undefined) {
+      writer.uint32(186).string(message.loop);
+    }
+    if (message.fingerprint !== undefined) {
+      writer.uint32(194).string(message.fingerprint);
+    }
+    if (message.pauseKind !== undefined) {
+      writer.uint32(202).string(message.pauseKind);
+    }
+    if (message.id !== undefined) {
+      writer.uint32(210).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RiskSubject {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRiskSubject();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.detail = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.count = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.blockedCount = longToNumber(reader.int64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.repairs.push(RiskRepair.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.task = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.workflow = reader.string();
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.codeVersion = reader.string();
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.schedule = reader.string();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.limit = reader.string();
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.event = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.eventId = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.webhook = reader.string();
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.server = reader.string();
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.loop = reader.string();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.pauseKind = reader.string();
+            continue;
+          }
+          case 26: {
+            if (tag !== 210) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RiskSubject>, I>>(base?: I): RiskSubject {
+    return RiskSubject.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RiskSubject>, I>>(object: I): RiskSubject {
+    const message = createBaseRiskSubject();
+    message.name = object.name ?? "";
+    message.message = object.message ?? undefined;
+    message.detail = object.detail ?? undefined;
+    message.count = object.count ?? 0;
+    message.blockedCount = object.blockedCount ?? undefined;
+    message.since = object.since ?? undefined;
+    message.repairs = object.repairs?.map((e) => RiskRepair.fromPartial(e)) || [];
+    message.jobId = object.jobId ?? undefined;
+    message.runId = object.runId ?? undefined;
+    message.step = object.step ?? undefined;
+    message.task = object.task ?? undefined;
+    message.queue = object.queue ?? undefined;
+    message.workflow = object.workflow ?? undefined;
+    message.codeVersion = object.codeVersion ?? undefined;
+    message.schedule = object.schedule ?? undefined;
+    message.limit = object.limit ?? undefined;
+    message.key = object.key ?? undefined;
+    message.event = object.event ?? undefined;
+    message.eventId = object.eventId ?? undefined;
+    message.webhook = object.webhook ?? undefined;
+    message.worker = object.worker ?? undefined;
+    message.server = object.server ?? undefined;
+    message.loop = object.loop ?? undefined;
+    message.fingerprint = object.fingerprint ?? undefined;
+    message.pauseKind = object.pauseKind ?? undefined;
+    message.id = object.id ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRiskRepair(): RiskRepair {
+  return { summary: "", command: "", words: [] };
+}
+
+export const RiskRepair: MessageFns<RiskRepair> = {
+  encode(message: RiskRepair, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.summary !== "") {
+      writer.uint32(10).string(message.summary);
+    }
+    if (message.command !== "") {
+      writer.uint32(18).string(message.command);
+    }
+    for (const v of message.words ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RiskRepair {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRiskRepair();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.summary = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.command = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.words.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RiskRepair>, I>>(base?: I): RiskRepair {
+    return RiskRepair.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RiskRepair>, I>>(object: I): RiskRepair {
+    const message = createBaseRiskRepair();
+    message.summary = object.summary ?? "";
+    message.command = object.command ?? "";
+    message.words = object.words?.map((e) => e) || [];
+    return message;
+  },
+};
+
 export type HoldServiceDefinition = typeof HoldServiceDefinition;
 export const HoldServiceDefinition = {
   name: "HoldService",
@@ -892,6 +1739,15 @@ export const HoldServiceDefinition = {
       requestType: ExplainRequest as typeof ExplainRequest,
       requestStream: false,
       responseType: Explanation as typeof Explanation,
+      responseStream: false,
+      options: {},
+    },
+    /** The work that needs a person, with its repairs. */
+    listRisks: {
+      name: "ListRisks",
+      requestType: ListRisksRequest as typeof ListRisksRequest,
+      requestStream: false,
+      responseType: ListRisksResponse as typeof ListRisksResponse,
       responseStream: false,
       options: {},
     },
@@ -939,6 +1795,16 @@ export const HoldServiceService = {
     responseSerialize: (value: Explanation): Buffer => Buffer.from(Explanation.encode(value).finish()),
     responseDeserialize: (value: Buffer): Explanation => Explanation.decode(value),
   },
+  /** The work that needs a person, with its repairs. */
+  listRisks: {
+    path: "/baton.v1.HoldService/ListRisks" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRisksRequest): Buffer => Buffer.from(ListRisksRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRisksRequest => ListRisksRequest.decode(value),
+    responseSerialize: (value: ListRisksResponse): Buffer => Buffer.from(ListRisksResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRisksResponse => ListRisksResponse.decode(value),
+  },
 } as const;
 
 export interface HoldServiceServer extends UntypedServiceImplementation {
@@ -949,6 +1815,8 @@ export interface HoldServiceServer extends UntypedServiceImplementation {
   resume: handleUnaryCall<ResumeRequest, ResumeResponse>;
   /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. */
   explain: handleUnaryCall<ExplainRequest, Explanation>;
+  /** The work that needs a person, with its repairs. */
+  listRisks: handleUnaryCall<ListRisksRequest, ListRisksResponse>;
 }
 
 export interface HoldServiceClient extends Client {
@@ -1011,6 +1879,22 @@ export interface HoldServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Explanation) => void,
+  ): ClientUnaryCall;
+  /** The work that needs a person, with its repairs. */
+  listRisks(
+    request: ListRisksRequest,
+    callback: (error: ServiceError | null, response: ListRisksResponse) => void,
+  ): ClientUnaryCall;
+  listRisks(
+    request: ListRisksRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListRisksResponse) => void,
+  ): ClientUnaryCall;
+  listRisks(
+    request: ListRisksRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListRisksResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -2,8 +2,9 @@
 import { cutText } from "../../../base/cut-text.ts";
 import { isJsonObject, isSameJson, readJson } from "../../../base/json/exact-json.ts";
 import { show } from "../../../base/names.ts";
-import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
+import { isPermitted, type Caller } from "../../../base/scope.ts";
 import {
+  NEEDS,
   targetText,
   type Declaration,
   type DeclaredKind,
@@ -13,14 +14,6 @@ import type { ChangeView } from "./deployment-view.ts";
 const FIELDS_MAX = 20;
 const DEPTH_MAX = 8;
 const TEXT_CHARACTERS_MAX = 200;
-
-export const NEEDS = {
-  task: { read: "tasks:read", change: "tasks:change" },
-  limit: { read: "queues:read", change: "queues:change" },
-  workflow: { read: "workflows:read", change: "workflows:change" },
-  subscription: { read: "app_events:read", change: "app_events:change" },
-  schedule: { read: "schedules:read", change: "schedules:change" },
-} as const satisfies Record<DeclaredKind, Record<"read" | "change", Permission>>;
 
 const PAYLOAD_PATHS: Partial<Record<DeclaredKind, readonly string[]>> = {
   subscription: ["input"],

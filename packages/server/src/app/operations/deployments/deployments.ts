@@ -12,6 +12,7 @@ import {
   partOf,
   workflowOfTarget,
   type Named,
+  NEEDS,
 } from "../../../engine/domain/manifests/manifest.ts";
 import { isForeign } from "../../../engine/domain/manifests/notes.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
@@ -29,7 +30,7 @@ import type { ScheduleContext } from "../../../schedules/operations/schedule-vie
 import { workflowFind } from "../../../workflows/store/workflow.ts";
 import { checkDeployment } from "./check-deployment.ts";
 import { listDeployments, overrideViews } from "./list-deployments.ts";
-import { CHANGE_PAYLOADS, NEEDS } from "../../domain/deployments/difference.ts";
+import { CHANGE_PAYLOADS } from "../../domain/deployments/difference.ts";
 import { openJobCount, openRunCount, taskFeeder } from "../../store/deployment.ts";
 
 export const DEPLOYMENTS = {

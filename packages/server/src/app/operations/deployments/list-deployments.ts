@@ -1,10 +1,11 @@
 /** Reads the manifests of a namespace, with the kinds that the caller may read. */
+import { commandText } from "../../../base/command-line.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { isPermitted, type Scope } from "../../../base/scope.ts";
 import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";
 import { newestFirst, shownOverrides } from "../../../engine/domain/manifests/elect.ts";
 import { workflowOfTarget, type Rollout } from "../../../engine/domain/manifests/manifest.ts";
-import { inNamespace, notesOf, overrideNote } from "../../../engine/domain/manifests/notes.ts";
+import { notesOf, overrideNote } from "../../../engine/domain/manifests/notes.ts";
 import { manifestDefinitions } from "../../../engine/store/manifests/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type {
@@ -91,7 +92,7 @@ export function overrideViews(
     .slice(0, OVERRIDES_MAX)
     .map((override) => {
       const { kind, name, isReset, by, at } = override;
-      const { message, command } = overrideNote(override, manifests);
-      return { kind, name, message, command: inNamespace(command, namespace), isReset, by, at };
+      const { message, repair } = overrideNote(override, manifests);
+      return { kind, name, message, command: commandText(repair, namespace), isReset, by, at };
     });
 }

@@ -2,6 +2,7 @@ import type { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { readText, STDIN } from "../../input/input.ts";
+import { hintText } from "../../output/hint-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
 import { printable } from "../../output/terminal.ts";
@@ -37,7 +38,7 @@ export function createCommand(): Command {
         );
         if (quarantinedCount > 0)
           note(
-            `Quarantined: ${quarantinedCount}. See: baton app-events get ${name} ${printable(id)}`,
+            `Quarantined: ${quarantinedCount}. See: ${hintText({ name: "app-events get", operands: [name, id] }, flags)}`,
           );
         await writeLine(printable(id));
       },

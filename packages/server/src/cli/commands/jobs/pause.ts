@@ -30,6 +30,6 @@ export function createCommand(): Command {
       const pause = await useClient(flags, (client) =>
         client.holds.pause(kind, name ?? "", { reason, until }),
       );
-      await (flags.json ? writeView(pause) : writeLine(pausedText(pause)));
+      await (flags.json ? writeView(pause) : writeLine(pausedText(pause, flags.namespace)));
     });
 }

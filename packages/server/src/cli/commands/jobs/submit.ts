@@ -12,10 +12,10 @@ import {
   withTableOptions,
   type TableFlags,
 } from "../../input/table-options.ts";
+import { hintText } from "../../output/hint-text.ts";
 import { progressText, stateText } from "../../output/job-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
 import { note, redrawNote, writeJson, writeLine, writeView } from "../../output/output.ts";
-import { commandName } from "../../output/terminal.ts";
 import { warn } from "../../output/warnings.ts";
 import { endsWithin } from "../../run/lifetime.ts";
 
@@ -90,7 +90,8 @@ async function submitOne(task: string, text: string | undefined, flags: Flags): 
       return writeJson({ id: job.id, state: job.state, isDuplicate: job.isDuplicate });
     }
     await writeLine(job.id);
-    if (process.stderr.isTTY) note(`"${commandName()} status ${job.id}" shows how it is doing.`);
+    if (process.stderr.isTTY)
+      note(`"${hintText({ name: "status", operands: [job.id] }, flags)}" shows how it is doing.`);
   });
 }
 
@@ -106,7 +107,7 @@ async function inputOf(text: string | undefined, flags: Flags): Promise<unknown>
 
 async function waitFor(client: Client, id: string, flags: Flags): Promise<void> {
   const onInterrupt = () => {
-    note(`\nThe job continues: ${commandName()} watch ${id}`);
+    note(`\nThe job continues: ${hintText({ name: "watch", operands: [id] }, flags)}`);
     process.off("SIGINT", onInterrupt);
     process.kill(process.pid, "SIGINT");
   };

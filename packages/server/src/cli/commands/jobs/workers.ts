@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { CliError } from "../../failure.ts";
 import { countText } from "../../output/count-text.ts";
+import { hintText } from "../../output/hint-text.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
 import type { Column } from "../../output/table.ts";
 import { commandName, printable, type Style } from "../../output/terminal.ts";
@@ -60,13 +61,16 @@ function drainCommand(): Command {
         }
         if (wait) await drained(client, new Set(workers.map(({ id }) => id)), thenStops === true);
         if (flags.json) return writeView({ items: pauses });
-        await writeLine(drainedText(name, { wait, thenStops: thenStops === true }));
+        await writeLine(
+          drainedText(name, flags.namespace, { wait, thenStops: thenStops === true }),
+        );
       });
     });
 }
 
 function drainedText(
   name: string,
+  namespace: string,
   { wait, thenStops }: { readonly wait: boolean; readonly thenStops: boolean },
 ): string {
   const worker = `Worker ${printable(name)}`;
@@ -76,7 +80,7 @@ function drainedText(
       : `${worker} is given no new jobs, and ends when it has finished.`;
   }
   const state = wait ? "has finished its jobs, and is given no new ones" : "is given no new jobs";
-  return `${worker} ${state}. Resume it: ${commandName()} resume worker ${printable(name)}`;
+  return `${worker} ${state}. Resume it: ${hintText({ name: "resume worker", operands: [name] }, { namespace })}`;
 }
 
 const LOOK_MS = 500;

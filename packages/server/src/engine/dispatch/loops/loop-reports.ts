@@ -3,7 +3,8 @@ import type { Logger } from "pino";
 
 import { STALLED_MS, type LoopTally } from "../../../base/loop-tally.ts";
 import type { Database } from "../../../db/db.ts";
-import type { LoopState } from "../../domain/findings.ts";
+import type { Db } from "../../../db/sql.ts";
+import type { LoopView } from "../../domain/views/health-view.ts";
 import { loopReportList, loopReportPut } from "../../store/loop-report.ts";
 import type { ServerLease } from "./server-lease.ts";
 
@@ -38,8 +39,10 @@ export class LoopReports {
   }
 
   /** The loops of all running servers: this one's as they are, the others' as last reported. */
-  async list(): Promise<readonly LoopState[]> {
-    const { reads, name: server, lease, loops } = this.#options;
+  async list(
+    reads: Db = this.#options.reads,
+  ): Promise<readonly (LoopView & { readonly error: string | undefined })[]> {
+    const { name: server, lease, loops } = this.#options;
     const own = { server, age_ms: 0, loops: loops.figures() };
     return [own, ...(await loopReportList(reads, lease.id))].flatMap((report) =>
       report.loops.map(({ seconds, error, ...loop }) => {

@@ -15,7 +15,7 @@ import {
   type Rollout,
   type SentManifest,
 } from "../../domain/manifests/manifest.ts";
-import { notesOf, type Note } from "../../domain/manifests/notes.ts";
+import { datedNotes, notesOf, type Note } from "../../domain/manifests/notes.ts";
 import { manifestArrive, manifestLink, releasedWorkers } from "../../store/manifests/manifest.ts";
 import { overridePut } from "../../store/manifests/override.ts";
 import {
@@ -167,7 +167,7 @@ export class Manifests {
       if (!isDue && !notes.some(({ risk }) => risk === "declaration_refused")) return { notes };
       const holder = serverId();
       const turn = await withRetry(db, () => stateTakeTurn(db, namespaceId, holder));
-      if (turn !== undefined) return this.#reconcile(namespaceId, holder, turn);
+      if (turn !== undefined) return this.#reconcile(namespaceId, holder, turn, notes);
       if (pollsMax === 0) return { notes };
       if (polls >= pollsMax)
         throw new AppError("unavailable", "Another server is applying a deployment. Try again.");
@@ -179,13 +179,14 @@ export class Manifests {
     namespaceId: number,
     holder: number,
     { namespace, revision, epoch }: Turn,
+    before: readonly Note[],
   ): Promise<Settled> {
     const { db, onError } = this.#options;
     let done: Parameters<typeof stateEndTurn>[3] = { revision };
     try {
       const parts = { db, onError, handlers: this.handlers, audit: this.audit };
       const reconciled = await reconcile(parts, { namespaceId, namespace }, epoch);
-      const notes = notesOf(reconciled.rollout, namespace);
+      const notes = datedNotes(notesOf(reconciled.rollout, namespace), before, Date.now());
       done = {
         revision,
         notes,

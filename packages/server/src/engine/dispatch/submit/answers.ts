@@ -36,7 +36,7 @@ function refusal(job: CheckedJob, result: Refusal): AppError {
   if (result.kind === "limit_reached") {
     return new AppError(
       "job_limit_reached",
-      `${result.message} Try again later, or raise the limit: baton limits set <name> <count>`,
+      `${result.message} Try again later, or raise the limit.`,
     );
   }
   const { jobId } = result;

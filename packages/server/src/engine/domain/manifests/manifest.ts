@@ -200,3 +200,12 @@ export function targetText(target: string): string {
 export function definitionHash(definition: unknown): string {
   return hashText(contentOf(JSON.stringify(definition)));
 }
+
+/** The permissions for each kind. */
+export const NEEDS = {
+  task: { read: "tasks:read", change: "tasks:change" },
+  limit: { read: "queues:read", change: "queues:change" },
+  workflow: { read: "workflows:read", change: "workflows:change" },
+  subscription: { read: "app_events:read", change: "app_events:change" },
+  schedule: { read: "schedules:read", change: "schedules:change" },
+} as const satisfies Record<DeclaredKind, Record<"read" | "change", Permission>>;

@@ -1,6 +1,7 @@
 /** Where the declarations in force differ from the running code. Workers log these notes, and `baton doctor` lists them. */
+import { commandText } from "../../../base/command-line.ts";
 import { show } from "../../../base/names.ts";
-import { DEFAULT_NAMESPACE } from "../../../base/scope.ts";
+import type { Repair } from "../risk-list.ts";
 import type { RiskKind } from "../risks.ts";
 import { isSibling, liveByTarget, mayBeOfClient, shownOverrides } from "./elect.ts";
 import {
@@ -32,7 +33,10 @@ export interface Note {
   readonly successor?: string | undefined;
   readonly message: string;
   /** Ends it. */
+  readonly repair?: Repair;
+  /** The same as text. */
   readonly command?: string;
+  readonly sinceMs?: number;
 }
 
 export function notesOf(rollout: Rollout, namespace: string): readonly Note[] {
@@ -47,16 +51,24 @@ export function notesOf(rollout: Rollout, namespace: string): readonly Note[] {
   ]
     .slice(0, NOTES_MAX)
     .map((note) =>
-      note.command === undefined
-        ? note
-        : { ...note, command: inNamespace(note.command, namespace) },
+      note.repair === undefined ? note : { ...note, command: commandText(note.repair, namespace) },
     );
 }
 
-export function inNamespace(command: string, namespace: string): string {
-  return namespace === DEFAULT_NAMESPACE.namespace
-    ? command
-    : `${command} --namespace ${quoted(namespace)}`;
+/** Gives notes the time at which they first appeared. */
+export function datedNotes(
+  notes: readonly Note[],
+  before: readonly Note[],
+  nowMs: number,
+): readonly Note[] {
+  const idOf = ({ risk, subject }: Note): string => `${risk} ${subject}`;
+  const known = new Map(before.map((note) => [idOf(note), note.sinceMs]));
+  return notes.map((note) => ({ ...note, sinceMs: known.get(idOf(note)) ?? nowMs }));
+}
+
+/** The repair of something that has left the code. @param name of the command */
+export function removal(name: string, operand: string): Repair {
+  return { summary: "If the running code is current, delete it", name, operands: [operand] };
 }
 
 /** Whether what is stored stays because a person or another application has made it. */
@@ -99,7 +111,7 @@ function problems({ inForce }: Rollout): readonly Note[] {
       subject: keyOf(one),
       target,
       message: one.message,
-      ...(isForeign(one) && { command: resetCommand(one) }),
+      ...(isForeign(one) && { repair: reset(one) }),
     })),
   );
 }
@@ -145,7 +157,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
         target,
         source: successor.source,
         message,
-        command: `baton tasks delete ${quoted(target)}`,
+        repair: removal("tasks delete", target),
       },
     ];
   });
@@ -172,7 +184,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
           target,
           source,
           message,
-          command: `baton schedules delete ${quoted(name)}`,
+          repair: removal("schedules delete", name),
         },
       ];
     }
@@ -187,7 +199,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
         target,
         source,
         message,
-        command: `baton app-events unsubscribe ${name}`,
+        repair: removal("app-events unsubscribe", name),
       },
     ];
   });
@@ -199,7 +211,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
 export function overrideNote(
   override: Override,
   manifests: readonly Manifest[],
-): Note & { readonly command: string } {
+): Note & { readonly repair: Repair } {
   const { kind, name, target, ownHash } = override;
   const declarations = manifests.values().flatMap((one) => one.declarations);
   const event = kind === "subscription" && declarations.find((one) => one.name === name)?.event;
@@ -212,15 +224,14 @@ export function overrideNote(
     subject: keyOf(override),
     target,
     message: `${what} was ${ownHash === undefined ? "deleted" : "changed"} by an operator, which overrides its code.`,
-    command: resetCommand(override),
+    repair: reset(override),
   };
 }
 
-function resetCommand({ kind, name }: Named): string {
-  return `baton deployments reset ${kind} ${quoted(name)}`;
-}
-
-/** The name of a task can be any text. */
-function quoted(word: string): string {
-  return /^[\w./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+function reset({ kind, name }: Named): Repair {
+  return {
+    summary: "Replace what is stored with what the code declares",
+    name: "deployments reset",
+    operands: [kind, name],
+  };
 }

@@ -1,7 +1,8 @@
 import { Type } from "typebox";
 
 import { STALLED_MS } from "../../../base/loop-tally.ts";
-import { instant, optional, resource, type View } from "../../../base/schema.ts";
+import { instant, optional, refTo, resource, type View } from "../../../base/schema.ts";
+import { RiskSchema } from "./risk-view.ts";
 
 export const Loop = resource(
   {
@@ -42,6 +43,7 @@ const Finding = resource(
   {
     severity: Type.Enum(["error", "warning"], { type: "string" }),
     check: Type.String({ description: "What was checked." }),
+    kind: optional(Type.String({ description: "Of the risks that it reports." })),
     message: Type.String(),
     remedy: Type.String({ description: "What to do." }),
   },
@@ -51,6 +53,9 @@ const Finding = resource(
 export const Diagnosis = resource(
   {
     findings: Type.Array(Finding, { description: "Errors first. Empty: no problem was found." }),
+    risks: Type.Array(refTo(RiskSchema), {
+      description: "The subjects and repairs of the findings; at most 10 namespaces of each kind.",
+    }),
     setAside: Type.Array(SetAsideItem, {
       description: "The latest first; at most 100 of each loop.",
     }),

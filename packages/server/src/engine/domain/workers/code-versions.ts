@@ -10,14 +10,6 @@ export const CODE_LABEL_PREFIX = "baton.code:";
 /** Before a version, so that one like `>=2` is not read as a minimum. */
 export const CODE_VALUE_PREFIX = "=";
 
-/** A version with pinned runs that no connected worker has. */
-export interface MissingVersion {
-  readonly namespace: string;
-  readonly workflow: string;
-  readonly version: string;
-  readonly runCount: number;
-}
-
 export function checkCodeVersion(field: string, version: string): SpecProblem | undefined {
   if (/^[^\p{Cc}\p{Cs}]{1,128}$/u.test(version)) return undefined;
   return { field, message: `${field} must be 1 to 128 printable characters, got ${show(version)}` };

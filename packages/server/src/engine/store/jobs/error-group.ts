@@ -1,11 +1,15 @@
 /** Statements about groups of dead jobs that have the same error. */
 import { sql, type Db } from "../../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX, type JobError } from "../../domain/job.ts";
+import { GROUPS_MAX, type RiskQuery } from "../../domain/risk-list.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
 import type { ErrorGroups, ErrorGroupView } from "../../domain/views/job-statistics.ts";
+import { dayAgo, isAsked, isAskedTask, namespaceName } from "../risk.ts";
 import { errorMember, errorMessageStart, fingerprintOf, isGrouped } from "./error-fingerprint.ts";
 import { filterConditions } from "./job-change.ts";
 
+/** Dead jobs whose errors are grouped. */
+export const GROUPED_JOBS_MAX = 100_000;
 /** A group has a count for each of this many hours. */
 const TREND_HOURS = 24;
 /** Of a namespace. The oldest mark makes room. */
@@ -133,4 +137,25 @@ export async function knownErrorDelete(
 ): Promise<void> {
   await db.query(sql`
     delete from baton.known_error where namespace_id = ${namespaceId} and fingerprint = ${fingerprint}`);
+}
+
+interface DeadPlace {
+  readonly namespaceId: number;
+  readonly namespace: string;
+  /** Only for a query with tasks. */
+  readonly task: string | null;
+  /** A day ago. */
+  readonly finishedAfter: Date;
+}
+
+/** Where jobs have died during the last day. */
+export function deadPlaces(db: Db, query: RiskQuery): Promise<readonly DeadPlace[]> {
+  return db.query(sql`
+    select distinct namespace_id as "namespaceId", ${namespaceName}, ${dayAgo} as "finishedAfter",
+           case when ${query.tasks !== undefined}::boolean then task end as task
+      from baton.lane
+     where ${isAsked(query)} and ${isAskedTask(query, sql`task`)}
+       and id = any(array(select distinct lane_id from baton.job_dead where finished_at > ${dayAgo}))
+     order by 1
+     limit ${GROUPS_MAX}`);
 }

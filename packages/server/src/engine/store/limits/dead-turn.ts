@@ -3,7 +3,10 @@ import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import type { Blocker } from "../../domain/orders/blocker.ts";
+import { FOUND_MAX, type RiskQuery } from "../../domain/risk-list.ts";
 import { expiryOf } from "../event.ts";
+import { isAsked, isAskedTask, isAskedWork, namespaceName, type RiskRow } from "../risk.ts";
 import { firstOf, whenDeadOf } from "./turn.ts";
 
 interface RunStep {
@@ -88,6 +91,10 @@ export const blockingRuns = sql`
 
 /** The first job of a key as a `Blocker` in JSON, if the row called `job` is behind it. */
 export function blockerOf(key: Statement): Statement {
+  return blockerJson(firstOf(key), sql`first.id <> job.id and ${whenDeadOf(key)} is not null`);
+}
+
+function blockerJson(id: Statement, condition: Statement): Statement {
   return sql`(
     select json_build_object(
              'jobId', first.id, 'state', coalesce(live.state, dead.state),
@@ -100,10 +107,47 @@ export function blockerOf(key: Statement): Statement {
                  from baton.app_event as event
                 where event.number = (select event_number from baton.app_delivery
                                        where state = 'quarantined' and job_id = first.id limit 1)) end)
-      from (select ${firstOf(key)} as id offset 0) as first
+      from (select ${id} as id offset 0) as first
       left join lateral (select state, lane_id from baton.job where id = first.id offset 0) as live on true
       left join lateral (
              select state, lane_id, coalesce((select holder_id from baton.job_turn where job_id = first.id limit 1), run_id) as holder_id
                from baton.job_dead where id = first.id offset 0) as dead on true
-     where first.id <> job.id and ${whenDeadOf(key)} is not null)`;
+     where ${condition})`;
+}
+
+/** Behind all blocked keys together. */
+const WAITING_COUNTED_MAX = 100_000;
+
+/** The dead jobs that block, each with one of its keys. */
+export function blockedKeys(
+  db: Db,
+  query: RiskQuery,
+): Promise<
+  readonly (RiskRow<"limit" | "key"> & {
+    readonly blocker: Blocker;
+    readonly blockedCount: number;
+  })[]
+> {
+  const ofJob = (column: Statement): Statement =>
+    sql`(select ${column} from baton.job_dead where id = turn.job_id limit 1)`;
+  return db.query(sql`
+    with blocking as materialized (
+      select distinct on (job_id) job_id, key, namespace_id, name
+        from (select job_id, key, namespace_id, name
+                from baton.job_turn as turn
+                join baton.job_limit on job_limit.id = split_part(key, ':', 1)::integer
+               where is_dead and ${isAsked(query)}
+                 and ${isAskedTask(query, ofJob(sql`(select task from baton.lane where lane.id = lane_id)`))}
+                 and (${isAskedWork(query, sql`job_id`)} or ${isAskedWork(query, sql`holder_id`)}
+                      or job_id in (select id from baton.job_dead where ${isAskedWork(query, sql`run_id`)}))
+               limit ${FOUND_MAX}) as dead
+       order by job_id, key
+    )
+    select ${namespaceName}, name as limit, substr(key, strpos(key, ':') + 1) as key, ${ofJob(sql`finished_at`)} as since,
+           ${blockerJson(sql`turn.job_id`, sql`true`)} as blocker,
+           (select count(*) from (select from baton.job_turn as later
+                                   where later.key = turn.key and not later.is_dead
+                                   order by later.position
+                                   limit (select ${WAITING_COUNTED_MAX}::integer / count(*) from blocking)) as later) as "blockedCount"
+      from blocking as turn`);
 }

@@ -3,6 +3,8 @@ import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { InForce, Part, Rollout } from "../../domain/manifests/manifest.ts";
 import type { Note } from "../../domain/manifests/notes.ts";
+import { FOUND_MAX, type RiskQuery } from "../../domain/risk-list.ts";
+import { isAsked, namespaceName } from "../risk.ts";
 import { liveManifests } from "./manifest.ts";
 
 const epoch = sql`array(select id from baton.server where stopped_at is null and not has_at_most_once order by id)::text
@@ -126,4 +128,16 @@ export async function inForceVoid(
   await db.query(sql`
     update baton.manifest_target set signature = null
      where namespace_id = ${namespaceId} and part = ${part} and target = any(${textArray(targets)}::text[])`);
+}
+
+/** The notes that report a risk. */
+export function stateRisks(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly { readonly namespace: string; readonly note: Note }[]> {
+  return db.query(sql`
+    select ${namespaceName}, note
+      from baton.manifest_state cross join json_array_elements(notes) as note
+     where note ->> 'risk' is not null and ${isAsked(query)}
+     limit ${FOUND_MAX}`);
 }

@@ -1,0 +1,47 @@
+/** The sources of risks about app events. */
+import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
+import { removal } from "../../engine/domain/manifests/notes.ts";
+import { eventRepairs } from "../../engine/domain/orders/blocker.ts";
+import {
+  eventsQuarantined,
+  runsUnsubscribed,
+  subscriptionsUndeclared,
+} from "../store/event-risk.ts";
+
+export const EVENT_RISKS: readonly RiskSource[] = [
+  {
+    kinds: ["app_event_quarantined"],
+    find: async (db, query) =>
+      (await eventsQuarantined(db, query)).map((row) => ({
+        kind: "app_event_quarantined",
+        ...row,
+        name: `${row.event} ${row.eventId}`,
+        repairs: eventRepairs(row.event, row.eventId),
+        bulkRepair: {
+          summary: "Once the cause is fixed, deliver all of this name",
+          name: "app-events retry",
+          operands: [row.event],
+          flags: { all: true },
+        },
+      })),
+  },
+  {
+    kinds: ["subscription_undeclared"],
+    find: async (db, query) =>
+      (await subscriptionsUndeclared(db, query)).map((row) => ({
+        kind: "subscription_undeclared",
+        ...row,
+        repairs: [removal("app-events unsubscribe", row.id)],
+      })),
+  },
+  {
+    kinds: ["run_unsubscribed"],
+    explains: ["run"],
+    find: async (db, query) =>
+      (await runsUnsubscribed(db, query)).map((row) => ({
+        kind: "run_unsubscribed",
+        ...row,
+        name: row.runId,
+      })),
+  },
+];

@@ -1,0 +1,10 @@
+import { commandText, type CommandLine } from "../../base/command-line.ts";
+import { withCommandName } from "./terminal.ts";
+
+/** A command to run next, as it is typed here. */
+export function hintText(
+  command: CommandLine,
+  { namespace }: { readonly namespace: string },
+): string {
+  return withCommandName(commandText(command, namespace));
+}

@@ -1,0 +1,200 @@
+/** The engine's sources of risks. */
+import { PAUSES_MAX } from "../../../base/limits.ts";
+import { NEEDS, workflowOfTarget } from "../../domain/manifests/manifest.ts";
+import { resumeCommand } from "../../domain/pause.ts";
+import { jobsPolledBeforeRestore } from "../../store/lineage.ts";
+import { lostValueList } from "../../store/lost-value.ts";
+import { stateRisks } from "../../store/manifests/state.ts";
+import { sharedNames } from "../../store/namesake.ts";
+import { namespaceNames } from "../../store/namespace.ts";
+import { pauseList } from "../../store/pause.ts";
+import { setAsideCounts } from "../../store/set-aside.ts";
+import { undeliveredRecent } from "../../store/undelivered.ts";
+import type { Lanes } from "../lanes.ts";
+import type { LoopReports } from "../loops/loop-reports.ts";
+import { incidentSource } from "./incident-source.ts";
+import { BLOCKED_KEYS, DEAD_JOBS, waitingJobs } from "./job-risks.ts";
+import type { RiskSource } from "./risk-reader.ts";
+
+export function engineRisks(lanes: Lanes, loopReports: LoopReports): readonly RiskSource[] {
+  return [
+    ...[DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes), MISMATCHES, POLLED, PAUSES],
+    ...[
+      INCIDENTS,
+      DECLARATIONS,
+      NAMESAKES,
+      UNDELIVERED,
+      SET_ASIDE,
+      LOST_VALUES,
+      loops(loopReports),
+    ],
+  ];
+}
+
+const INCIDENTS = incidentSource({
+  attempt_lost: (task) => ({ task }),
+  handler_abandoned: (task) => ({ task }),
+  order_list_key: (task) => ({ task }),
+  order_split: (limit) => ({ limit }),
+  order_undeclared: (limit) => ({
+    limit,
+    repairs: [
+      {
+        summary: "If its jobs need neither its order nor its count, delete the limit",
+        name: "limits delete",
+        operands: [limit],
+      },
+    ],
+  }),
+  worker_blocked: (worker) => ({ worker }),
+  server_lost: (server) => ({ server }),
+  undelivered_dropped: (loop) => ({ loop }),
+  database_restored: () => ({}),
+  publish_unroutable: () => ({}),
+  subscription_gap: () => ({}),
+});
+
+const MISMATCHES: RiskSource = {
+  explains: ["job"],
+  ...incidentSource({
+    template_mismatch: (jobId) => ({
+      jobId,
+      repairs: [
+        {
+          summary: "If you submit the work again, cancel this job",
+          name: "cancel",
+          operands: [jobId],
+        },
+      ],
+    }),
+  }),
+};
+
+const DECLARATIONS: RiskSource = {
+  kinds: [
+    "applications_overlap",
+    "declaration_refused",
+    "schedule_undeclared",
+    "subscription_undeclared",
+    "task_undeclared",
+  ],
+  find: async (db, query) =>
+    (await stateRisks(db, query)).flatMap(({ namespace, note }) => {
+      const { risk: kind, subject: name, target, message, repair, sinceMs } = note;
+      if (kind === undefined) return [];
+      const workflow = workflowOfTarget(target);
+      return {
+        ...{ kind, namespace, name, message },
+        ...(workflow === undefined ? { task: target } : { workflow }),
+        ...(kind === "schedule_undeclared" && { schedule: name }),
+        ...(kind === "subscription_undeclared" && { id: repair?.operands?.[0] }),
+        since: sinceMs === undefined ? undefined : new Date(sinceMs),
+        needs: NEEDS[note.kind].read,
+        repairs: repair ? [repair] : [],
+      };
+    }),
+};
+
+const NAMESAKES: RiskSource = {
+  kinds: ["task_name_shared"],
+  find: async (db, query) =>
+    (await sharedNames(db, query)).map(({ sources, ...row }) => ({
+      kind: "task_name_shared",
+      ...row,
+      name: row.task,
+      message: `Workers of the namespace ${row.namespace} define the task ${row.task} in different places: ${sources.slice(0, 5).join(", ")}. A job can run any of them.`,
+    })),
+};
+
+const UNDELIVERED: RiskSource = {
+  kinds: ["undelivered"],
+  find: async (db, query) =>
+    (await undeliveredRecent(db, query)).map(({ isResending, ...row }) => ({
+      kind: "undelivered",
+      ...row,
+      ...(isResending
+        ? { message: "It is being resent." }
+        : {
+            repairs: [{ summary: "Send it again", name: "undelivered resend", operands: [row.id] }],
+            bulkRepair: {
+              summary: "Send all items of the loop again",
+              name: "undelivered resend",
+              flags: { loop: row.loop },
+            },
+          }),
+    })),
+};
+
+const SET_ASIDE: RiskSource = {
+  kinds: ["item_set_aside", "item_given_up"],
+  find: async (db, query) =>
+    (await setAsideCounts(db, query)).map(({ isRetried, ...row }) => {
+      const items = row.count === 1 ? "1 item" : `${row.count} items`;
+      return {
+        kind: isRetried ? "item_set_aside" : "item_given_up",
+        ...row,
+        name: row.loop,
+        message: `The loop ${row.loop} ${isRetried ? `cannot process ${items}` : `gave up ${items} during the last day`}.`,
+      };
+    }),
+};
+
+/** Nothing tells a worker that is still at work from one whose report is lost, and a new attempt could run beside the first. */
+const POLLED: RiskSource = {
+  kinds: ["polled_before_restore"],
+  find: async (db, query) =>
+    (await jobsPolledBeforeRestore(db, query)).map((row) => ({
+      kind: "polled_before_restore",
+      ...row,
+      name: row.jobId,
+      message: `Job ${row.jobId} was polled before the database was restored. If the restore has lost its report, it waits for its timeout.`,
+    })),
+};
+
+const LOST_VALUES: RiskSource = {
+  kinds: ["value_lost"],
+  find: async (db, query) =>
+    (await lostValueList(db, query)).map(
+      ({ id, namespaceId, namespace, ownerIds, lostCount }, index) => ({
+        kind: "value_lost",
+        ...{ id, namespace, name: id },
+        message:
+          `The stored value ${id} (${index + 1} of ${lostCount}) in namespace ${namespace} is missing from the bucket. ` +
+          `Jobs and runs that refer to it: ${ownerIds.join(", ") || "none"}. Its objects belong below ${namespaceId}/${id}/.`,
+      }),
+    ),
+};
+
+const PAUSES: RiskSource = {
+  kinds: ["paused"],
+  find: async (db, { namespaceId }) => {
+    if (namespaceId === undefined) return [];
+    const all = await pauseList(db, namespaceId, PAUSES_MAX);
+    // Those are `runs_paused`.
+    const pauses = all.filter(({ kind, by }) => kind !== "run" || by !== "baton");
+    if (pauses.length === 0) return [];
+    const [namespace = null] = (await namespaceNames(db, [namespaceId])).values();
+    return pauses.map(({ kind, name, at, until, reason }) => ({
+      kind: "paused",
+      ...{ namespace, name, pauseKind: kind, since: at },
+      message: `The ${kind} is paused${until ? ` until ${until.toISOString()}` : ""}${reason ? `: ${reason}` : "."}`,
+      repairs: [{ summary: "Resume it", ...resumeCommand({ kind, name }) }],
+    }));
+  },
+};
+
+function loops(reports: LoopReports): RiskSource {
+  return {
+    kinds: ["loop_stalled", "loop_failing"],
+    find: async (db) =>
+      (await reports.list(db))
+        .filter(({ isStalled, error }) => isStalled || error !== undefined)
+        .map(({ server, name, isStalled, lagMs, error }) => ({
+          kind: isStalled ? "loop_stalled" : "loop_failing",
+          ...{ namespace: null, name, server, loop: name },
+          since: new Date(Date.now() - lagMs),
+          message: `The loop ${name} on ${server} is ${isStalled ? `${Math.round(lagMs / 1_000)} s behind` : "failing"}.`,
+          detail: error && `Its last pass failed: ${error}`,
+        })),
+  };
+}

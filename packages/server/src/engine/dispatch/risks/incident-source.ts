@@ -1,0 +1,19 @@
+import type { Found } from "../../domain/risk-list.ts";
+import { RISK_KINDS, type RiskKind } from "../../domain/risks.ts";
+import { incidentList } from "../../store/risk.ts";
+import type { RiskSource } from "./risk-reader.ts";
+
+/** The risks that `incidentNote` records. @param fields of a subject, by its kind */
+export function incidentSource(
+  fields: Partial<Record<RiskKind, (subject: string) => Partial<Found>>>,
+): RiskSource {
+  const kinds = RISK_KINDS.filter((kind) => kind in fields);
+  return {
+    kinds,
+    find: async (db, query) =>
+      (await incidentList(db, kinds, query)).map((row) => ({
+        ...row,
+        ...fields[row.kind]?.(row.name),
+      })),
+  };
+}

@@ -1,0 +1,155 @@
+/** Jobs that are dead, or that will not start by themselves. */
+import type { Db } from "../../../db/db.ts";
+import { blockerRepairs } from "../../domain/orders/blocker.ts";
+import { FOUND_MAX, GROUPS_MAX, type Found, type Repair } from "../../domain/risk-list.ts";
+import { BEHIND_MS_MIN } from "../../domain/risks.ts";
+import type { ErrorGroupView } from "../../domain/views/job-statistics.ts";
+import { hasLabels, readWants, TEMPLATES_LABEL } from "../../domain/wants.ts";
+import { splitCodeVersions } from "../../domain/workers/code-versions.ts";
+import { laneFacts } from "../../store/hold.ts";
+import { deadPlaces, errorGroups, GROUPED_JOBS_MAX } from "../../store/jobs/error-group.ts";
+import { blockedKeys } from "../../store/limits/dead-turn.ts";
+import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-lane.ts";
+import type { Lanes } from "../lanes.ts";
+import type { RiskSource } from "./risk-reader.ts";
+
+/** Enough to name the errors of a storm, in a tenth of the time. */
+const GROUPED_FIRST_MAX = 10_000;
+
+export const DEAD_JOBS: RiskSource = {
+  kinds: ["jobs_dead"],
+  find: async (db, query) => {
+    const found: Found[] = [];
+    for (const { namespaceId, namespace, task, finishedAfter } of await deadPlaces(db, query)) {
+      const group = (most: number) =>
+        errorGroups(
+          db,
+          namespaceId,
+          { task: task ?? undefined, finishedAfter },
+          { limit: FOUND_MAX, most },
+        );
+      const first = await group(GROUPED_FIRST_MAX);
+      // Known errors must not hide an older one.
+      const { groups } =
+        first.isPartial && !first.groups.some(isOpen) ? await group(GROUPED_JOBS_MAX) : first;
+      found.push(
+        ...groups
+          .filter(isOpen)
+          .slice(0, GROUPS_MAX)
+          .map((one) => deadGroup(namespace, one)),
+      );
+    }
+    return found;
+  },
+};
+
+function isOpen({ known }: ErrorGroupView): boolean {
+  return known === undefined || known.sinceCount > 0;
+}
+
+function deadGroup(namespace: string, group: ErrorGroupView): Found {
+  const { task, workflow, fingerprint, jobId, runId, code, known, firstAt } = group;
+  const count = known?.sinceCount ?? group.count;
+  const since = known && known.at > firstAt ? known.at : firstAt;
+  // Only the jobs that were counted. The database has finer instants than these.
+  const flags = {
+    error: fingerprint,
+    "finished-after": new Date(since.getTime() - 1).toISOString(),
+    "finished-before": new Date(group.lastAt.getTime() + 1).toISOString(),
+    yes: true,
+  };
+  const redrive: Repair = {
+    summary: "Once the cause is fixed, and unless the work was done otherwise, run it again",
+    name: "dlq redrive",
+    ...(count === 1 ? { operands: [jobId] } : { flags }),
+  };
+  return {
+    kind: "jobs_dead",
+    ...{ namespace, task, workflow, fingerprint, jobId, runId, count, since },
+    name: workflow ?? task,
+    detail: `${code}: ${group.message}`,
+    // A run decides about its steps, and a job in doubt may have had its effect.
+    repairs: group.stepCount > 0 || code === "in_doubt" ? [] : [redrive],
+  };
+}
+
+export const BLOCKED_KEYS: RiskSource = {
+  kinds: ["key_blocked"],
+  explains: ["job", "run"],
+  find: async (db, query) =>
+    (await blockedKeys(db, query)).map(({ blocker, ...row }) => ({
+      kind: "key_blocked",
+      ...row,
+      name: blocker.jobId,
+      message: `It blocks a key of the limit "${row.limit}".`,
+      jobId: blocker.jobId,
+      task: blocker.task ?? undefined,
+      runId: blocker.runId ?? undefined,
+      event: blocker.event?.name,
+      eventId: blocker.event?.id,
+      repairs: blockerRepairs(blocker),
+    })),
+};
+
+export function waitingJobs(lanes: Lanes): RiskSource {
+  const isLate = ({ namespaceId, task, waitedMs }: LaneHead): boolean =>
+    waitedMs > BEHIND_MS_MIN + (lanes.task(namespaceId, task)?.batch?.waitMs ?? 0);
+  return {
+    kinds: ["worker_missing", "queue_behind"],
+    find: async (db, query) => {
+      const heads = await laneHeads(db, query);
+      const missing = heads.filter(lacksWorker).slice(0, GROUPS_MAX);
+      const late = heads.filter((one) => ableWorkers(one).length > 0 && isLate(one));
+      const troubled = [...missing, ...(await withoutReleased(db, late.slice(0, GROUPS_MAX)))];
+      if (troubled.length === 0) return [];
+      const counts = await laneQueuedCounts(
+        db,
+        troubled.map(({ id }) => id),
+      );
+      const found = new Map<string, Found>();
+      for (const head of troubled) {
+        const { id, namespace, task, queue, since } = head;
+        const kind = missing.includes(head) ? "worker_missing" : "queue_behind";
+        // A task can have several lanes in one queue. The oldest comes first.
+        const key = JSON.stringify([kind, namespace, task, queue]);
+        const first = found.get(key);
+        found.set(key, {
+          kind,
+          ...{ namespace, task, queue, since },
+          name: `${task} in ${queue}`,
+          ...(kind === "worker_missing" && {
+            message: `Jobs of the task ${task} wait in the queue ${queue} of the namespace ${namespace}, and no connected worker ${head.workers.length === 0 ? "takes them" : "has the labels and slots that they need"}.`,
+          }),
+          ...first,
+          blockedCount: (first?.blockedCount ?? 0) + (counts.get(id) ?? 0),
+        });
+      }
+      return [...found.values()];
+    },
+  };
+}
+
+function ableWorkers({ wants, workers }: LaneHead): LaneHead["workers"] {
+  const { requires, slots = 1 } = readWants(wants);
+  return workers.filter((worker) => worker.slots >= slots && hasLabels(worker.labels, requires));
+}
+
+/** A code version or template that no worker has is a kind of its own. */
+function lacksWorker(head: LaneHead): boolean {
+  const { requires } = readWants(head.wants);
+  if (head.workers.length === 0) return true;
+  if (requires?.[TEMPLATES_LABEL] !== undefined || ableWorkers(head).length > 0) return false;
+  return Object.keys(splitCodeVersions(requires).codeVersions).length === 0 || head.hasVersion;
+}
+
+/** A job that a limit has just released, or that is tried again, is older than its wait. It is late only if no slot is free. */
+async function withoutReleased(db: Db, heads: readonly LaneHead[]): Promise<readonly LaneHead[]> {
+  const late = heads.filter(({ mayBeReleased }) => !mayBeReleased);
+  const unsure = heads.filter(({ mayBeReleased }) => mayBeReleased);
+  for (const head of unsure) {
+    const workerIds = head.wants === "" ? undefined : ableWorkers(head).map(({ id }) => id);
+    const [lane] = await laneFacts(db, head.namespaceId, [{ ...head, workerIds }], false);
+    if (lane && lane.facts.freeSlotsMax < (lane.facts.slots ?? 1)) late.push(head);
+  }
+  return late;
+}

@@ -1,0 +1,110 @@
+/** The one list of what needs a person (ADR 27). It asks the sources of all modules, each apart from the others. */
+import { reasonOf } from "../../../base/error-reason.ts";
+import { LOCAL_ADMINISTRATOR, type Scope } from "../../../base/scope.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import {
+  maySee,
+  maySeeInstallation,
+  maySeeKind,
+  type Found,
+  type RiskQuery,
+} from "../../domain/risk-list.ts";
+import { severityOf, type RiskKind } from "../../domain/risks.ts";
+import { riskTimeoutsSet } from "../../store/risk.ts";
+
+export interface RiskSource {
+  readonly kinds: readonly RiskKind[];
+  /** For which of these it heeds `workId`. */
+  readonly explains?: readonly ("job" | "run")[];
+  /** Uses only `db`, which has time limits. It applies the query before its bounds, or one namespace would hide another's risks. */
+  readonly find: (db: Db, query: RiskQuery) => Promise<readonly Found[]>;
+}
+
+interface FindOptions {
+  readonly of?: { readonly kind: "job" | "run"; readonly id: string };
+  readonly hasNotices?: true;
+}
+
+/** Leaves a connection of the pool to other reads. */
+const CONCURRENT_MAX = 3;
+const TIMEOUTS = { statementMs: 3_000, lockMs: 500 };
+/** Below the 8 s for which `baton doctor` waits. */
+const LIST_MS_MAX = 6_000;
+
+export class RiskReader {
+  readonly sources: RiskSource[] = [];
+  readonly #reads: Database;
+
+  constructor(reads: Database) {
+    this.#reads = reads;
+  }
+
+  /**
+   * Never throws: a kind that cannot be read is a subject of `check_failed`, so that no reader takes it for sound.
+   *
+   * @param scope absent: everything of all namespaces
+   */
+  async find(scope?: Scope, { of, hasNotices }: FindOptions = {}): Promise<readonly Found[]> {
+    const caller = scope?.caller ?? LOCAL_ADMINISTRATOR;
+    const query = {
+      namespaceId: scope?.namespaceId,
+      tasks: caller.tasks && [...caller.tasks],
+      workId: of?.id,
+    };
+    const wantedOf = ({ kinds }: RiskSource) =>
+      kinds.filter(
+        (kind) => maySeeKind(caller, kind) && (hasNotices ?? severityOf(kind) !== "notice"),
+      );
+    const sources = this.sources.filter(
+      (one) => wantedOf(one).length > 0 && (of === undefined || one.explains?.includes(of.kind)),
+    );
+    const answers = await this.#ask(sources, query);
+    return sources.flatMap((source): readonly Found[] => {
+      const answer = answers.get(source) ?? `No answer within ${LIST_MS_MAX} ms.`;
+      if (typeof answer !== "string") return answer.filter((one) => maySee(caller, one));
+      return wantedOf(source).map((name) => ({
+        kind: "check_failed",
+        namespace: scope?.namespace ?? null,
+        name,
+        detail: maySeeInstallation(caller) ? answer : undefined,
+      }));
+    });
+  }
+
+  /** @returns what each source has found in time, or why it has failed */
+  async #ask(
+    sources: readonly RiskSource[],
+    query: RiskQuery,
+  ): Promise<ReadonlyMap<RiskSource, readonly Found[] | string>> {
+    const answers = new Map<RiskSource, readonly Found[] | string>();
+    const waiting = [...sources];
+    const work = async (): Promise<void> => {
+      for (let source = waiting.shift(); source; source = waiting.shift())
+        answers.set(source, await this.#askOne(source, query).catch(reasonOf));
+    };
+    const late = Promise.withResolvers<void>();
+    const timer = setTimeout(late.resolve, LIST_MS_MAX);
+    await Promise.race([Promise.all(Array.from({ length: CONCURRENT_MAX }, work)), late.promise]);
+    clearTimeout(timer);
+    waiting.length = 0;
+    // Those that have failed come last next time, so that several slow ones cannot use up the time of the others again.
+    const hasFailed = (one: RiskSource): number => Number(typeof answers.get(one) === "string");
+    this.sources.sort((a, b) => hasFailed(a) - hasFailed(b));
+    return answers;
+  }
+
+  #askOne({ find }: RiskSource, query: RiskQuery): Promise<readonly Found[]> {
+    return this.#reads.transaction(async (tx) => {
+      await riskTimeoutsSet(tx.unawaited(), TIMEOUTS);
+      // A source with many statements must give its connection back too.
+      const over = AbortSignal.timeout(TIMEOUTS.statementMs);
+      const db: Db = {
+        query: async (statement, name) => {
+          over.throwIfAborted();
+          return tx.query(statement, name);
+        },
+      };
+      return find(db, query);
+    });
+  }
+}

@@ -1,0 +1,44 @@
+import type { JobState } from "../job.ts";
+import type { Repair } from "../risk-list.ts";
+
+/** The first job of an ordered key. Without a state and a task, it is deleted or does not exist yet. */
+export interface Blocker {
+  readonly jobId: string;
+  readonly task: string | null;
+  readonly state: JobState | null;
+  /** Of a dead job: the run that its failure has reached. It has no state if it is deleted. */
+  readonly runId?: string | null;
+  readonly runState?: string | null;
+  /** The app event whose quarantined delivery would make the job. */
+  readonly event?: { readonly name: string; readonly id: string } | null;
+}
+
+/** What unblocks its keys. A run refuses the redrive of a job whose failure it has caught or undone. */
+export function blockerRepairs({
+  jobId,
+  state,
+  runId,
+  runState,
+  event,
+}: Blocker): readonly [again: Repair, skip: Repair] | readonly [skip: Repair] {
+  if (event) return eventRepairs(event.name, event.id);
+  const skip = { summary: "Go on without it", name: "dlq skip", operands: [jobId] };
+  if (state === null || (runId && runState !== "failed" && runState !== "cancelled")) return [skip];
+  const summary = "Once the cause is fixed, run it again";
+  return [
+    { summary, name: runId ? "runs retry" : "dlq redrive", operands: [runId ?? jobId] },
+    skip,
+  ];
+}
+
+/** Of a quarantined app event. */
+export function eventRepairs(name: string, id: string): readonly [Repair, Repair] {
+  return [
+    {
+      summary: "Once the cause is fixed, deliver it",
+      name: "app-events retry",
+      operands: [name, id],
+    },
+    { summary: "Go on without it", name: "app-events dismiss", operands: [name, id] },
+  ];
+}

@@ -1,0 +1,152 @@
+/** Turns what the modules have found into the list of risks, and into the findings of `baton doctor`. */
+import { commandWords, shellText, type CommandLine } from "../../base/command-line.ts";
+import { cutText } from "../../base/cut-text.ts";
+import type { Finding } from "../../base/finding.ts";
+import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
+import { RISKS, severityOf, type RiskKind } from "./risks.ts";
+import type { RepairView, RiskView, SubjectView } from "./views/risk-view.ts";
+
+/** Of each kind, the subjects that are read. */
+export const FOUND_MAX = 1_000;
+/** The same where each costs a count of its own, or is a finding of its own. */
+export const GROUPS_MAX = 100;
+export const SUBJECTS_MAX = 10;
+const EXAMPLES_MAX = 5;
+/** Entries of one kind in the list of all namespaces. */
+const NAMESPACES_MAX = 10;
+const TEXT_CHARACTERS_MAX = 1_000;
+
+export interface Repair extends CommandLine {
+  /** What it does, and when it is safe. */
+  readonly summary: string;
+  /** The command has no `--namespace`. */
+  readonly isGlobal?: true;
+}
+
+/** One subject of a risk. */
+export interface Found extends Omit<SubjectView, "count" | "since" | "repairs"> {
+  readonly kind: RiskKind;
+  /** Null: it concerns the installation. */
+  readonly namespace: string | null;
+  /** @default 1 */
+  readonly count?: number;
+  readonly since?: Date | null | undefined;
+  /** Besides those of its kind. */
+  readonly needs?: Permission;
+  readonly repairs?: readonly Repair[];
+  /** Also repairs others like it. */
+  readonly bulkRepair?: Repair;
+}
+
+export interface RiskQuery {
+  /** Absent: all. */
+  readonly namespaceId?: number | undefined;
+  /** Of a restricted caller. */
+  readonly tasks?: readonly string[] | undefined;
+  /** Only what concerns this job or run. */
+  readonly workId?: string | undefined;
+}
+
+export function maySeeKind(caller: Caller, kind: RiskKind): boolean {
+  const { needs, isOfTasks } = RISKS[kind];
+  return needs.every((one) => isPermitted(caller, one)) && (!caller.tasks || isOfTasks === true);
+}
+
+export function maySee(caller: Caller, { kind, namespace, task, needs }: Found): boolean {
+  if (!maySeeKind(caller, kind) || (needs && !isPermitted(caller, needs))) return false;
+  if (caller.tasks && (task === undefined || !caller.tasks.has(task))) return false;
+  return namespace !== null || maySeeInstallation(caller);
+}
+
+/** Its subjects can quote the names and data of any namespace. */
+export function maySeeInstallation(caller: Caller): boolean {
+  return !caller.namespaces && !caller.tasks && isPermitted(caller, "servers:read");
+}
+
+export function countOf(found: readonly Found[]): number {
+  return found.reduce((sum, { count = 1 }) => sum + count, 0);
+}
+
+/** One entry for each kind and namespace, the most severe first. */
+export function riskViews(found: readonly Found[]): readonly RiskView[] {
+  return byKind(found).flatMap(([kind, ofKind]) =>
+    [...Map.groupBy(ofKind, ({ namespace }) => namespace ?? undefined)]
+      .slice(0, NAMESPACES_MAX)
+      .map(([namespace, all]): RiskView => {
+        const { what, blocks, remedy } = RISKS[kind];
+        const bulks = Map.groupBy(
+          all.flatMap(({ bulkRepair }) => bulkRepair ?? []),
+          (one) => JSON.stringify(one),
+        );
+        return {
+          ...{ kind, namespace, blocks, remedy },
+          severity: severityOf(kind),
+          cause: what,
+          since: all.findLast(({ since }) => since)?.since ?? undefined,
+          count: countOf(all),
+          subjects: all.slice(0, SUBJECTS_MAX).map(subjectView),
+          repairs: [...bulks.values()]
+            .flatMap(([, second]) => (second ? repairView(second, namespace) : []))
+            .slice(0, SUBJECTS_MAX),
+        };
+      }),
+  );
+}
+
+function subjectView(found: Found): SubjectView {
+  const {
+    kind: _kind,
+    needs: _needs,
+    bulkRepair: _bulk,
+    namespace,
+    repairs = [],
+    ...fields
+  } = found;
+  return {
+    ...fields,
+    detail: found.detail && cutText(found.detail, TEXT_CHARACTERS_MAX),
+    count: found.count ?? 1,
+    since: found.since ?? undefined,
+    repairs: repairs.map((one) => repairView(one, namespace ?? undefined)),
+  };
+}
+
+/** Also names the default namespace: `doctor` shows all, whatever BATON_NAMESPACE says in the reader's shell. */
+function repairView(repair: Repair, namespace: string | undefined): RepairView {
+  const words = commandWords(repair, repair.isGlobal ? undefined : namespace);
+  return { summary: repair.summary, command: shellText(words), words };
+}
+
+export function riskFindings(found: readonly Found[]): readonly Finding[] {
+  return byKind(found).flatMap(([kind, all]): Finding[] => {
+    const { what, remedy, check } = RISKS[kind];
+    const severity = severityOf(kind);
+    if (severity === "notice") return [];
+    if (check !== undefined)
+      return all.slice(0, GROUPS_MAX).map(({ name, message = name, detail }) => ({
+        ...{ severity, check, kind, remedy },
+        message: detail === undefined ? message : `${message} ${detail}`,
+      }));
+    const examples = all
+      .slice(0, EXAMPLES_MAX)
+      .map(({ name, namespace }) =>
+        namespace === null ? name : `${name} (namespace ${namespace})`,
+      );
+    const more = all.length > EXAMPLES_MAX ? `, and ${countOf(all.slice(EXAMPLES_MAX))} more` : "";
+    const message = `${what}: ${examples.join(", ")}${more}.`;
+    return [{ severity, check: `risk: ${kind}`, kind, message, remedy }];
+  });
+}
+
+const RANKS = { error: 0, warning: 1, notice: 2 };
+
+/** The subjects of each are sorted with the latest first. */
+function byKind(found: readonly Found[]): readonly (readonly [RiskKind, readonly Found[]])[] {
+  const sorted = found.toSorted(
+    (a, b) =>
+      RANKS[severityOf(a.kind)] - RANKS[severityOf(b.kind)] ||
+      a.kind.localeCompare(b.kind) ||
+      (b.since?.getTime() ?? 0) - (a.since?.getTime() ?? 0),
+  );
+  return [...Map.groupBy(sorted, ({ kind }) => kind)];
+}

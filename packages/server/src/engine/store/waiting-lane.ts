@@ -1,0 +1,82 @@
+/** Statements that find the lanes whose queued jobs may need a person. Their cost does not grow with the backlog. */
+import { PRIORITY_MAX, PRIORITY_MIN } from "../../base/limits.ts";
+import { sql, type Db } from "../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../domain/risk-list.ts";
+import { BEHIND_MS_MIN } from "../domain/risks.ts";
+import type { Labels } from "../domain/wants.ts";
+import { CODE_LABEL_PREFIX } from "../domain/workers/code-versions.ts";
+import { isOpen } from "./hold.ts";
+import { isAsked, isAskedTask, namespaceName } from "./risk.ts";
+
+const isQueued = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
+
+/** A lane, and its job that has been due for longest. */
+export interface LaneHead {
+  readonly id: number;
+  readonly namespaceId: number;
+  readonly namespace: string;
+  readonly queue: string;
+  readonly task: string;
+  readonly wants: string;
+  readonly since: Date;
+  readonly waitedMs: number;
+  /** Whether it may have spent that time at a limit, or in an attempt. */
+  readonly mayBeReleased: boolean;
+  /** Whether any worker has the code version that it requires. */
+  readonly hasVersion: boolean;
+  /** Those with its task and queue; only one if it wants nothing. */
+  readonly workers: readonly {
+    readonly id: number;
+    readonly labels: Labels;
+    readonly slots: number;
+  }[];
+}
+
+/** Lanes without workers first, then the oldest. What is paused is left out. */
+export function laneHeads(db: Db, query: RiskQuery): Promise<readonly LaneHead[]> {
+  return db.query(sql`
+    with lane as materialized (
+      select id, namespace_id, queue, task, wants, is_limited
+        from baton.lane
+       where not is_held and ${isAsked(query)} and ${isAskedTask(query, sql`task`)}
+         -- The order keeps this on the index: a scan would read all jobs of the other lanes.
+         and (select true from baton.job where ${isQueued} order by - job.priority, job.queue_position limit 1)
+    )
+    select id, namespace_id as "namespaceId", ${namespaceName}, queue, task, wants, since, coalesce(workers, '[]') as workers,
+           date_part('epoch', baton.clock() - since) * 1000 as "waitedMs", is_limited or attempt > 0 as "mayBeReleased",
+           exists (select from json_each_text(nullif(wants, '')::json -> 'requires') as label, baton.worker
+                    where starts_with(label.key, ${CODE_LABEL_PREFIX}::text) and worker.labels ->> label.key = label.value
+                      and worker.namespace_id = lane.namespace_id and ${isOpen}) as "hasVersion"
+      from lane
+     cross join lateral (
+             select since, attempt
+               from generate_series(${PRIORITY_MIN}::integer, ${PRIORITY_MAX}::integer) as level(priority)
+              cross join lateral (
+                      select greatest(job.due_at, job.created_at) as since, job.attempt from baton.job
+                       where ${isQueued} and - job.priority = - level.priority
+                       order by job.queue_position
+                       limit 1) as first
+              order by since
+              limit 1) as head
+     cross join lateral (
+             select json_agg(serving) as workers
+               from (select worker.id, labels, slots from baton.worker
+                      where worker.namespace_id = lane.namespace_id and ${isOpen}
+                        and lane.task = any(worker.tasks) and lane.queue = any(worker.queues)
+                      limit case when wants = '' then 1 end) as serving) as served
+     where workers is null or wants <> '' or since < baton.clock() - ${BEHIND_MS_MIN}::integer * interval '1 ms'
+     order by workers is not null, since
+     limit ${FOUND_MAX}`);
+}
+
+/** By lane, up to 1,000 each. */
+export async function laneQueuedCounts(
+  db: Db,
+  ids: readonly number[],
+): Promise<ReadonlyMap<number, number>> {
+  const rows = await db.query<{ readonly id: number; readonly count: number }>(sql`
+    select id, (select count(*) from (select from baton.job where ${isQueued}
+                                       order by - job.priority, job.queue_position limit ${FOUND_MAX}) as job) as count
+      from unnest(${ids}::integer[]) as lane(id)`);
+  return new Map(rows.map(({ id, count }) => [id, count]));
+}

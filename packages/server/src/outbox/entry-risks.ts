@@ -1,0 +1,25 @@
+import type { RiskSource } from "../engine/dispatch/risks/risk-reader.ts";
+import type { Repair } from "../engine/domain/risk-list.ts";
+import { entriesStuck, outboxIsReadable } from "./store/stuck-entry.ts";
+
+export const ENTRY_RISKS: RiskSource = {
+  kinds: ["outbox_waiting", "outbox_set_aside"],
+  find: async (db, query) => {
+    const entries = (await outboxIsReadable(db)) ? await entriesStuck(db, query) : [];
+    return entries.map(({ isAside, named, code, error, ...row }) => ({
+      kind: isAside ? "outbox_set_aside" : "outbox_waiting",
+      ...row,
+      name: `${row.id} (${code ?? "not taken"}${row.namespace === null ? `, namespace ${named}` : ""})`,
+      detail: error ?? undefined,
+      repairs: isAside ? repairsOf(row.id) : [],
+    }));
+  },
+};
+
+function repairsOf(id: string): readonly Repair[] {
+  const entry = { operands: [id], isGlobal: true } as const;
+  return [
+    { summary: "Once the cause is fixed, submit it again", name: "outbox retry", ...entry },
+    { summary: "Give it up", name: "outbox discard", ...entry },
+  ];
+}

@@ -1,0 +1,141 @@
+/** Every command that Baton prints works as it is printed, in a namespace other than the default. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { task } from "@baton/sdk";
+
+import { present } from "../engine/a-job.ts";
+import { TestedBaton } from "../functions/a-baton.ts";
+import { until } from "../until.ts";
+import { aPlace, type Place } from "./a-place.ts";
+import { shellWords } from "./shell-words.ts";
+import {
+  aTask,
+  BLOCKED_KEY,
+  MISSING_VERSION,
+  ODD,
+  ODD_NAME,
+  TROUBLES,
+  UNRESOLVED_STEP,
+} from "./troubles.ts";
+
+const commandsIn = (output: string): readonly string[] => output.match(/(?<=→ ).*/g) ?? [];
+
+describe("the list of risks", () => {
+  const baton = new TestedBaton();
+
+  for (const [kind, troubles] of Object.entries(TROUBLES))
+    for (const [number, { commands, cause }] of troubles.entries())
+      for (const [index, how] of (commands.length > 0 ? commands : ["its remedy"]).entries())
+        it(`has ${kind} (${number + 1}) until ${how}`, async (t) => {
+          const place = await aPlace(baton, t);
+          const { fix, ...fields } = await cause(place);
+          const entry = async (client = place.client) =>
+            (await client.risks()).find((one) => one.kind === kind);
+          const subject = async () =>
+            (await entry())?.subjects.find((one) =>
+              Object.entries(fields).every(([name, value]) => Reflect.get(one, name) === value),
+            );
+          await until(async () => (await subject()) !== undefined);
+
+          const { namespace, severity, repairs: bulk } = present(await entry());
+          const repairs = bulk.length > 0 ? bulk : present(await subject()).repairs;
+          const { stdout } = await place.shell("baton doctor");
+          assert.deepEqual(
+            repairs.map(({ words }) => commands.find((one) => words.join(" ").startsWith(one))),
+            commands,
+          );
+          assert.equal(
+            stdout.includes(`- ${present(await subject()).name}`) || severity === "notice",
+            true,
+            stdout,
+          );
+          assert.equal(
+            (await entry(baton.client)) !== undefined,
+            namespace === undefined || kind === "check_failed",
+          );
+
+          await fix?.();
+          for (const { command, words } of repairs.slice(index, index + 1)) {
+            assert.equal(commandsIn(stdout).includes(command), severity !== "notice");
+            assert.deepEqual(await shellWords(command), words);
+            await place.run(command);
+          }
+
+          await until(async () => (await entry()) === undefined);
+        });
+});
+
+/** @returns the job or run to explain */
+const EXPLAINED: Readonly<Record<string, (place: Place) => Promise<string | undefined>>> = {
+  "Steps are unresolved": async (place) => (await UNRESOLVED_STEP.cause(place)).runId,
+  "pinned to the code version": async (place) => {
+    await MISSING_VERSION.cause(place);
+    return (await Array.fromAsync(place.client.runs.list()))[0]?.id;
+  },
+  "It blocks a key": aDeadBlocker,
+  "the dead job": async (place) => {
+    await aDeadBlocker(place);
+    return (await place.client.enqueue("pay", ODD)).id;
+  },
+  "is paused": async ({ client, deploy }) => {
+    await deploy({ tasks: [aTask(ODD_NAME)] });
+    await client.holds.pause("task", ODD_NAME);
+    return (await client.enqueue(ODD_NAME, 1)).id;
+  },
+  "awaiting approval": async ({ client }) => {
+    await client.workflows.put({ name: "w", steps: { ask: { approval: {} } } });
+    return (await client.runs.start("w", null)).id;
+  },
+  "waits for the signal": async ({ client }) => {
+    await client.workflows.put({ name: "w", steps: { one: { wait: { signal: "go" } } } });
+    return (await client.runs.start("w", null)).id;
+  },
+};
+
+async function aDeadBlocker(place: Place): Promise<string> {
+  const { jobId = "", fix } = await BLOCKED_KEY.cause(place);
+  await until(async () => (await place.client.getJob(jobId)).state === "dead");
+  fix?.();
+  return jobId;
+}
+
+describe("baton explain", () => {
+  const baton = new TestedBaton();
+
+  for (const [words, cause] of Object.entries(EXPLAINED))
+    it(`says "${words}" until its command is run`, async (t) => {
+      const place = await aPlace(baton, t);
+      const id = await cause(place);
+      const explain = () => place.run(`baton explain ${id} --namespace ${place.namespace}`);
+      await until(async () => (await explain()).includes(words));
+
+      await place.run(commandsIn(await explain())[0]);
+
+      await until(async () => !(await explain()).includes(words));
+    });
+
+  it("raises a limit without losing the rest of it", async (t) => {
+    const { client, deploy, run } = await aPlace(baton, t);
+    const end = Promise.withResolvers<null>();
+    t.after(() => end.resolve(null));
+    await deploy({ tasks: [task({ name: "a", run: (_input: unknown) => end.promise })] });
+    const limit = {
+      name: "l",
+      task: "a",
+      key: "${input}",
+      rate: { count: 900, perMs: 1_000, burst: 9 },
+    };
+    await client.limits.set({ ...limit, count: 1 });
+    await client.enqueue("a", "k");
+    const { id } = await client.enqueue("a", "k");
+    const hold = async () =>
+      (await client.explain("job", id)).holds.find(({ kind }) => kind === "limit_reached");
+    await until(async () => (await hold()) !== undefined);
+
+    await run((await hold())?.command?.replace("<count>", "2"));
+
+    assert.partialDeepStrictEqual(await client.limits.list(), [{ ...limit, count: 2 }]);
+    await until(async () => (await hold()) === undefined);
+  });
+});

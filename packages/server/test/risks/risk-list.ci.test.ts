@@ -1,0 +1,201 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { before, beforeEach, describe, it } from "node:test";
+
+import type { Operations } from "../../src/app/operations.ts";
+import { DEFAULT_SCOPE, LOCAL_ADMINISTRATOR, type Caller } from "../../src/base/scope.ts";
+import type { Database } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
+import { RiskReader } from "../../src/engine/dispatch/risks/risk-reader.ts";
+import type { Found } from "../../src/engine/domain/risk-list.ts";
+import { RISK_KINDS, RISKS } from "../../src/engine/domain/risks.ts";
+import { incidentClear, incidentNote } from "../../src/engine/store/risk.ts";
+import { tellRisksOnce } from "../../src/notifications/dispatch/tell-risks.ts";
+import { groupOfRisks } from "../../src/notifications/store/group.ts";
+import { riskSamples } from "../../src/telemetry/risk-samples.ts";
+import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+
+const read = (path: string) => readFile(new URL(`../../../../${path}`, import.meta.url), "utf8");
+
+describe("the list of risks", () => {
+  const cleanup = suiteCleanup();
+  const titles: string[] = [];
+  let db: Database;
+  let engine: StartedEngine;
+  let operations: Operations;
+  let namespace: string;
+  before(async () => {
+    db = await aDatabase(cleanup);
+    engine = await anEngine(db, cleanup, {
+      send: async (_channel, _id, { title }) => {
+        titles.push(title);
+        return [{ kind: "delivered" }];
+      },
+    });
+  });
+  const as = (caller: Partial<Caller>) =>
+    engine.entrance.enterAs({ ...LOCAL_ADMINISTRATOR, ...caller }, namespace);
+  beforeEach(async () => {
+    namespace = randomUUID();
+    await (await as({})).taskPut({ name: "idle" });
+    operations = await as({});
+  });
+  const kinds = async (caller: Partial<Caller> = {}) =>
+    (await (await as(caller)).riskList()).map(({ kind }) => kind);
+
+  async function aBlockedKey() {
+    const tasks = [{ name: "pay", limits: [{ name: "order", key: "${input}", ordered: true }] }];
+    const worker = await aPlayedWorker(engine, { namespace, tasks });
+    await operations.submit([{ task: "pay", input: '"secret"' }]);
+    const error = { code: "declined", message: "secret" };
+    await worker.connection.outcomes([
+      { ...refOf(await worker.job()), kind: "failed", error, durationMs: 1 },
+    ]);
+  }
+
+  it("has a source, a row in the manual and a known alert for each kind", async () => {
+    const sourced = engine.counting.risks.sources.flatMap((one) => one.kinds);
+    const [manual, rules] = [
+      await read("docs/troubleshooting.md"),
+      await read("deploy/prometheus/baton.rules.yml"),
+    ];
+    const named = (rules.match(/(?<=kind[!=]~")[^"]+/g) ?? []).flatMap((list) => list.split("|"));
+
+    assert.deepEqual(new Set([...sourced, "check_failed"]), new Set(RISK_KINDS));
+    assert.deepEqual(
+      RISK_KINDS.filter((kind) => !manual.includes(`\`${kind}\``)),
+      [],
+    );
+    assert.deepEqual(
+      named.filter((kind) => !(kind in RISKS)),
+      [],
+    );
+  });
+
+  it("leaves out a filling batch, a delay and jobs at a limit", async () => {
+    const tasks = [
+      { name: "batch", batch: { size: 10, waitMs: 3_600_000 } },
+      { name: "limited", limits: [{ name: "one", count: 1 }] },
+    ];
+    const worker = await aPlayedWorker(engine, { namespace, tasks });
+    await operations.submit([
+      ...["batch", "limited", "limited"].map((task) => ({ task, input: "1" })),
+      { task: "idle", input: "1", delayMs: 3_600_000 },
+    ]);
+    await worker.job();
+
+    await db.query(sql`update baton.job set created_at = created_at - interval '30 minutes'`);
+
+    assert.deepEqual(await kinds(), []);
+  });
+
+  it("shows callers only their namespaces, tasks, kinds and payloads", async (t) => {
+    const lost = { kind: "server_lost", subjects: ["a"] } as const;
+    await aBlockedKey();
+    await operations.submit([{ task: "idle", input: "1" }]);
+    await operations.queuePause("other", undefined);
+    await incidentNote(db, lost);
+    t.after(() => incidentClear(db, lost));
+    const ofJobs = ["jobs_dead", "key_blocked", "worker_missing"];
+    const reader = { permissions: new Set(["jobs:read"] as const) };
+
+    assert.ok((await kinds()).includes("server_lost"));
+    assert.deepEqual(await kinds({ namespaces: new Set([namespace]) }), [...ofJobs, "paused"]);
+    assert.deepEqual(await kinds({ tasks: new Set(["idle"]) }), ["worker_missing"]);
+    assert.deepEqual(await kinds({ tasks: new Set(["pay"]) }), ["jobs_dead", "key_blocked"]);
+    assert.deepEqual(await kinds(reader), ofJobs);
+    assert.match(JSON.stringify(await operations.riskList()), /secret/);
+    assert.doesNotMatch(JSON.stringify(await (await as(reader)).riskList()), /secret/);
+  });
+
+  it("leaves out a known error, but not the key that it blocks", async () => {
+    await aBlockedKey();
+
+    await operations.errorMark(
+      (await operations.riskList())[0]?.subjects[0]?.fingerprint ?? "",
+      undefined,
+    );
+
+    assert.deepEqual(await kinds(), ["key_blocked"]);
+  });
+
+  it("groups a flood into one entry, which hides nothing of another namespace", async () => {
+    await db.query(
+      sql`insert into baton.incident (kind, namespace_id, subject) select 'attempt_lost', id, 'a' from baton.namespace where name = ${namespace}`,
+    );
+    const subjects = Array.from({ length: 1_500 }, (_, n) => `task-${n}`);
+
+    await incidentNote(db, { kind: "attempt_lost", namespaceId: 1, subjects });
+
+    const flood = await engine.operations.riskList();
+    assert.deepEqual(
+      flood.map((one) => [one.count, one.subjects.length]),
+      [[1_000, 10]],
+    );
+    assert.deepEqual(await kinds(), ["attempt_lost"]);
+  });
+
+  it("names the kinds that fail or wait for a lock, and still has the others", async () => {
+    const lock = sql`select pg_advisory_xact_lock(27)`;
+    const reader = new RiskReader(db);
+    reader.sources.push(
+      { kinds: ["key_blocked"], find: (own) => own.query(lock) },
+      { kinds: ["jobs_dead"], find: (own) => own.query(sql`select 1 / 0`) },
+      {
+        kinds: ["server_lost"],
+        find: async () => [{ kind: "server_lost", namespace: null, name: "a" }],
+      },
+    );
+
+    const found = await db.transaction((tx) =>
+      tx.query(lock).then(() => reader.find(DEFAULT_SCOPE)),
+    );
+
+    assert.deepEqual(
+      found.map(({ kind, name }) => `${kind} ${name}`),
+      ["check_failed key_blocked", "check_failed jobs_dead", "server_lost a"],
+    );
+    const gauges = new Map(riskSamples(found).map(({ labels, value }) => [labels?.[0], value]));
+    assert.deepEqual(
+      ["check_failed", "jobs_dead", "runs_paused"].map((kind) => gauges.get(kind)),
+      [2, undefined, 0],
+    );
+  });
+
+  it("is told to channels when a kind appears, gets another subject, and is known to be over", async (t) => {
+    let found: readonly Found[] = [];
+    t.mock.method(engine.counting.risks, "find", async () => found);
+    const look = async (...now: Found[]) => {
+      found = now;
+      await tellRisksOnce(db, engine.counting.risks);
+    };
+    const key = (atMs: number): Found => ({
+      kind: "key_blocked",
+      namespace: "default",
+      name: "a",
+      since: new Date(atMs),
+    });
+    const told = () => titles.filter((title) => title.includes(RISKS.key_blocked.what));
+    const open = async () =>
+      (await groupOfRisks(db, 1)).find(({ subject }) => subject === "key_blocked");
+    await engine.operations.channelApply({
+      channels: [{ name: "chat", kind: "slack", url: "https://chat.invalid/hook" }],
+      rules: [{ name: "r", events: ["work_at_risk"], channels: ["chat"], groupMs: 0, repeatMs: 0 }],
+    });
+
+    await look(key(1));
+    await until(() => told().length > 0);
+    await look(key(1));
+    await look({ kind: "check_failed", namespace: "default", name: "key_blocked" });
+    assert.equal((await open())?.total, 1);
+    await look(key(2));
+    await until(() => told().length > 1);
+    await look();
+
+    await until(() => told().some((title) => title.startsWith("Resolved")));
+  });
+});
