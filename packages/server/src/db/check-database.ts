@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { AppError } from "../base/errors.ts";
 import type { Finding } from "../base/finding.ts";
 import { SERVER_LEASE_MS_DEFAULT } from "../base/limits.ts";
-import { checkOutbox } from "./application/outbox-proof.ts";
 import { checkPublications } from "./application/publications.ts";
 import { CONNECTIONS_MIN, connectionsTaken, connectionsWanted } from "./connection-budget.ts";
 import type { Database, Db } from "./db.ts";
@@ -85,7 +84,6 @@ async function examine(
         "For full throughput, raise max_connections or the connection limit of the role or database, or lower BATON_DATABASE_CONNECTIONS.",
     }),
     ...checkPrivileges(facts),
-    ...(await checkOutbox(db)),
     ...(await checkPublications(db, facts.is_installed)),
     ...checkStandbys(facts),
     ...checkOldSnapshots(facts),

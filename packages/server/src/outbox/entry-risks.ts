@@ -1,6 +1,7 @@
 import type { RiskSource } from "../engine/dispatch/risks/risk-reader.ts";
 import type { Repair } from "../engine/domain/risk-list.ts";
 import { entriesStuck, outboxIsReadable } from "./store/stuck-entry.ts";
+import { outboxProblem } from "../db/application/outbox-proof.ts";
 
 export const ENTRY_RISKS: RiskSource = {
   kinds: ["outbox_waiting", "outbox_set_aside"],
@@ -13,6 +14,17 @@ export const ENTRY_RISKS: RiskSource = {
       detail: error ?? undefined,
       repairs: isAside ? repairsOf(row.id) : [],
     }));
+  },
+};
+
+/** The entries of such an outbox cannot even be counted. */
+export const CLOSED_RISK: RiskSource = {
+  kinds: ["outbox_closed"],
+  find: async (db) => {
+    const message = await outboxProblem(db);
+    return message
+      ? [{ kind: "outbox_closed", namespace: null, name: "baton_outbox", message }]
+      : [];
   },
 };
 

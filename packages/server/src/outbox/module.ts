@@ -3,6 +3,7 @@ import type { Access, AccessOptions } from "../access/module.ts";
 import { readOrder } from "../app/dispatch/read-order.ts";
 import type { Entrance } from "../app/entrance.ts";
 import type { Caller, Permission } from "../base/scope.ts";
+import { outboxProblem } from "../db/application/outbox-proof.ts";
 import { withRetry } from "../db/retry.ts";
 import { atStart } from "../engine/core.ts";
 import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
@@ -14,7 +15,7 @@ import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
 import { linesOf } from "./dispatch/lines.ts";
 import { routeOf } from "./dispatch/route.ts";
 import { POLL_MS_MAX, Taker } from "./dispatch/taker.ts";
-import { ENTRY_RISKS } from "./entry-risks.ts";
+import { CLOSED_RISK, ENTRY_RISKS } from "./entry-risks.ts";
 import {
   aliasPrune,
   outboxLast,
@@ -51,6 +52,8 @@ export async function outboxModule(
       "This server does not take the entries of the outbox, so their jobs need a relay. Set BATON_OUTBOX=on, or off if a relay runs.",
     );
   }
+  const problem = outbox.isOn !== false && (await atStart(core, () => outboxProblem(db)));
+  if (problem) core.logger.warn({ check: "outbox" }, problem);
   const parts = { ...core, lanes };
   const lineOf = linesOf(parts);
   const taker = new Taker({
@@ -95,7 +98,7 @@ export async function outboxModule(
         rest: () => taker.rest(),
       },
     },
-    risks: [ENTRY_RISKS],
+    risks: [ENTRY_RISKS, CLOSED_RISK],
     prune: (pool, retention) => ({
       outbox_alias: () =>
         untilDone((limit) => aliasPrune(pool, Date.now() - historyDays(retention) * DAY_MS, limit)),

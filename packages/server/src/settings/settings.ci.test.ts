@@ -129,7 +129,10 @@ describe("the settings of an installation", () => {
       assert.deepEqual(Object.values(await settings.retention()), [3_650, 3_650, 3_650]);
       await clockSkip(db, DAY_MS);
       assert.deepEqual(Object.values(await settings.retention()), [isLonger ? 3_650 : 7, 30, 90]);
-      assert.deepEqual(await settingUnsettled(db), isLonger ? [DAYS] : []);
+      assert.deepEqual(
+        (await settingUnsettled(db)).map(({ name }) => name),
+        isLonger ? [DAYS] : [],
+      );
 
       await start(db, "shop", { [DAYS]: "365" });
       assert.deepEqual(

@@ -405,6 +405,34 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
   ],
   item_set_aside: [setAside("now()")],
   item_given_up: [setAside("null")],
+  // A role without privileges is in test/embed/login.slow.test.ts.
+  outbox_closed: [
+    trouble([], async ({ query, run }) => {
+      await query("update baton.outbox_setting set is_on = false");
+      await query(
+        `drop schema if exists baton_outbox cascade; ${OUTBOX_SQL} drop index baton_outbox.entry_request`,
+      );
+      return { fix: () => run("baton outbox install") };
+    }),
+  ],
+  secrets_key_missing: [
+    trouble([], async ({ query, run, namespace }) => {
+      await query(
+        "insert into baton.secret (namespace_id, name, key_id, sealed, updated_by) values (OWN, 'a', 'lost', '', '')",
+      );
+      return { fix: () => run(`baton secrets delete a --namespace ${namespace}`) };
+    }),
+  ],
+  retention_unknown: [
+    trouble([], async ({ query }) => {
+      const name = "BATON_AUDIT_DAYS";
+      await query("insert into baton.setting (name, is_longer) values ($1, true)", name);
+      return {
+        name,
+        fix: () => query("update baton.setting set value = '90' where name = $1", name),
+      };
+    }),
+  ],
   loop_stalled: [loop({ lagMs: 600_000 })],
   loop_failing: [loop({ error: "no" })],
   attempt_lost: incident("attempt_lost", "a", { task: "a" }),

@@ -17,7 +17,6 @@ export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
   ["code versions", "function-reference.md#a-version-without-a-worker"],
   ["restore", "postgresql.md#after-a-restore"],
   ["values", "values.md#s3"],
-  ["settings", "configuration.md#shared-settings"],
   ["publication", "postgresql.md#logical-replication"],
   ["outbox", "server-reference.md#checks-at-start"],
   ["connection", "postgresql.md#your-own-postgresql"],

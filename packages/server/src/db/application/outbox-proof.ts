@@ -1,7 +1,6 @@
 /** Whether a server can take what an application writes to its outbox. Only catalogs are read, so any role can ask about any other. */
 import assert from "node:assert/strict";
 
-import type { Finding } from "../../base/finding.ts";
 import { Statement, type Db } from "../sql.ts";
 
 /** Building the indexes scans the table a few times. A relay does so ten times a second. */
@@ -37,14 +36,12 @@ function remedyQuery(role: string): string {
 const CANNOT_TAKE = "Baton's role cannot take the entries of the outbox, so their jobs do not run.";
 const AS_OWNER = "Run as the outbox's owner:";
 
-export async function checkOutbox(db: Db): Promise<readonly Finding[]> {
-  const rows = await db.query<{ remedy: string }>(new Statement([remedyQuery("current_user")], []));
-  return rows.map(({ remedy }) => ({
-    severity: "warning",
-    check: "outbox",
-    message: CANNOT_TAKE,
-    remedy: `Start a relay with another role, or grant this one access. ${AS_OWNER} ${remedy}`,
-  }));
+/** Why this role cannot take entries, with the remedy. */
+export async function outboxProblem(db: Db): Promise<string | undefined> {
+  const [row] = await db.query<{ remedy: string }>(
+    new Statement([remedyQuery("current_user")], []),
+  );
+  return row && `${CANNOT_TAKE} ${AS_OWNER} ${row.remedy}`;
 }
 
 /**

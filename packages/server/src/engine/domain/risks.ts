@@ -50,6 +50,13 @@ const RULES = {
     needs: ["jobs:read"],
     blocks: "Their jobs and runs, and later entries with their keys",
   },
+  outbox_closed: {
+    what: "The outbox is closed to Baton's role, and no relay reads it",
+    remedy: "Run that as the outbox's owner, or start a relay with another role.",
+    needs: ["servers:read"],
+    blocks: "All work that transactions have written",
+    check: "outbox",
+  },
   outbox_set_aside: {
     what: "Outbox entries were refused, and are quarantined",
     remedy: "Fix the cause, and retry them. The commands need BATON_OUTBOX_DATABASE_URL.",
@@ -101,6 +108,17 @@ const RULES = {
     remedy: "If that was a mistake, apply one file with all channels and rules of the namespace.",
     needs: ["channels:read"],
     isRoutine: true,
+  },
+  secrets_key_missing: {
+    what: "Servers lack a key that secrets are encrypted with",
+    remedy: "Give all servers the same BATON_SECRETS_KEY.",
+    needs: ["servers:read"],
+    blocks: "Jobs that need these secrets, on those servers",
+  },
+  retention_unknown: {
+    what: "No server has stated a retention since the upgrade, so that history is kept and grows",
+    remedy: "Start a server once with this setting.",
+    needs: ["servers:read"],
   },
   server_lost: {
     what: "Servers lost their lease. One that was killed may have lost its last half second of audit records",

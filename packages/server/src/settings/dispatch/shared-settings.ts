@@ -9,8 +9,9 @@ import { auditInsert } from "../../access/store/audit.ts";
 import type { Config } from "../../config/config.ts";
 import { readShared, type SharedConfig, type Stated } from "../../config/shared-settings.ts";
 import type { Database, Db } from "../../db/db.ts";
+import { RISKS } from "../../engine/domain/risks.ts";
 import type { SecretKeys } from "../../engine/transactions/secrets.ts";
-import { changesOf, keyFindings, KEYS, settingsInForce } from "../domain/agreement.ts";
+import { changesOf, KEYS, keysLacked, settingsInForce } from "../domain/agreement.ts";
 import {
   keyIdsInUse,
   settingList,
@@ -51,8 +52,8 @@ export class SharedSettings {
     if (adopted.length > 0)
       logger.info({ settings: Object.fromEntries(adopted) }, "adopted the stored settings");
     const running = { ...stored.running, [serverName]: own };
-    for (const { check, message, remedy } of keyFindings(running, await keyIdsInUse(db)))
-      logger.warn({ check }, `${message} ${remedy}`);
+    for (const { message } of keysLacked(running, await keyIdsInUse(db)))
+      logger.warn(`${message} ${RISKS.secrets_key_missing.remedy}`);
     return settings;
   }
 

@@ -1,5 +1,4 @@
 /** Whose word counts for a setting of the installation (ADR 28). */
-import type { Finding } from "../../base/finding.ts";
 import { RETENTION_DAYS_MAX } from "../../base/limits.ts";
 
 type Texts = Readonly<Record<string, string>>;
@@ -40,10 +39,10 @@ export function changesOf(values: Texts, before: Stored["values"]): readonly str
 }
 
 /** Servers that lack a key which stored secrets need. One that has keys also needs those with which the others encrypt. */
-export function keyFindings(
+export function keysLacked(
   running: Stored["running"],
   idsInUse: readonly string[],
-): readonly Finding[] {
+): readonly { readonly server: string; readonly message: string }[] {
   const idsOf = (stated: Texts): readonly string[] => stated[KEYS]?.split(",") ?? [];
   const encrypting = Object.values(running).flatMap((stated) => idsOf(stated).slice(0, 1));
   return Object.entries(running).flatMap(([server, stated]) => {
@@ -51,19 +50,8 @@ export function keyFindings(
     const lacked = new Set([...idsInUse, ...(own.size > 0 ? encrypting : [])]).difference(own);
     if (lacked.size === 0) return [];
     return {
-      severity: "warning",
-      check: "settings",
+      server,
       message: `The server ${server} lacks the secrets key with the fingerprint ${[...lacked].join(", ")}, so jobs that need its secrets fail there.`,
-      remedy: `Give all servers the same ${KEYS}.`,
     };
   });
-}
-
-export function retentionFindings(unsettled: readonly string[]): readonly Finding[] {
-  return unsettled.map((name) => ({
-    severity: "warning",
-    check: "settings",
-    message: `No server has stated ${name} since the upgrade, and the earlier value is unknown. That history is kept, and grows.`,
-    remedy: `Start a server once with ${name}.`,
-  }));
 }

@@ -80,10 +80,9 @@ export async function settingSettle(db: Db, server: string): Promise<void> {
 }
 
 /** The unknown retentions that do not settle by themselves. */
-export async function settingUnsettled(db: Db): Promise<readonly string[]> {
-  const rows = await db.query<{ name: string }>(sql`
-    select name from baton.setting where value is null and (is_longer or changed_at < baton.clock() - interval '7 days') order by name`);
-  return rows.map(({ name }) => name);
+export function settingUnsettled(db: Db): Promise<readonly { name: string; since: Date }[]> {
+  return db.query(sql`
+    select name, changed_at as since from baton.setting where value is null and (is_longer or changed_at < baton.clock() - interval '7 days') order by name`);
 }
 
 /** The fingerprints of the keys that stored secrets need. */
