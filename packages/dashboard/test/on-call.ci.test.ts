@@ -147,7 +147,7 @@ describe("on call", { skip: whyNoBrowser() }, () => {
     await site.client.runs.pause(first?.id ?? "", "Stocktaking");
     const page = await site.visit(test, "");
 
-    await page.getByRole("link", { name: "1 run", exact: true }).waitFor();
+    await page.getByText("The run is paused: Stocktaking").waitFor();
     await page.getByRole("link", { name: "2 waiting runs" }).click();
     await page.getByText("2 runs in all").waitFor();
     await page.getByRole("link", { name: "ship" }).first().click();

@@ -108,7 +108,8 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await submit('{"task":"mail","input":{"to":"ada.example.com"}}');
     const page = await visit(test, "/ui/");
 
-    await page.getByRole("link", { name: /dead job/ }).click();
+    await page.getByText("Jobs died during the last day").waitFor();
+    await page.getByRole("link", { name: "All errors" }).click();
     await page.getByRole("heading", { name: "Errors" }).waitFor();
     await page.getByRole("link", { name: "No such mailbox: ada.example.com" }).click();
     await page.getByRole("link", { name: "mail", exact: true }).click();

@@ -145,7 +145,7 @@ describe("stories", { skip: whyNoBrowser() }, () => {
     const id = await start("refund", { orderId: 2001, customer: "Grace", amount: "€129.00" });
     const page = await site.visit(test, "", PHONE);
 
-    await page.getByRole("link", { name: "1 approval" }).tap();
+    await page.getByRole("link", { name: / of refund$/ }).tap();
     const card = page.getByRole("listitem").filter({ hasText: "Refund order 2001" });
     await card.waitFor();
     assert.deepEqual(await card.getByRole("definition").allInnerTexts(), ["Grace", "€129.00"]);

@@ -308,7 +308,12 @@ export const skipJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/skip
 /** Everything that is paused. */
 export const risks = queryOptions({
   queryKey: ["risks"],
-  queryFn: ({ queryKey, signal }) => measured(queryKey, () => items<Risk>("risks", signal)),
+  queryFn: ({ queryKey, signal }) =>
+    measured(
+      queryKey,
+      async () =>
+        (await get<{ readonly items: readonly Risk[] }>("risks", { signal, isShared: true })).items,
+    ),
   refetchInterval: restMs,
 });
 

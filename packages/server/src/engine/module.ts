@@ -99,6 +99,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     summaries: summariesOf(core),
     sharedJobs: new SharedReads(),
     sharedErrors: new SharedReads(),
+    sharedRisks: new SharedReads(),
     isStopping: () => isRetired || lease.isDraining,
     untidy: new Untidy(options.isStrict === true, (message) => core.logger.warn(message)),
   };

@@ -125,7 +125,7 @@ describe("the diagnosis", () => {
     await reports("webhook_failed", /push/);
     await db.query(sql`alter table baton.job drop constraint broken`);
     await operations.webhookReceive({ name: "push", headers, body });
-    assert.deepEqual(await counted(), []);
+    assert.deepEqual(await counted(), ["worker_missing"]);
   });
 
   it("reports a server that has died", async (t) => {

@@ -19,6 +19,9 @@ import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 
+/** Callers with other rights must not get each other's answers. */
+const SHARED = { asked: "risks", ageMsMax: 60_000 };
+
 const read = (path: string) => readFile(new URL(`../../../../${path}`, import.meta.url), "utf8");
 
 describe("the list of risks", () => {
@@ -45,7 +48,7 @@ describe("the list of risks", () => {
     operations = await as({});
   });
   const kinds = async (caller: Partial<Caller> = {}) =>
-    (await (await as(caller)).riskList()).map(({ kind }) => kind);
+    (await (await as(caller)).riskList(SHARED)).map(({ kind }) => kind);
 
   async function aBlockedKey() {
     const tasks = [{ name: "pay", limits: [{ name: "order", key: "${input}", ordered: true }] }];

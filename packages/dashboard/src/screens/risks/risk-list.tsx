@@ -1,20 +1,14 @@
 /** The server's list of what needs a person. */
 import type { UseQueryResult } from "@tanstack/react-query";
-import { CircleCheck, Info, TriangleAlert } from "lucide-react";
-import { useState } from "react";
+import { CircleCheck } from "lucide-react";
+import { lazy, Suspense } from "react";
 
 import type { Risk } from "../../gen/api.ts";
-import { visibleText } from "../../json/format-json.ts";
-import { Copy } from "../../parts/copy.tsx";
-import { countText } from "../../parts/count-text.ts";
 import { Note } from "../../parts/note.tsx";
-import { Time } from "../../parts/time.tsx";
-import { ResumeButton } from "../queues/pause-button.tsx";
-import { SubjectLink, type Subject } from "./subject-link.tsx";
 import styles from "./risk-list.module.css";
 
-/** Of an entry that is not expanded. */
-const SUBJECTS_SHOWN = 3;
+// Most visits have no entry, and the scripts of the first screen have a budget.
+const Entry = lazy(async () => ({ default: (await import("./risk-entry.tsx")).RiskEntry }));
 
 export function RiskList({
   query: { data, error },
@@ -40,100 +34,12 @@ export function RiskList({
       {data !== undefined && data.length > 0 && (
         <ul className={styles.risks} aria-label="Needs your attention">
           {data.map((risk) => (
-            <Entry key={`${risk.kind} ${risk.namespace}`} risk={risk} />
+            <Suspense key={`${risk.kind} ${risk.namespace}`} fallback={<li>{risk.cause}</li>}>
+              <Entry risk={risk} />
+            </Suspense>
           ))}
         </ul>
       )}
     </>
   );
-}
-
-function Entry({ risk }: { readonly risk: Risk }) {
-  const [isExpanded, setExpanded] = useState(false);
-  const { kind, severity, cause, blocks, remedy, subjects, repairs, count } = risk;
-  const shown = isExpanded ? subjects : subjects.slice(0, SUBJECTS_SHOWN);
-  const restCount = shown.reduce((rest, one) => rest - one.count, count);
-  const Icon = severity === "notice" ? Info : TriangleAlert;
-  return (
-    <li data-severity={severity}>
-      <Icon size={18} role="img" aria-label={severity} />
-      <div className={styles.entry}>
-        <div className={styles.row}>
-          <strong className={styles.text}>{cause}</strong>
-          <button
-            type="button"
-            className={styles.more}
-            aria-expanded={isExpanded}
-            onClick={() => setExpanded(!isExpanded)}
-          >
-            What to do
-          </button>
-        </div>
-        {isExpanded && (
-          <p>
-            {remedy
-              .split("`")
-              .map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}
-            {blocks !== null && ` Blocked: ${blocks.toLowerCase()}.`}
-          </p>
-        )}
-        {shown.map((subject, index) => (
-          <SubjectRow key={`${subject.name} ${index}`} {...{ kind, subject, isExpanded }} />
-        ))}
-        {restCount > 0 && <p className={styles.soft}>and {countText(restCount)} more</p>}
-        {isExpanded && <Repairs repairs={repairs} />}
-      </div>
-    </li>
-  );
-}
-
-interface SubjectRowProps {
-  readonly kind: string;
-  readonly subject: Subject;
-  readonly isExpanded: boolean;
-}
-
-function SubjectRow({ kind, subject, isExpanded }: SubjectRowProps) {
-  const { name, count, blockedCount, since, message, detail, pauseKind, repairs } = subject;
-  const text = isExpanded
-    ? [message, detail].filter(Boolean).join(" ")
-    : pauseKind
-      ? message
-      : detail;
-  return (
-    <div>
-      <div className={styles.row}>
-        <span className={isExpanded ? styles.text : styles.line}>
-          <SubjectLink kind={kind} subject={subject} />
-          <span className={styles.soft}>
-            {count > 1 && ` · ${countText(count)} in all`}
-            {blockedCount !== null &&
-              blockedCount > 0 &&
-              ` · at least ${countText(blockedCount)} waiting`}
-            {since !== null && (
-              <>
-                {" "}
-                · <Time at={since} />
-              </>
-            )}
-            {text && ` · ${visibleText(text)}`}
-          </span>
-        </span>
-        {pauseKind !== null && <ResumeButton kind={pauseKind} name={name} />}
-      </div>
-      {isExpanded && <Repairs repairs={repairs} />}
-    </div>
-  );
-}
-
-function Repairs({ repairs }: Pick<Risk, "repairs">) {
-  return repairs.map(({ summary, command }) => (
-    <p key={command} className={styles.repair}>
-      {visibleText(summary)}:
-      <span className={styles.command}>
-        <code>{visibleText(command)}</code>
-        <Copy text={command} what="command" />
-      </span>
-    </p>
-  ));
 }

@@ -6,6 +6,7 @@ import { optional } from "../../base/schema.ts";
 import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../engine/domain/pause.ts";
 import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import type { HttpApp } from "../http/app.ts";
+import { sharedRead } from "../http/shared-read.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstant } from "./instant.ts";
 import { reason } from "./jobs/job-change.ts";
@@ -34,7 +35,7 @@ export function holdRoutes(app: HttpApp): void {
     operationId: "listRisks",
     summary: "Lists the work that needs a person, with its repairs",
     response: { 200: listOf(RiskSchema) },
-    handler: async (request) => ({ items: await request.operations.riskList() }),
+    handler: async (request) => ({ items: await request.operations.riskList(sharedRead(request)) }),
   });
 
   route("PUT /holds/:kind/:name", {

@@ -5,16 +5,22 @@ import { BatonError, type Client, type JobCounts, type JobFilter, type JobState 
 
 import { CliError } from "../failure.ts";
 import { countText } from "./count-text.ts";
+import { hintText } from "./hint-text.ts";
 import { writeLine } from "./output.ts";
 import { openProgress } from "./progress.ts";
-import { commandName, printable } from "./terminal.ts";
+import { printable } from "./terminal.ts";
 
 const LOOK_EVERY_MS = 500;
 /** Pauses are so many times as long as a count takes, so that a large one does not keep PostgreSQL busy. */
 const REST_TIMES = 10;
 
 /** @throws CliError job_failed when jobs are dead or cancelled at the end; BatonError job_not_found when there are none */
-export async function watchProgress(client: Client, filter: JobFilter, tag: string): Promise<void> {
+export async function watchProgress(
+  client: Client,
+  filter: JobFilter,
+  tag: string,
+  namespace: string,
+): Promise<void> {
   let { counts, isPartial } = await client.countJobs(filter);
   if (totalOf(counts) === 0) {
     throw new BatonError("job_not_found", `No job has the tag ${JSON.stringify(tag)}.`, { tag });
@@ -37,7 +43,7 @@ export async function watchProgress(client: Client, filter: JobFilter, tag: stri
   if (counts.dead + counts.cancelled === 0) return;
   throw new CliError(
     "job_failed",
-    `Not all jobs succeeded. To see the errors, run: ${commandName()} dlq errors --tag ${tag}`,
+    `Not all jobs succeeded. To see the errors, run: ${hintText({ name: "dlq errors", flags: { tag } }, { namespace })}`,
     { tag, state: counts.dead > 0 ? "dead" : "cancelled" },
   );
 }

@@ -1,9 +1,9 @@
-import { commandText, type CommandLine } from "../../base/command-line.ts";
+import { commandText } from "../../base/command-line.ts";
 import { withCommandName } from "./terminal.ts";
 
 /** A command to run next, as it is typed here. */
 export function hintText(
-  command: CommandLine,
+  command: Parameters<typeof commandText>[0],
   { namespace }: { readonly namespace: string },
 ): string {
   return withCommandName(commandText(command, namespace));

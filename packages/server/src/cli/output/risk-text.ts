@@ -19,7 +19,7 @@ export function subjectLines({ subjects, repairs }: Risk, now: Date, said = ""):
     const { name, key, count, blockedCount, since, message, detail } = subject;
     const facts = [
       key && `key ${JSON.stringify(key)}`,
-      count > 1 && `${count} in all`,
+      count > 1 && `at least ${count}`,
       blockedCount && `at least ${countText(blockedCount, "job")} waiting`,
       since && agoText(since, now),
     ].filter(Boolean);

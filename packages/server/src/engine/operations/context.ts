@@ -16,6 +16,7 @@ import type { WorkerDoor } from "../dispatch/workers/worker-door.ts";
 import type { AroundSubmit } from "../domain/job-spec.ts";
 import type { ErrorGroups } from "../domain/views/job-statistics.ts";
 import type { JobView } from "../domain/views/job-view.ts";
+import type { RiskView } from "../domain/views/risk-view.ts";
 import type { Effects } from "../transactions/effects.ts";
 import type { JobOwners } from "../transactions/job-owner.ts";
 import type { SecretKeys } from "../transactions/secrets.ts";
@@ -42,6 +43,7 @@ export interface EngineParts {
   readonly summaries: Summaries;
   readonly sharedJobs: SharedReads<Page<JobView>>;
   readonly sharedErrors: SharedReads<ErrorGroups>;
+  readonly sharedRisks: SharedReads<readonly RiskView[]>;
   readonly secretKeys: SecretKeys;
   /** Absent: nothing is traced. */
   readonly spans: JobSpans | undefined;

@@ -2,6 +2,7 @@
 import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { checkDatabase } from "../../db/check-database.ts";
 import { read } from "../../db/read.ts";
+import type { SharedRead } from "../dispatch/shared-reads.ts";
 import { riskFindings, riskViews } from "../domain/risk-list.ts";
 import type { DiagnosisView, LoopView } from "../domain/views/health-view.ts";
 import { RISK_PAYLOADS, type RiskView } from "../domain/views/risk-view.ts";
@@ -25,8 +26,15 @@ export const HEALTH = {
     tasks: "unrestricted",
     object: "none",
     payloads: RISK_PAYLOADS,
-    run: async (context: EngineContext): Promise<readonly RiskView[]> =>
-      riskViews(await context.risks.find(context, { hasNotices: true })),
+    run: (context: EngineContext, shared?: SharedRead): Promise<readonly RiskView[]> => {
+      const { risks, sharedRisks, namespaceId, caller } = context;
+      const rights = [caller.permissions, caller.tasks, caller.namespaces].map((one) =>
+        typeof one === "object" ? [...one] : one,
+      );
+      return sharedRisks.read([namespaceId, rights], shared, async () =>
+        riskViews(await risks.find(context, { hasNotices: true })),
+      );
+    },
   }),
   /** Checks the whole installation. */
   diagnose: operation({

@@ -12,6 +12,7 @@ import {
 } from "../../input/filter-options.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { countText } from "../../output/count-text.ts";
+import { hintText } from "../../output/hint-text.ts";
 import { deadJobsText, errorGroupsText } from "../../output/job-text.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
 import { commandName } from "../../output/terminal.ts";
@@ -65,7 +66,9 @@ function errorsCommand(): Command {
     await writeLine(errorGroupsText(groups));
     if (isPartial) note("There are more dead jobs: only the latest 100,000 were counted.");
     if (process.stderr.isTTY) {
-      note(`"${commandName()} dlq redrive --error <fingerprint>" requeues one group.`);
+      note(
+        `"${hintText({ name: "dlq redrive", flags: { error: { blank: "fingerprint" } } }, flags)}" requeues one group.`,
+      );
     }
   });
 }

@@ -70,7 +70,7 @@ function jobLine(job: Job): string {
 async function watchAll(client: Client, flags: Flags): Promise<void> {
   const { tag, state, after, json } = flags;
   if (tag !== undefined && state === undefined && after === undefined && !json) {
-    return watchProgress(client, filterOf(flags), tag);
+    return watchProgress(client, filterOf(flags), tag, flags.namespace);
   }
   await client.listJobs({}, { limit: 1 });
   if (!flags.json) note("Watching; Ctrl-C ends it.");

@@ -13,9 +13,6 @@ import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-
 import type { Lanes } from "../lanes.ts";
 import type { RiskSource } from "./risk-reader.ts";
 
-/** Enough to name the errors of a storm, in a tenth of the time. */
-const GROUPED_FIRST_MAX = 10_000;
-
 export const DEAD_JOBS: RiskSource = {
   kinds: ["jobs_dead"],
   find: async (db, query) => {
@@ -28,15 +25,21 @@ export const DEAD_JOBS: RiskSource = {
           { task: task ?? undefined, finishedAfter },
           { limit: FOUND_MAX, most },
         );
-      const first = await group(GROUPED_FIRST_MAX);
+      const first = await group(FOUND_MAX);
       // Known errors must not hide an older one.
-      const { groups } =
+      const { groups, isPartial } =
         first.isPartial && !first.groups.some(isOpen) ? await group(GROUPED_JOBS_MAX) : first;
       found.push(
         ...groups
           .filter(isOpen)
           .slice(0, GROUPS_MAX)
-          .map((one) => deadGroup(namespace, one)),
+          .map((one) =>
+            deadGroup(
+              namespace,
+              one,
+              isPartial ? finishedAfter : new Date(one.firstAt.getTime() - 1),
+            ),
+          ),
       );
     }
     return found;
@@ -47,14 +50,15 @@ function isOpen({ known }: ErrorGroupView): boolean {
   return known === undefined || known.sinceCount > 0;
 }
 
-function deadGroup(namespace: string, group: ErrorGroupView): Found {
+/** @param start before the first of its jobs, also of those that were not counted */
+function deadGroup(namespace: string, group: ErrorGroupView, start: Date): Found {
   const { task, workflow, fingerprint, jobId, runId, code, known, firstAt } = group;
   const count = known?.sinceCount ?? group.count;
   const since = known && known.at > firstAt ? known.at : firstAt;
-  // Only the jobs that were counted. The database has finer instants than these.
+  // Not older or known jobs, nor those that die later. The database has finer instants than these.
   const flags = {
     error: fingerprint,
-    "finished-after": new Date(since.getTime() - 1).toISOString(),
+    "finished-after": (known && known.at > start ? known.at : start).toISOString(),
     "finished-before": new Date(group.lastAt.getTime() + 1).toISOString(),
     yes: true,
   };

@@ -1,0 +1,105 @@
+/** One kind of risk, with its subjects and their repairs. */
+import { Info, TriangleAlert } from "lucide-react";
+import { useState } from "react";
+
+import type { Risk } from "../../gen/api.ts";
+import { visibleText } from "../../json/format-json.ts";
+import { Copy } from "../../parts/copy.tsx";
+import { countText } from "../../parts/count-text.ts";
+import { Time } from "../../parts/time.tsx";
+import { ResumeButton } from "../queues/pause-button.tsx";
+import { SubjectLink, type Subject } from "./subject-link.tsx";
+import styles from "./risk-list.module.css";
+
+/** Of an entry that is not expanded. */
+const SUBJECTS_SHOWN = 3;
+
+export function RiskEntry({ risk }: { readonly risk: Risk }) {
+  const [isExpanded, setExpanded] = useState(false);
+  const { kind, severity, cause, blocks, remedy, subjects, repairs, count } = risk;
+  const shown = isExpanded ? subjects : subjects.slice(0, SUBJECTS_SHOWN);
+  const restCount = shown.reduce((rest, one) => rest - one.count, count);
+  const Icon = severity === "notice" ? Info : TriangleAlert;
+  return (
+    <li data-severity={severity}>
+      <Icon size={18} role="img" aria-label={severity} />
+      <div className={styles.entry}>
+        <div className={styles.row}>
+          <strong className={styles.text}>{cause}</strong>
+          <button
+            type="button"
+            className={styles.more}
+            aria-expanded={isExpanded}
+            onClick={() => setExpanded(!isExpanded)}
+          >
+            What to do
+          </button>
+        </div>
+        {isExpanded && (
+          <p>
+            {remedy
+              .split("`")
+              .map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}
+            {blocks !== null && ` Blocked: ${blocks.toLowerCase()}.`}
+          </p>
+        )}
+        {shown.map((subject, index) => (
+          <SubjectRow key={`${subject.name} ${index}`} {...{ kind, subject, isExpanded }} />
+        ))}
+        {restCount > 0 && <p className={styles.soft}>and {countText(restCount)} more</p>}
+        {isExpanded && <Repairs repairs={repairs} />}
+      </div>
+    </li>
+  );
+}
+
+interface SubjectRowProps {
+  readonly kind: string;
+  readonly subject: Subject;
+  readonly isExpanded: boolean;
+}
+
+function SubjectRow({ kind, subject, isExpanded }: SubjectRowProps) {
+  const { name, count, blockedCount, since, message, detail, pauseKind, repairs } = subject;
+  const text = isExpanded
+    ? [message, detail].filter(Boolean).join(" ")
+    : pauseKind
+      ? message
+      : detail;
+  return (
+    <div>
+      <div className={styles.row}>
+        <span className={isExpanded ? styles.text : styles.line}>
+          <SubjectLink kind={kind} subject={subject} />
+          <span className={styles.soft}>
+            {count > 1 && ` · at least ${countText(count)}`}
+            {blockedCount !== null &&
+              blockedCount > 0 &&
+              ` · at least ${countText(blockedCount)} waiting`}
+            {since !== null && (
+              <>
+                {" "}
+                · <Time at={since} />
+              </>
+            )}
+            {text && ` · ${visibleText(text)}`}
+          </span>
+        </span>
+        {pauseKind !== null && <ResumeButton kind={pauseKind} name={name} />}
+      </div>
+      {isExpanded && <Repairs repairs={repairs} />}
+    </div>
+  );
+}
+
+function Repairs({ repairs }: Pick<Risk, "repairs">) {
+  return repairs.map(({ summary, command }) => (
+    <p key={command} className={styles.repair}>
+      {visibleText(summary)}:
+      <span className={styles.command}>
+        <code>{visibleText(command)}</code>
+        <Copy text={command} what="command" />
+      </span>
+    </p>
+  ));
+}
