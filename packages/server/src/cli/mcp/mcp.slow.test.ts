@@ -165,7 +165,7 @@ describe("baton mcp", () => {
       ["list_jobs", { states: ["dead"] }, /chatty/],
       ["list_errors", {}, /chatty/],
       ["plan_retry", { runId }, /charge/],
-      ["explain", { kind: "run", id: runId }, /why\.md/],
+      ["explain", { kind: "run", id: runId }, /troubleshooting\.md/],
       ["list_risks", {}, /risks/],
       ["doctor", {}, /findings/],
     ];
