@@ -74,7 +74,7 @@ export const SUITES: readonly Suite[] = [
     name: "risks",
     tests: [`${SERVER_TESTS}/risks/*.slow.test.ts`],
     inputs: [
-      `${SERVER}/{**/*risk*.ts,engine/**,cli/commands/**,base/command-line.ts,app/*/explanation*.ts}`,
+      `${SERVER}/{**/*risk*.ts,engine/**,cli/commands/**,base/shell/command-line.ts,app/*/explanation*.ts}`,
     ],
   },
   {

@@ -1,5 +1,5 @@
 /** The subscriptions that start jobs and runs: their checks, and who may change them. */
-import { commandText } from "../../base/command-line.ts";
+import { commandText } from "../../base/shell/command-line.ts";
 import { compareVersions } from "../../base/compare-versions.ts";
 import { checkFilter, checkInput } from "../../base/expression/trigger.ts";
 import { hashedId, hashText } from "../../base/hash-text.ts";

@@ -1,7 +1,7 @@
 /** Says why a job, a run or a queue does not go on, and when it will. */
 import { Type } from "typebox";
 
-import { commandText } from "../../base/command-line.ts";
+import { commandText } from "../../base/shell/command-line.ts";
 import { instant, optional, refTo, resource, withDefault, type View } from "../../base/schema.ts";
 import {
   forecastDrain,

@@ -1,4 +1,4 @@
-import { commandText } from "../../base/command-line.ts";
+import { commandText } from "../../base/shell/command-line.ts";
 import { withCommandName } from "./terminal.ts";
 
 /** A command to run next, as it is typed here. */

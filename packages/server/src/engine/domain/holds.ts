@@ -4,7 +4,7 @@
  */
 import { Type } from "typebox";
 
-import { commandText, type CommandLine } from "../../base/command-line.ts";
+import { commandText, type CommandLine } from "../../base/shell/command-line.ts";
 import { cutText } from "../../base/cut-text.ts";
 import { instant, optional, resource, type View } from "../../base/schema.ts";
 import type { JobError, JobState } from "./job.ts";

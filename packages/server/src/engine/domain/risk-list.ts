@@ -1,5 +1,5 @@
 /** Turns what the modules have found into the list of risks, and into the findings of `baton doctor`. */
-import { commandWords, shellText, type CommandLine } from "../../base/command-line.ts";
+import { commandWords, shellText, type CommandLine } from "../../base/shell/command-line.ts";
 import { cutText } from "../../base/cut-text.ts";
 import type { Finding } from "../../base/finding.ts";
 import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";

@@ -1,5 +1,5 @@
 /** Reads the manifests of a namespace, with the kinds that the caller may read. */
-import { commandText } from "../../../base/command-line.ts";
+import { commandText } from "../../../base/shell/command-line.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { isPermitted, type Scope } from "../../../base/scope.ts";
 import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";

@@ -1,5 +1,5 @@
 /** Where the declarations in force differ from the running code. Workers log these notes, and `baton doctor` lists them. */
-import { commandText } from "../../../base/command-line.ts";
+import { commandText } from "../../../base/shell/command-line.ts";
 import { show } from "../../../base/names.ts";
 import type { Repair } from "../risk-list.ts";
 import type { RiskKind } from "../risks.ts";

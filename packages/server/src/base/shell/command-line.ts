@@ -1,5 +1,5 @@
 /** The commands that Baton prints for people to run. Names in them are users' text, which neither a shell nor the CLI may interpret. */
-import { DEFAULT_NAMESPACE } from "./scope.ts";
+import { DEFAULT_NAMESPACE } from "../scope.ts";
 
 /** What only the user knows, shown as `<file>`. */
 interface Blank {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { shellWords } from "../../test/risks/shell-words.ts";
-import { printable } from "../cli/output/terminal.ts";
+import { shellWords } from "../../../test/risks/shell-words.ts";
+import { printable } from "../../cli/output/terminal.ts";
 import { commandText, shellText } from "./command-line.ts";
 
 it("a shell reads every printed word back as it was", async () => {
