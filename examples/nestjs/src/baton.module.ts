@@ -20,6 +20,11 @@ export class BatonModule extends ConfigurableModuleClass {
   /** The first phase of a shutdown, so running jobs can still use their providers. */
   async onModuleDestroy(): Promise<void> {
     Logger.log("Finishing running jobs.", BatonModule.name);
+    await this.baton.worker?.drain();
+  }
+
+  /** The last phase. Until then, open requests need the client. */
+  async onApplicationShutdown(): Promise<void> {
     await this.baton.stop();
   }
 }

@@ -21,7 +21,7 @@ async function openPool(): Promise<Pool> {
 export class DatabaseModule {
   constructor(@Inject(Pool) private readonly pool: Pool) {}
 
-  /** The last phase of a shutdown, after Baton has stopped. */
+  /** The last phase of a shutdown, after running jobs and requests. */
   async onApplicationShutdown(): Promise<void> {
     await this.pool.end();
   }

@@ -27,8 +27,7 @@ import { Receipts, ReceiptsModule } from "./receipts.module.js";
 })
 class AppModule {}
 
-// The event streams of an open dashboard would block the shutdown.
-const app = await NestFactory.create(AppModule, { forceCloseConnections: true });
+const app = await NestFactory.create(AppModule);
 app.enableShutdownHooks();
 
 const path = "/admin/baton";
