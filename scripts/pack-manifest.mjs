@@ -20,8 +20,15 @@ const KEPT = "package.json.kept";
  */
 export function publishedManifest(text) {
   const manifest = JSON.parse(text);
+  const siblings = Object.entries(manifest.dependencies ?? {}).filter(([name]) =>
+    name.startsWith("@baton/"),
+  );
   const published = {
     ...manifest,
+    // pnpm asks its registry for a dependency, even if the project has it from a tarball. A peer comes from the project.
+    ...(siblings.length > 0 && {
+      peerDependencies: { ...manifest.peerDependencies, ...Object.fromEntries(siblings) },
+    }),
     exports: withoutSource(manifest.exports),
     scripts: undefined,
     devDependencies: undefined,

@@ -30,6 +30,10 @@ describe("publishedManifest", () => {
       const expected = JSON.parse(lines.join("\n"));
       delete expected.scripts;
       delete expected.devDependencies;
+      for (const sibling of ["@baton/sdk", "@baton/tasks"].filter(
+        (one) => one in expected.dependencies,
+      ))
+        expected.peerDependencies = { ...expected.peerDependencies, [sibling]: expected.version };
 
       const published: unknown = JSON.parse(publishedManifest(text));
 

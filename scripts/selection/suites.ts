@@ -34,6 +34,8 @@ export const SUITES: readonly Suite[] = [
       "{packages,scripts/bundled}/*/package.json",
       "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",
       "examples/baton-plugin-ntfy/**",
+      `${SERVER}/embed/application/{find-program,hold-server}.ts`,
+      "packages/sdk/src/worker/isolate/resolver-options.ts",
       "docs/{embedding,testing}.md",
       `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
       `${SERVER}/cli/run/{compile-cache,node-version,relaunch,supported-node}.ts`,
@@ -93,6 +95,8 @@ export const SUITES: readonly Suite[] = [
     inputs: [
       `${SERVER}/{embed,outbox,startup}/**`,
       `${SERVER}/{index.ts,main.ts,cli/run/run-embedded.ts}`,
+      `${SERVER}/db/{connection-budget,server-pools}.ts`,
+      "{python/src/batonq/{dashboard,embed,link},test/embed}/*.py",
     ],
   },
   {
@@ -357,8 +361,13 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "Prisma and Drizzle",
+    tests: ["test/frameworks/migrations.slow.test.ts"],
+    inputs: ["packages/server/migrations/*", "packages/sdk/src/outbox/schema.ts"],
+  },
+  {
     name: "Next.js and NestJS",
-    tests: ["test/frameworks/*.slow.test.ts"],
+    tests: ["test/frameworks/examples.slow.test.ts"],
     inputs: [
       "examples/{nestjs,nextjs}/**",
       "scripts/build/embedded-bundle.ts",

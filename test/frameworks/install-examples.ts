@@ -25,7 +25,7 @@ export async function installExamples(folder: string, names: readonly string[]):
 }
 
 /** @returns the paths of the tarballs */
-async function packInto(project: Project): Promise<readonly string[]> {
+export async function packInto(project: Project): Promise<readonly string[]> {
   const copy = copyWorkingTree(ROOT);
   try {
     const build = ["--conditions=source", "scripts/build.ts", "server", "--no-site"];

@@ -125,3 +125,4 @@ export {
 export { baseOf } from "./functions/core/cursor.ts";
 export { createGuestWorker } from "./worker/create-worker.ts";
 export type { GuestWorker } from "./worker/worker.ts";
+export { resolverOptions } from "./worker/isolate/resolver-options.ts";

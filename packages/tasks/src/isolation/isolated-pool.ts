@@ -13,6 +13,8 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 
+import { resolverOptions } from "@baton/sdk/internal";
+
 import type { FaultCode } from "../faults.ts";
 import { Places } from "../places.ts";
 import { PING, type Answer } from "./serve.ts";
@@ -107,12 +109,12 @@ function start(options: IsolatedPoolOptions): Isolated {
   const isolated =
     kind === "thread"
       ? new Worker(module, {
-          env: {},
+          env: resolverOptions(),
           execArgv: [],
           resourceLimits: { maxOldGenerationSizeMb: heapMegabytesMax },
         })
       : fork(fileURLToPath(module), {
-          env: {},
+          env: resolverOptions(),
           execArgv: [`--max-old-space-size=${heapMegabytesMax}`],
           serialization: "advanced",
           stdio: ["ignore", "ignore", "ignore", "ipc"],

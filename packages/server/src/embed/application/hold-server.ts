@@ -6,7 +6,7 @@ import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { BatonError, type WorkerLogger } from "@baton/sdk";
-import { setOutboxProof } from "@baton/sdk/internal";
+import { resolverOptions, setOutboxProof } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { supportedNode } from "../../cli/run/supported-node.ts";
@@ -31,9 +31,8 @@ const RELEASE_MS_MAX = 75_000;
 const LAUNCH_MS_MAX = 60_000;
 /** Above the server's own wait for the migration of another. */
 const START_MINUTES_MAX = 15;
-/** Debuggers, loaders and preloaded modules are meant for the application. But without those of Yarn, no package is found. */
-const INHERITED_NODE_OPTIONS =
-  /--(?:use-\w+-ca|dns-result-order=\w+|[\w-]+[ =](?:"[^"]*\.pnp\.[\w.]+"|[^\s"]*\.pnp\.[\w.]+))/g;
+/** Debuggers, loaders and preloaded modules are meant for the application. */
+const INHERITED_NODE_OPTIONS = /--(?:use-\w+-ca|dns-result-order=\w+)/g;
 
 export interface Hold extends Ready {
   /** Resolves when the server has stopped, or at once if other processes hold it. */
@@ -146,7 +145,10 @@ function launcherOf(program: string, request: EmbedRequest): Launch<Located> {
   const isNode = !("bun" in process.versions || "deno" in process.versions);
   const node = isNode ? supportedNode() : "node";
   const words = [...(program.endsWith(".ts") ? ["--conditions=source"] : []), program, "embed"];
-  const nodeOptions = process.env["NODE_OPTIONS"]?.match(INHERITED_NODE_OPTIONS) ?? [];
+  const nodeOptions = [
+    ...(process.env["NODE_OPTIONS"]?.match(INHERITED_NODE_OPTIONS) ?? []),
+    ...Object.values(resolverOptions()),
+  ];
   const surroundings = {
     cwd: process.cwd(),
     // More arenas of glibc cost memory, and the server has few threads.

@@ -2,6 +2,8 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 
+import { resolverOptions } from "@baton/sdk/internal";
+
 import { AppError } from "../../../base/errors.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 
@@ -63,7 +65,7 @@ function startNext(): void {
 async function ask(inputs: readonly SchemaInput[]): Promise<readonly Verdict[]> {
   // Sources import the sources of the SDK.
   const execArgv = import.meta.filename.endsWith(".ts") ? ["--conditions=source"] : [];
-  const thread = idle.pop() ?? new Worker(PROGRAM, { env: {}, execArgv });
+  const thread = idle.pop() ?? new Worker(PROGRAM, { env: resolverOptions(), execArgv });
   thread.ref();
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
   thread.postMessage(inputs);
