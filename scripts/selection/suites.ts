@@ -81,7 +81,11 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "database",
-    tests: [`${SERVER}/db/*.slow.test.ts`, "scripts/schema-dump.slow.test.ts"],
+    tests: [
+      `${SERVER}/db/*.slow.test.ts`,
+      `${SERVER}/db/application/*.slow.test.ts`,
+      "scripts/schema-dump.slow.test.ts",
+    ],
     inputs: [
       `${SERVER}/{db/**,startup/start-database.ts}`,
       MIGRATIONS,
