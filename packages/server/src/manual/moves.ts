@@ -40,7 +40,7 @@ export const MOVES: Readonly<Record<string, Readonly<Record<string, string>>>> =
     laws: "job-reference.md#batches",
     reference: "job-reference.md#batches",
     "when-a-batch-starts": "job-reference.md#when-a-batch-starts",
-    "in-python": "job-reference.md#batches-in-python",
+    "in-python": "python-reference.md#batches-in-python",
     "with-other-features": "job-reference.md#batches-with-other-features",
   },
   "browser.md": {
@@ -81,7 +81,7 @@ export const MOVES: Readonly<Record<string, Readonly<Record<string, string>>>> =
     inputs: "deployment-reference.md#inputs",
     "live-runs": "deployment-reference.md#live-runs",
     "several-applications": "deployment-reference.md#several-applications",
-    "earlier-sdks": "deployment-reference.md#earlier-sdks",
+    "earlier-sdks": "upgrading.md#earlier-sdks",
   },
   "development.md": {
     "local-development": "install.md#local-development",
