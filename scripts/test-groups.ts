@@ -24,6 +24,8 @@ export const ISOLATED: readonly string[] = [
   "packages/tasks/src/data-analysis.ci.test.ts",
   // Registers module hooks.
   "packages/tasks/src/load-tasks.ci.test.ts",
+  // Registers a tracer.
+  "test/chat/telemetry.ci.test.ts",
 ];
 
 /** These load every core for minutes, which would let the leases of other tests expire. Nothing runs beside them. */

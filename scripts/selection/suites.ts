@@ -235,10 +235,10 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "upgrades of Python and agents",
-    tests: ["test/upgrade/{programs-0139/*,behaviour/python-*}.slow.test.ts"],
+    tests: ["test/upgrade/{chats,programs-0139/*,behaviour/python-*}.slow.test.ts"],
     inputs: [
       "python/src/**",
-      `${SDK}/{ai,functions}/**`,
+      `${SDK}/{ai,chat,functions}/**`,
       "test/upgrade/programs-0139/**",
       MIGRATIONS,
       "proto/**",

@@ -120,6 +120,19 @@ test("the example agent", async (t) => {
     await chat.page.getByText("Stopped").nth(1).waitFor();
   });
 
+  await t.test("shows with its answer what another tab has said before", async () => {
+    const [first, second] = [await open("behind"), await open("behind")];
+    for (const tab of [first, second]) await tab.idle();
+    model.will(["One."], ["Two."]);
+    await first.say("First");
+    await first.sees("One.");
+
+    await second.say("Second");
+
+    for (const text of ["One.", "Two."]) await second.sees(text);
+    assert.deepEqual(await second.transcript(), ["First", "One.", "Second", "Two."]);
+  });
+
   await t.test("stops and sends while seven tabs follow a turn", async () => {
     const first = await open("tabs");
     model.will(["Once upon", FOREVER], ["Open."], ["Hello."]);

@@ -16,6 +16,7 @@ import {
 import { randomOf } from "../../packages/server/src/torture/random.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { MemoryChat } from "./memory-chat.ts";
+import { EDITS, PageStory } from "./page-story.ts";
 import { openPage, Page } from "./page.ts";
 import { Provider, PROVIDERS } from "./providers.ts";
 import { anAgent, aQuestion, Bank, shopScript, type Draw } from "./shop.ts";
@@ -45,6 +46,7 @@ describe("generated conversations", () => {
         "regenerate",
         "edit",
         "continued",
+        "doubt",
       ]);
 
       for (let number = 0; number < CASES; number += 1) {
@@ -52,6 +54,22 @@ describe("generated conversations", () => {
         const { faults, events } = await new Story(drawOf(number), provider).play();
         assert.deepEqual({ number, faults }, { number, faults: [] });
         for (const event of events) unseen.delete(event);
+      }
+
+      assert.deepEqual([...unseen], []);
+    },
+  );
+
+  it(
+    "give the model what the page shows, whatever the page changes and the provider refuses",
+    { timeout },
+    async () => {
+      const unseen = new Set<string>([...EDITS, "omitted"]);
+
+      for (let number = 0; number < CASES / 2; number += 1) {
+        using provider = await Provider.start();
+        for (const event of await new PageStory(drawOf(number), provider).play())
+          unseen.delete(event);
       }
 
       assert.deepEqual([...unseen], []);
@@ -75,7 +93,7 @@ async function converse(number: number, isDurable: boolean) {
   const [draw, bank] = [drawOf(number), new Bank()];
   let [callCount, reportCount] = [0, 0];
   provider.script = (asked) => shopScript(asked, () => (callCount += 1), false);
-  const { steps: _steps, ...agent } = {
+  const { steps, ...agent } = {
     ...anAgent(draw, bank, false),
     model: provider.model(PROVIDERS[number % 2] ?? "openai"),
     telemetry: { integrations: { onLanguageModelCallEnd: () => void (reportCount += 1) } },
@@ -117,7 +135,7 @@ async function converse(number: number, isDurable: boolean) {
         : [];
     }),
   });
-  const { fetch } = new MemoryChat(durableChat({ name: "shop", ...agent }));
+  const { fetch } = new MemoryChat(durableChat({ name: "shop", steps, ...agent }));
   const { page }: { page: Page } = isDurable
     ? await openPage({ url: "http://baton.test", token: "run_0", fetch })
     : { page: new Page({ transport }) };

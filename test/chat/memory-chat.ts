@@ -12,11 +12,17 @@ import { WORKFLOW } from "../../packages/sdk/src/workflows/typed-workflow.ts";
 const quiet = () => undefined;
 const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
+const TODAY = { codeOf, newExecution };
+/** The worker of an SDK. */
+export type Runtime = typeof TODAY;
+
 export class MemoryChat {
   readonly runId = randomUUID();
   readonly server = new MemoryHistory(0, () => Promise.reject(new Error("A chat calls no task.")));
   /** How the function has paused or ended. */
   readonly ends: string[] = [];
+  /** The steps that a server would list, of the generations that have ended. */
+  readonly unresolved: string[] = [];
   generation = 1;
   /** Called before and after each commit, and before each batch of chunks. */
   onMoment: () => void = quiet;
@@ -24,16 +30,17 @@ export class MemoryChat {
   readonly #changes = new EventEmitter().setMaxListeners(0);
   #chat: Workflow;
   #input: unknown;
+  #runtime: Runtime;
   #worker = new AbortController();
   #working: Promise<void> = Promise.resolve();
 
-  constructor(chat: Workflow, input: unknown = null) {
-    [this.#chat, this.#input] = [chat, input];
+  constructor(chat: Workflow, input: unknown = null, runtime = TODAY) {
+    [this.#chat, this.#input, this.#runtime] = [chat, input, runtime];
   }
 
   /** Kills the worker. The next one has this code. */
   deploy(chat = this.#chat): void {
-    this.#chat = chat;
+    if (chat !== this.#chat) [this.#chat, this.#runtime] = [chat, TODAY];
     this.#worker.abort();
     this.#wake();
   }
@@ -113,6 +120,8 @@ export class MemoryChat {
       });
       if (end === undefined || signal.aborted) continue;
       if (end.kind === "continued") {
+        for (const { name, isUndoable } of end.isUnsettled ? server.history.steps.values() : [])
+          if (isUndoable && server.history.isInDoubt(name)) this.unresolved.push(name);
         server.beginAgain(end.unread ?? []);
         [this.#input, this.generation] = [end.value, this.generation + 1];
       } else if (end.kind !== "suspended") this.ends.push(JSON.stringify(end));
@@ -133,8 +142,8 @@ export class MemoryChat {
       if (!signal.aborted) this.onMoment();
       return !signal.aborted;
     };
-    const execution = await newExecution(
-      codeOf(this.#chat[WORKFLOW].function?.task) ?? Object(undefined),
+    const execution = await this.#runtime.newExecution(
+      this.#runtime.codeOf(this.#chat[WORKFLOW].function?.task) ?? Object(undefined),
       {
         ...{ runId: this.runId, worker: this, registered: undefined, resultBytesMax: 100e6 },
         ...{ log, logger: log, lingerMs: 0, signal, isDraining: () => false },

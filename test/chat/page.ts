@@ -45,7 +45,8 @@ export class Page extends AbstractChat<UIMessage> {
 export async function openPage(
   options: Parameters<typeof connectChat>[0],
   init: ChatInit<UIMessage> = {},
+  connect = connectChat,
 ): Promise<{ page: Page; transport: DurableChatTransport }> {
-  const transport = connectChat(options);
+  const transport = connect(options);
   return { transport, page: new Page({ ...init, transport, messages: await transport.history() }) };
 }

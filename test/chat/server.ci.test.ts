@@ -4,13 +4,15 @@ import { randomUUID } from "node:crypto";
 import { after, before, describe, it } from "node:test";
 
 import { createWorker, type Worker } from "@baton/sdk";
-import { durableChat } from "@baton/sdk/ai";
+import { durableChat, toolStep } from "@baton/sdk/ai";
 import { connectRun } from "@baton/sdk/browser";
 import { chatToken, type ChatTokenOptions } from "@baton/sdk/chat";
 import { createFetchClient } from "@baton/sdk/fetch";
 
 import { suiteCleanup } from "../../packages/server/test/suite.ts";
+import { until } from "../../packages/server/test/until.ts";
 import { aChat } from "../../packages/server/test/web/a-chat.ts";
+import { aTool, call } from "./a-chat.ts";
 import { openPage } from "./page.ts";
 import { Provider } from "./providers.ts";
 
@@ -19,9 +21,21 @@ describe("a conversation on a server", () => {
   let site: Awaited<ReturnType<typeof aChat>>;
   let provider: Provider;
   let worker: Worker;
+  const keys: string[] = [];
+  const refund = aTool(() => {
+    keys.push(toolStep().idempotencyKey);
+    throw new Error("504 Gateway Timeout");
+  });
   before(async () => {
     [site, provider] = [await aChat(cleanup), await Provider.start()];
-    const workflows = [durableChat({ name: "support", model: provider.model("anthropic") })];
+    const workflows = [
+      durableChat({
+        name: "support",
+        model: provider.model("anthropic"),
+        tools: { refund },
+        steps: { refund: { idempotent: true, maxAttempts: 1 } },
+      }),
+    ];
     worker = createWorker({ address: site.address, ...site.identity, workflows });
     await worker.start();
     cleanup.after(() => worker.stop());
@@ -55,6 +69,28 @@ describe("a conversation on a server", () => {
     assert.ok(JSON.stringify(provider.requests.at(-1)?.body).includes(photo.url.slice(22)));
     assert.ok(JSON.stringify((await open()).messages[0]).includes(photo.url));
     assert.deepEqual((await open()).shown, page.shown);
+  });
+
+  it("lists a tool in doubt as unresolved under its key, and goes on", async () => {
+    const [{ runs }, page, said] = [site.client, await (await aKey()).open(), [call("refund")]];
+    provider.script = () => said.shift() ?? { text: "Hello." };
+
+    await page.sendMessage({ text: "refund" });
+    const [runId = ""] = page.lastMessage?.id.split(":") ?? [];
+    await until(async () => (await runs.get(runId)).unresolved.length > 0);
+    const [{ step, reason, idempotencyKey } = assert.fail()] = (await runs.get(runId)).unresolved;
+    await runs.dismiss(runId, step);
+    page.messages = [];
+    await page.sendMessage({ text: "again" });
+
+    assert.deepEqual(
+      [reason, [idempotencyKey], page.error, (await runs.get(runId)).unresolved],
+      ["in_doubt", keys, undefined, []],
+    );
+    assert.match(
+      JSON.stringify(provider.requests.at(-1)?.items),
+      /504.*may have taken effect.*again/,
+    );
   });
 
   it("refuses a message above the size of its token", async () => {

@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 
 import { durableChat } from "@baton/sdk/ai";
-import type { DurableChatTransport } from "@baton/sdk/chat";
+import { connectChat, type DurableChatTransport } from "@baton/sdk/chat";
 
-import { MemoryChat } from "./memory-chat.ts";
+import { MemoryChat, type Runtime } from "./memory-chat.ts";
 import { openPage, type Page } from "./page.ts";
 import {
   PROVIDERS,
@@ -22,6 +22,12 @@ const FAILURES: readonly Said[] = [
   { text: "Half an", breaks: "close" },
 ];
 
+/** An earlier release. Its worker begins the conversation, and some tabs have its transport. */
+export interface Release extends Runtime {
+  readonly durableChat: typeof durableChat;
+  readonly connectChat: typeof connectChat;
+}
+
 export class Story {
   readonly faults: string[] = [];
   readonly events = new Set<string>();
@@ -34,15 +40,21 @@ export class Story {
   /** By the number of a call: the input that was shown, and the first decision. */
   readonly #decisions = new Map<number, { input: unknown; isApproved: boolean }>();
   readonly #asked = new Set<number>();
+  readonly #painted = new Set<number>();
+  /** The refunds of which the model was told that they are in doubt. */
+  readonly #doubted = new Set<unknown>();
+  readonly #release: Release | undefined;
   #tab: { page: Page; transport: DurableChatTransport } | undefined;
   /** The items of the latest request, unless the user has discarded some since. */
   #prompt: readonly Item[] = [];
   #isStopped = false;
 
-  constructor(draw: Draw, provider: Provider) {
-    [this.#draw, this.#provider, this.#isIdempotent] = [draw, provider, draw(2) === 0];
+  constructor(draw: Draw, provider: Provider, release?: Release) {
+    this.#release = release;
+    // The `toolStep` of the shop does not know the steps of another release.
+    [this.#draw, this.#provider, this.#isIdempotent] = [draw, provider, draw(2) === 0 && !release];
     this.#modelName = PROVIDERS[draw(2)] ?? "openai";
-    this.#site = new MemoryChat(this.#aChat());
+    this.#site = new MemoryChat(this.#aChat(release?.durableChat), null, release);
     const idsRepeat = draw(3) === 0;
     let count = 0;
     provider.script = (asked) => {
@@ -55,7 +67,8 @@ export class Story {
     this.#bank.onPaid = () => {
       this.events.add("paid");
       this.#mayHappen(6);
-      if (draw(6) === 0) throw new Error("The response was lost, and it may have taken effect.");
+      if (draw(3) === 0)
+        throw new Error(release ? "It may have taken effect." : "504 Gateway Timeout");
     };
   }
 
@@ -67,6 +80,7 @@ export class Story {
       await this.#auditPage();
     }
     this.#auditBank();
+    await this.#auditDoubts();
     if (this.#site.generation > 1) this.events.add("continued");
     this.faults.push(...this.#site.ends, ...this.#provider.faults.splice(0));
     return this;
@@ -76,9 +90,9 @@ export class Story {
     return this.#tab?.page ?? Object(undefined);
   }
 
-  #aChat() {
+  #aChat(define = durableChat) {
     const model = this.#provider.model(this.#modelName);
-    return durableChat({
+    return define({
       name: "shop",
       model,
       maxAttempts: 2,
@@ -98,17 +112,19 @@ export class Story {
   }
 
   async #reload(): Promise<void> {
-    const painted = new Set<string>();
+    const painted = this.#release ? new Set<number>() : this.#painted;
     this.#tab = await openPage(
       { url: "http://baton.test", token: "run_0", fetch: this.#site.fetch },
       {
-        onToolCall: ({ toolCall: { toolName: tool, toolCallId } }) => {
+        onToolCall: ({ toolCall: { toolName: tool, toolCallId, input } }) => {
           if (tool !== "paint") return;
-          if (painted.has(toolCallId)) this.faults.push(`the page has run ${toolCallId} twice`);
-          painted.add(toolCallId);
+          if (painted.has(Object(input).n))
+            this.faults.push(`the page has run ${toolCallId} twice`);
+          painted.add(Object(input).n);
           void this.#page.addToolOutput({ tool, toolCallId, output: "painted" });
         },
       },
+      this.#release && this.#draw(2) === 0 ? this.#release.connectChat : connectChat,
     );
     await this.#page.resumeStream();
   }
@@ -156,6 +172,9 @@ export class Story {
     if (items.length < this.#prompt.length) return;
     this.#prompt = items;
     const calls = callsIn(items);
+    for (const { input, result } of calls)
+      if ("order" in input && result.includes("may have taken effect"))
+        this.#doubted.add(input["n"]);
     for (const { n } of this.#bank.payments)
       if (!calls.some(({ input, result }) => input["n"] === n && IS_PAID.test(result)))
         this.faults.push(`the model does not know of payment ${n}: ${JSON.stringify(items)}`);
@@ -167,7 +186,7 @@ export class Story {
     const { messages, error } = this.#page;
     if (error !== undefined && error.message !== "The model is not available.")
       this.faults.push(`page: ${error.stack}`);
-    const stored = (await this.#tab?.transport.history()) ?? [];
+    const stored = (await this.#tab?.transport.history(() => false)) ?? [];
     // A stop or a later message can end a turn that waits, of which the page learns from the history.
     const waits = messages.map(({ metadata }) => Object(metadata).state === "waiting");
     const [live = "", history = ""] = [messages, stored].map((own) =>
@@ -181,6 +200,18 @@ export class Story {
     if (waits.includes(true) || this.#isStopped || this.#draw(3) === 0) await this.#reload();
     await this.#page.answer();
     this.#isStopped = false;
+  }
+
+  async #auditDoubts(): Promise<void> {
+    this.#site.deploy(this.#aChat());
+    // It ends a turn that still waits.
+    await this.#site.ask("Goodbye");
+    await this.#site.idle();
+    if (this.#doubted.size > 0) this.events.add("doubt");
+    if (!this.#release && this.#site.unresolved.length !== this.#doubted.size)
+      this.faults.push(
+        `${this.#doubted.size} calls are in doubt, and unresolved are: ${this.#site.unresolved.join()}`,
+      );
   }
 
   #auditBank(): void {
@@ -197,13 +228,15 @@ export class Story {
   }
 }
 
-/** Without what only streaming leaves: the time of a retry, the text of an input, and a last step that has no part. */
+/** Without what only streaming leaves: the time of a retry, the text of an input, the marks of claims, and a last step that has no part. */
 function comparable(json: string): unknown {
   const isEmptyStep = (part: { type: string }, index: number, parts: unknown[]) =>
     part.type === "step-start" && index === parts.length - 1;
   return JSON.parse(json, (key, value) => {
     if (key === "parts" && Array.isArray(value))
       return value.filter((...place: Parameters<typeof isEmptyStep>) => !isEmptyStep(...place));
-    return key === "retryAt" || key === "rawInput" ? undefined : value;
+    return ["retryAt", "rawInput", "received", "providerExecuted"].includes(key)
+      ? undefined
+      : value;
   });
 }

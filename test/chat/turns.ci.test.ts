@@ -1,38 +1,15 @@
 /** The rules of docs/chat-reference.md that generated conversations do not reach. */
 import assert from "node:assert/strict";
-import { describe, it, type TestContext } from "node:test";
+import { describe, it } from "node:test";
 
-import { durableChat, type ChatAgent, type ChatOptions } from "@baton/sdk/ai";
+import { durableChat, type ChatAgent } from "@baton/sdk/ai";
 import { simulateReadableStream, tool } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { z } from "zod";
 
 import { until } from "../../packages/server/test/until.ts";
-import { MemoryChat } from "./memory-chat.ts";
-import { openPage } from "./page.ts";
-import { Provider, type Said } from "./providers.ts";
-
-type Options = ChatAgent & Partial<ChatOptions<unknown>>;
-
-const call = (name: string, input = {}): Said => ({ calls: [{ id: "call_0", name, input }] });
-const aTool = (
-  execute: (input: unknown, options: { abortSignal?: AbortSignal }) => unknown,
-  inputSchema = z.object({}),
-) => tool({ inputSchema, execute: (input, options) => execute(input, options) });
-
-/** The model says these things in turn, and then "Done." */
-async function aChat(t: TestContext, said: Said[], options: Options = {}) {
-  const provider = await Provider.start();
-  t.after(() => provider[Symbol.dispose]());
-  provider.script = () => said.shift() ?? { text: "Done." };
-  const version = (own: Options) =>
-    durableChat({ name: "chat", model: provider.model("anthropic"), ...own });
-  const site = new MemoryChat(version(options), { key: "7", context: { user: "ada" } });
-  const open = () => openPage({ url: "http://baton.test", token: "run_0", fetch: site.fetch });
-  const prompt = () =>
-    provider.requests.at(-1)?.items.map((item) => ("text" in item ? item.text : item.name));
-  return { ...(await open()), provider, site, version, open, prompt };
-}
+import { aChat, aTool, call, type Options } from "./a-chat.ts";
+import type { Said } from "./providers.ts";
 
 describe("a turn", () => {
   it("keeps its partial text at a stop, which the next turn does not get", async (t) => {
@@ -102,14 +79,6 @@ describe("a turn", () => {
     for (const text of ["one", "two"]) await page.sendMessage({ text });
 
     assert.deepEqual([provider.requests.length, prompt()], [2, ["one", "two"]]);
-  });
-
-  it("leaves a message that the provider refuses out of later prompts", async (t) => {
-    const { page, prompt } = await aChat(t, [{ status: 400 }]);
-
-    for (const text of ["poison", "two"]) await page.sendMessage({ text });
-
-    assert.deepEqual([prompt(), page.error], [["two"], undefined]);
   });
 
   it("asks the provider only once to check signatures from before a new prompt", async (t) => {
