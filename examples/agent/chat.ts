@@ -34,7 +34,11 @@ export const chat = durableChat({
   instructions: "You help the customers of a shop. Answer briefly, in plain text.",
   tools,
   toolApproval: { refund: "user-approval" },
-  steps: { findOrder: { readOnly: true, maxAttempts: 1 }, refund: { idempotent: true } },
+  steps: {
+    findOrder: { readOnly: true, maxAttempts: 1 },
+    refund: { idempotent: true },
+    localTime: { readOnly: true },
+  },
   prepare: () => ({ model: configuredModel() }),
 });
 

@@ -66,7 +66,9 @@ export interface ChatHistoryState {
  */
 export function useChatHistory<Message extends Identified>(
   chat: Chat<Message>,
-  transport: { history(): Promise<NoInfer<Message>[] | readonly Identified[]> },
+  transport: {
+    history(isShown?: () => boolean): Promise<NoInfer<Message>[] | readonly Identified[]>;
+  },
 ): ChatHistoryState {
   const [state, setState] = useState<ChatHistoryState & { readonly transport?: object }>(LOADING);
   const latest = useRef(chat);
@@ -75,27 +77,23 @@ export function useChatHistory<Message extends Identified>(
   useEffect(() => {
     const unmount = new AbortController();
     let shown: unknown;
+    const mayShow = (): boolean =>
+      !unmount.signal.aborted && (shown === undefined || latest.current.status === "ready");
     const show = (history: readonly Identified[]): void => {
       const { status, setMessages, resumeStream } = latest.current;
       const isBusy = status === "submitted" || status === "streaming";
-      if (
-        unmount.signal.aborted ||
-        history === shown ||
-        (shown !== undefined && status !== "ready")
-      )
-        return;
+      if (history === shown || !mayShow()) return;
       shown = history;
-      // A message that was sent before the history came stays after it.
-      const isEarlier = (own: readonly Message[]) => (one: Identified) =>
-        own.every(({ id }) => id !== one.id);
-      setMessages((own) =>
-        trusted(isBusy ? [...history.filter(isEarlier(own)), ...own] : [...history]),
-      );
+      setMessages((own) => {
+        // Initial messages, such as a greeting, are stored with the first question.
+        const isNew = history.length === 0 && own.every((one) => waitsOf(one) === undefined);
+        return trusted(isBusy || isNew ? merged(history, own) : [...history]);
+      });
       setState({ transport, isLoaded: true, error: undefined });
       if (!isBusy) void resumeStream();
     };
     const load = (): void =>
-      void transport.history().then(show, (cause: unknown) => {
+      void transport.history(mayShow).then(show, (cause: unknown) => {
         const error = cause instanceof Error ? cause : new Error(String(cause));
         if (!unmount.signal.aborted && shown === undefined)
           setState({ transport, isLoaded: false, error });
@@ -111,18 +109,40 @@ export function useChatHistory<Message extends Identified>(
   );
   const unansweredId = chat.status === "ready" ? questionIds.at(-1) : undefined;
   useEffect(() => (unansweredId === undefined ? undefined : reload.current()), [unansweredId]);
+  // The model also sees what other tabs have added before this question.
+  const answerId = chat.status === "streaming" ? chat.messages.at(-1)?.id : undefined;
+  useEffect(() => {
+    if (answerId === undefined) return;
+    const ids = new Set(latest.current.messages.map(({ id }) => id));
+    const catchUp = (history: readonly Identified[]): void => {
+      const earlier = history.slice(0, history.findLastIndex(({ id }) => ids.has(id)) + 1);
+      if (earlier.some(({ id }) => !ids.has(id)))
+        latest.current.setMessages((own) =>
+          own.at(-1)?.id === answerId ? trusted(merged(earlier, own)) : own,
+        );
+    };
+    transport.history(() => false).then(catchUp, () => undefined);
+  }, [transport, answerId]);
   const staleId = staleIdOf(chat);
   useEffect(() => {
     const unmount = new AbortController();
     const update = async (): Promise<void> => {
       for (let count = 1; count <= POLLS_MAX && !unmount.signal.aborted; count += 1) {
-        const ended = (await transport.history()).find(
-          (one) => one.id === staleId && !["waiting", ...ACTIVE].includes(stateOf(one)),
-        );
-        if (ended !== undefined && !unmount.signal.aborted)
+        const stored = (await transport.history(() => false)).find(({ id }) => id === staleId);
+        if (unmount.signal.aborted) return;
+        if (stored !== undefined && !["waiting", ...ACTIVE].includes(stateOf(stored)))
           return latest.current.setMessages((own) =>
-            own.map((one) => (one.id === staleId ? trusted(ended) : one)),
+            own.map((one) => (one.id === staleId ? trusted(stored) : one)),
           );
+        // Another tab has answered its calls, and the turn waits again.
+        const last = latest.current.messages.at(-1);
+        if (
+          stored &&
+          last?.id === stored.id &&
+          stateOf(last) === "waiting" &&
+          waitsOf(stored) !== waitsOf(last)
+        )
+          reload.current();
         await pause(count * POLL_MS, unmount.signal);
       }
     };
@@ -132,7 +152,19 @@ export function useChatHistory<Message extends Identified>(
   return state.transport === transport ? state : LOADING;
 }
 
-/** An answer whose end `useChat` does not read: it has stopped reading, or a later message has withdrawn what the turn waited for. */
+/** The page's messages, with the stored ones that it lacks in their places. What it has sent since stays last. */
+function merged(history: readonly Identified[], own: readonly Identified[]): Identified[] {
+  const all = [...own];
+  let place = 0;
+  for (const message of history) {
+    const index = all.findIndex(({ id }) => id === message.id);
+    if (index < 0) all.splice(place, 0, message);
+    place = (index < 0 ? place : index) + 1;
+  }
+  return all;
+}
+
+/** An answer whose end `useChat` does not read: it has stopped reading, a later message has withdrawn its wait, or another tab runs its tool. */
 function staleIdOf({
   messages,
   status,
@@ -140,9 +172,19 @@ function staleIdOf({
   const isBusy = status === "submitted" || status === "streaming";
   return messages.findLast((message, index) => {
     const laterCount = messages.length - 1 - index;
-    if (stateOf(message) === "waiting") return laterCount >= 2;
+    if (stateOf(message) === "waiting") return laterCount >= 2 || (!isBusy && hasOpenCall(message));
     return ACTIVE.includes(stateOf(message)) && (laterCount > 0 || !isBusy);
   })?.id;
+}
+
+function hasOpenCall(message: Identified): boolean {
+  return [memberAt(message, "parts")]
+    .flat()
+    .some((part) => memberAt(part, "state") === "input-available");
+}
+
+function waitsOf({ metadata }: Identified): unknown {
+  return memberAt(metadata, "waits");
 }
 
 function stateOf({ metadata }: Identified): string {

@@ -74,6 +74,7 @@ export function Answer({ message, chat, isBusy }: MessageProps): ReactNode {
         return null;
       })}
       {state === "retrying" && <output>The model is not available. Retrying…</output>}
+      {message.metadata?.omitted && <output>The assistant could not read all of this chat.</output>}
       <footer>
         {state === "stopped" && <span>Stopped</span>}
         {state === "failed" && <span>Failed</span>}

@@ -5,14 +5,17 @@ import {
   type ChatMetadata,
   type TurnEntry,
 } from "../../../sdk/src/chat/protocol.ts";
-import { type Fields, type Part, partsOf, textOf } from "./message-parts.ts";
+import { type Fields, fieldsOf, type Part, partsOf, textOf } from "./message-parts.ts";
 
 const STATES = ["running", "retrying", "waiting", "done", "stopped", "failed"] as const;
 /** It becomes a part of a stream's name. */
 const TURN_ID = /^[\w.:-]{1,100}$/;
 
 /** A `TurnEntry` that was checked, without the contents of its files. */
-export interface TurnChange extends Pick<TurnEntry, "turn" | "state" | "replaces"> {
+export interface TurnChange extends Pick<
+  TurnEntry,
+  "turn" | "state" | "replaces" | "removed" | "before"
+> {
   readonly question: readonly Part[] | undefined;
   readonly answer: readonly Part[] | undefined;
 }
@@ -35,7 +38,7 @@ export interface Turn {
   readonly state: ChatMetadata["state"];
   readonly question: readonly Part[];
   readonly answer: readonly Part[];
-  /** The number of the turn whose regenerate or edit has discarded it. */
+  /** The number of the turn with which the page has discarded its answer. */
   readonly replacedBy: number | undefined;
   readonly calls: readonly CallEntry[];
   /** Those of its calls, in order. */
@@ -49,7 +52,17 @@ export function readTurnChange(fields: Fields): TurnChange | undefined {
   const [question, answer] = [fields.question, fields.answer].map((message) =>
     message === undefined ? undefined : partsOf(message),
   );
-  return { turn, state, replaces: textOf(fields.replaces), question, answer };
+  const ids = [fieldsOf(fields.removed).answer].flat().flatMap((id) => textOf(id) ?? []);
+  const removed = ids.length > 0 ? { question: [], answer: ids } : undefined;
+  return {
+    turn,
+    state,
+    replaces: textOf(fields.replaces),
+    removed,
+    before: textOf(fields.before),
+    question,
+    answer,
+  };
 }
 
 export function readCall(fields: Fields): CallEntry | undefined {
@@ -78,7 +91,7 @@ export function foldTurns(
   const instructions = instructionsByTurn(calls);
   const turns = new Map<string, Turn>();
   const kept = new Map<string, TurnEntry>();
-  for (const { turn: id, state, replaces, question, answer } of changes) {
+  for (const { turn: id, state, question, answer, ...change } of changes) {
     const earlier = turns.get(id);
     const number = earlier?.number ?? turns.size + 1;
     turns.set(id, {
@@ -91,8 +104,8 @@ export function foldTurns(
       calls: callsByTurn.get(id) ?? [],
       instructions: instructions.get(id) ?? [],
     });
-    const before = replaces === undefined ? [] : [...kept.keys()];
-    addEntry(kept, { turn: id, state, waits: 0, replaces });
+    const before = (change.replaces ?? change.removed) === undefined ? [] : [...kept.keys()];
+    addEntry(kept, { turn: id, state, waits: 0, ...change });
     for (const other of before) {
       const turn = kept.has(other) ? undefined : turns.get(other);
       if (turn !== undefined) turns.set(other, { ...turn, replacedBy: number });

@@ -18,7 +18,7 @@ import { messageOf } from "../worker/job-error.ts";
 import { writeChunk, type AgentChunk, type AgentStream } from "./agent-chunk.ts";
 import { downloadFiles, downloadLinks, restoreBytes } from "./download-files.ts";
 import { guardProviderApprovals } from "./durable-approval.ts";
-import { describeModelCall } from "./gen-ai.ts";
+import { describeModelCall, isReported } from "./gen-ai.ts";
 import { modelError, statusOf } from "./model-error.ts";
 import type { Model, ModelPart, ModelRequest, ModelResponse } from "./model-interface.ts";
 import { collectResponse, partsOf } from "./response-parts.ts";
@@ -30,7 +30,6 @@ import { chunkTimeout, quietReplays } from "./telemetry.ts";
 import { truePrompt } from "./true-prompt.ts";
 import { startTimer } from "../base/timeout.ts";
 import { factsOf } from "../functions/context-facts.ts";
-import { isMarker } from "../functions/core/fold-record.ts";
 import { blamers } from "../functions/step-failed.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 
@@ -81,6 +80,7 @@ export function durableModel(
 
   async function respond(request: ModelRequest, isStreamed: boolean): Promise<ModelResponse> {
     const chunkMs = chunkTimeout.getStore();
+    const hasOtherSpan = isReported("chat");
     if (mayBeOver(ctx, request) && (await isOver(ctx))) return EMPTY;
     const name = freeName(ctx, ownName ?? modelStepName(ctx.run.id, request));
     const attempt = async (step: StepContext): Promise<unknown> => {
@@ -110,10 +110,18 @@ export function durableModel(
           call,
         );
         const { usage, finishReason } = response;
-        describeModelCall(ctx.run.id, {
-          ...{ provider: model.provider, model: model.modelId, finishReason: finishReason.unified },
-          ...{ inputTokens: usage?.inputTokens?.total, outputTokens: usage?.outputTokens?.total },
-        });
+        describeModelCall(
+          ctx.run.id,
+          {
+            ...{
+              provider: model.provider,
+              model: model.modelId,
+              finishReason: finishReason.unified,
+            },
+            ...{ inputTokens: usage?.inputTokens?.total, outputTokens: usage?.outputTokens?.total },
+          },
+          hasOtherSpan,
+        );
         return recordOf(response);
       } catch (error) {
         if (request.abortSignal?.aborted) throw new Fatal(messageOf(error), { code: "aborted" });
@@ -132,7 +140,7 @@ export function durableModel(
     if (typeof recorded === "function") return EMPTY;
     const response: ModelResponse = trusted(fromTagged(recorded));
     stepsByTime.set(response.response?.timestamp ?? {}, name);
-    pastOf(ctx)?.delivered(name);
+    pastOf(ctx)?.delivered(name, response);
     guardProviderApprovals(ctx, request, response);
     return response;
   }
@@ -178,15 +186,8 @@ function mayBeOver(ctx: object, { prompt }: ModelRequest): boolean {
 
 /** Whether the function has done something else here, as under a lower `stopWhen`. The call may also have been lost with its worker. */
 async function isOver(ctx: object): Promise<boolean> {
-  // After the function's other branches have reacted, and before the runtime goes on.
-  await new Promise((resolve) => process.nextTick(resolve));
   const past = pastOf(ctx);
-  const { after = 0, cursor } = past?.replay ?? {};
-  return (
-    past
-      ?.reactionsTo(after)
-      .some(({ name }) => !isMarker(name) && cursor?.hasReached(name) === false) === true
-  );
+  return past !== undefined && past.leavesOut(past.reactionsTo(past.replay.after));
 }
 
 /** Leaves out both HTTP bodies, which can repeat the conversation. Adds what the library would otherwise generate in each replay. */

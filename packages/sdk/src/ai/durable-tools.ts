@@ -8,7 +8,6 @@ import type { InferToolInput, InferToolOutput, Tool, ToolExecutionOptions, ToolS
 
 import { refuse } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
-import { describeSpan } from "../base/tracing.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import { trusted } from "../base/trusted.ts";
 import type {
@@ -19,9 +18,10 @@ import type {
 } from "../functions/workflow-context.ts";
 import type { AgentStream } from "./agent-chunk.ts";
 import { guardApproval } from "./durable-approval.ts";
+import { describeToolCall, isReported } from "./gen-ai.ts";
 import { freeName, pastOf } from "./past-rounds.ts";
 import { toolStepName } from "./step-names.ts";
-import { NOT_RUN } from "./true-prompt.ts";
+import { NOT_RUN, noteDoubt } from "./true-prompt.ts";
 import { wireError } from "../worker/job-error.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { askApproval, originalOf } from "./tool-approval.ts";
@@ -123,9 +123,19 @@ function durableTool(
     const given: ToolStepOptions = (typeof options === "function" ? options(input) : options) ?? {};
     const { approval = tool.needsApproval, inline = false, ...stepOptions } = given;
     if (inline) checkOptionNames(given, ["approval", "inline"]);
-    const { steps: past, isOver = false } = pastOf(ctx)?.fateOf(toolName, toolCallId) ?? {};
+    const hasOtherSpan = isReported("execute_tool");
+    const {
+      steps: past,
+      isOver = false,
+      hasGoneOn,
+    } = pastOf(ctx)?.fateOf(toolName, toolCallId, "run") ?? {};
     const [wasAsked, hasRun] = [past?.has("approve"), past?.has("")];
-    if (isOver && !inline && wasAsked !== true && hasRun !== true)
+    if (
+      !inline &&
+      wasAsked !== true &&
+      hasRun !== true &&
+      (isOver || (hasGoneOn !== undefined && (await hasGoneOn())))
+    )
       return new StepFailed(toolName, wireError("Error", NOT_RUN), true);
     const name = freeName(ctx, toolStepName(toolName, toolCallId));
     const isSettled = hasRun === true || isOver;
@@ -147,13 +157,18 @@ function durableTool(
       if (inline) return { output: await outputOf(tool, input, call) };
       const recorded: unknown = await ctx.step<unknown>(
         name,
-        (step) => attempt(toolName, tool, input, call, step),
+        (step) => {
+          if (!hasOtherSpan) describeToolCall(toolName, toolCallId);
+          return attempt(tool, input, call, step);
+        },
         { ...stepOptions, compensate: withOutput(stepOptions.compensate) },
       );
       return { output: fromTagged(recorded) };
     } catch (error) {
-      if (error instanceof StepFailed && !LOST_RESULT_CODES.includes(error.code)) return error;
-      throw error;
+      if (!(error instanceof StepFailed) || LOST_RESULT_CODES.includes(error.code)) throw error;
+      if ((stepOptions.idempotent ?? stepOptions.compensate) !== undefined)
+        noteDoubt(ctx, toolCallId, error);
+      return error;
     }
   }
 
@@ -187,28 +202,22 @@ function durableTool(
 /** Runs a tool in its step. @param onPreliminary gets each value of a tool that yields several */
 export function runAsTool(
   step: StepContext,
-  [toolName, tool]: readonly [string, PlainTool],
+  tool: PlainTool,
   input: unknown,
   call: Call,
   onPreliminary?: (value: unknown) => Promise<void>,
 ): Promise<unknown> {
-  describeSpan({
-    "gen_ai.operation.name": "execute_tool",
-    "gen_ai.tool.name": toolName,
-    "gen_ai.tool.call.id": call.toolCallId,
-  });
   return runningStep.run(step, () => outputOf(tool, input, call, onPreliminary));
 }
 
 async function attempt(
-  toolName: string,
   tool: PlainTool,
   input: unknown,
   call: Call,
   step: StepContext,
 ): Promise<unknown> {
   const abortSignal = AbortSignal.any([step.signal, call.abortSignal ?? step.signal]);
-  const output = await runAsTool(step, [toolName, tool], input, { ...call, abortSignal });
+  const output = await runAsTool(step, tool, input, { ...call, abortSignal });
   try {
     return toTagged(output);
   } catch {

@@ -1,5 +1,5 @@
-/** OpenTelemetry's attributes for the span of a model's step. */
-import { describeSpan } from "../base/tracing.ts";
+/** OpenTelemetry's attributes for the steps of models and tools. */
+import { describeSpan, spanAttribute } from "../base/tracing.ts";
 
 interface ModelCallFacts {
   /** As the library names it, such as `openai.chat`. */
@@ -11,11 +11,41 @@ interface ModelCallFacts {
   readonly error?: string | undefined;
 }
 
-export function describeModelCall(runId: string, facts: ModelCallFacts): void {
+/** By the beginning of the library's name, where the semantic conventions have another. */
+const PROVIDERS = [
+  [/^(?:google[.-]?)?vertex/i, "gcp.vertex_ai"],
+  [/^google\b/, "gcp.gemini"],
+  [/^(?:amazon-)?bedrock\b/, "aws.bedrock"],
+  [/^azure\b/, "azure.ai.openai"],
+  [/^mistral\b/, "mistral_ai"],
+  [/^xai\b/, "x_ai"],
+] as const;
+
+/** Whether an integration of the library, such as `@ai-sdk/otel`, has a span for the call that the library is making here. */
+export function isReported(operation: "chat" | "execute_tool"): boolean {
+  return spanAttribute("gen_ai.operation.name") === operation;
+}
+
+export function describeToolCall(toolName: string, toolCallId: string): void {
+  describeSpan({
+    "gen_ai.operation.name": "execute_tool",
+    "gen_ai.tool.name": toolName,
+    "gen_ai.tool.call.id": toolCallId,
+  });
+}
+
+/** @param hasOtherSpan with two spans, collectors would count its tokens twice */
+export function describeModelCall(
+  runId: string,
+  facts: ModelCallFacts,
+  hasOtherSpan: boolean,
+): void {
+  describeSpan({ "gen_ai.conversation.id": runId });
+  if (hasOtherSpan) return;
   describeSpan({
     "gen_ai.operation.name": "chat",
-    "gen_ai.conversation.id": runId,
-    "gen_ai.provider.name": facts.provider.split(".")[0],
+    "gen_ai.provider.name":
+      PROVIDERS.find(([name]) => name.test(facts.provider))?.[1] ?? facts.provider.split(".")[0],
     "gen_ai.request.model": facts.model,
     "gen_ai.usage.input_tokens": facts.inputTokens,
     "gen_ai.usage.output_tokens": facts.outputTokens,

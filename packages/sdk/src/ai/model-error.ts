@@ -47,6 +47,21 @@ export function modelError(thrown: unknown, attempt: number): Error {
   return Object.assign(new RetryAfter(waitMs, message, { cause: thrown }), { name });
 }
 
+/** The provider may refuse what the prompt contains, and not its sender. */
+const BAD_PROMPT: ReadonlySet<unknown> = new Set([400, 413, 415, 422]);
+/** The library cannot make a request of it, or an error part says so. */
+const BAD_CONTENT =
+  /^(?:AI_(?:InvalidPrompt|InvalidDataContent|InvalidMessageRole|MessageConversion|MissingToolResults|UnsupportedFunctionality)Error|InvalidCharacterError|ERR_INVALID_URL|context_length_exceeded)$/;
+
+/** Whether the same call could succeed with less in its prompt. */
+export function mayBlamePrompt(thrown: unknown): boolean {
+  return (
+    BAD_PROMPT.has(statusOf(thrown)) ||
+    TOO_LARGE.test(modelError(thrown, 1).message) ||
+    labelsOf(thrown).some((label) => typeof label === "string" && BAD_CONTENT.test(label))
+  );
+}
+
 /** @throws Error the provider, or its package, says that the response has broken off */
 export function requireFinished({
   unified,

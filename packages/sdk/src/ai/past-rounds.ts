@@ -5,6 +5,8 @@
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import { factsOf } from "../functions/context-facts.ts";
+import { baseOf } from "../functions/core/cursor.ts";
+import { isMarker } from "../functions/core/fold-record.ts";
 import type { RecordedStep } from "../functions/core/history.ts";
 import type { Replay } from "../functions/core/replay.ts";
 import type { ModelResponse } from "./model-interface.ts";
@@ -12,23 +14,38 @@ import { numbered, toolStepName } from "./step-names.ts";
 
 export interface PastCall {
   readonly part: Extract<ModelResponse["content"][number], { readonly type: "tool-call" }>;
+  /** That of its tool. */
+  step?: RecordedStep;
+  /** One with its id and another name, as after `repairToolCall`. */
+  repaired?: RecordedStep;
+}
+
+/** What has become of a call that the library is about to make. */
+interface Fate {
   /** By what stands before the call's name in theirs: `approve`, `allow`, or nothing for the tool itself. */
-  readonly steps: Map<string, RecordedStep>;
+  readonly steps: ReadonlyMap<string, RecordedStep>;
+  /** Another model call has followed, so without a step it has not run. */
+  readonly isOver: boolean;
+  /** Whether the function has gone on without it in another way. Absent: no. */
+  readonly hasGoneOn?: (() => Promise<boolean>) | undefined;
 }
 
 export interface Round {
   readonly response: ModelResponse;
   readonly calls: readonly PastCall[];
+  /** That of the response, and then all that have the id of a call. */
+  readonly steps: readonly RecordedStep[];
   /** With it, a call without a step has certainly not run. */
   readonly next: RecordedStep | undefined;
 }
 
-const NAME = /^(?:(approve|allow) )?(\S+ \S+)(?: #\d+)?(?: in \d+)?( request| response| details)?$/;
+const NAME = /^(?:(approve|allow) )?(\S+ (\S+))( #\d+)?(?: in \d+)?( request| response| details)?$/;
+const WAITS: ReadonlySet<string> = new Set(["signal", "sleep", "approval"]);
 const pasts = new WeakMap<object, Past>();
 
 export function pastOf(ctx: object): Past | undefined {
-  const replay = factsOf(ctx)?.replay;
-  if (replay !== undefined && !pasts.has(ctx)) pasts.set(ctx, new Past(replay));
+  const { replay, isDurable = false } = factsOf(ctx) ?? {};
+  if (replay !== undefined && !pasts.has(ctx)) pasts.set(ctx, new Past(replay, isDurable));
   return pasts.get(ctx);
 }
 
@@ -38,6 +55,18 @@ export function freeName(ctx: object, name: string): string {
   return numbered(ctx, name, (one) => [one, `approve ${one}`].some((own) => past?.isLeftOut(own)));
 }
 
+function nameOf({ part }: PastCall): string {
+  return toolStepName(part.toolName, part.toolCallId);
+}
+
+/** Of the name of a step, such as `approve refund call_0 #2`. */
+function partsOf(
+  step: RecordedStep,
+): Record<"kind" | "call" | "id" | "count", string> & { readonly step: RecordedStep } {
+  const [, kind = "", call = "", id = "", count = "", note = ""] = NAME.exec(step.name) ?? [];
+  return { step, kind: kind + note, call, id, count };
+}
+
 class Past {
   /** Those that this replay has been given, the latest last. */
   readonly rounds: Round[] = [];
@@ -45,17 +74,24 @@ class Past {
   /** The steps of these rounds, and of those that have followed. */
   readonly #known = new Set<string>();
   #byAfter: Map<number, RecordedStep[]> | undefined;
+  /** By the id of a call, unless a new response has used it since. */
+  readonly #byCall = new Map<string, Round>();
+  /** By round and name, how many calls the library has made. */
+  readonly #runs = new Map<string, number>();
+  readonly #isDurable: boolean;
 
-  constructor(replay: Replay) {
-    this.replay = replay;
+  constructor(replay: Replay, isDurable: boolean) {
+    [this.replay, this.#isDurable] = [replay, isDurable];
   }
 
   /** Call it with each response that the library gets. */
-  delivered(name: string): void {
+  delivered(name: string, { content = [] }: Partial<ModelResponse>): void {
+    for (const part of content) if (part.type === "tool-call") this.#byCall.delete(part.toolCallId);
     const step = this.replay.history.steps.get(name);
     if (step === undefined || !this.replay.isReplaying) return;
     const round = this.roundOf(step);
     if (round.calls.length > 0) this.rounds.push(round);
+    for (const { part } of round.calls) this.#byCall.set(part.toolCallId, round);
     for (let { next } = round; next && !this.#known.has(next.name); { next } = this.roundOf(next))
       this.#known.add(next.name);
   }
@@ -64,26 +100,27 @@ class Past {
     const response: ModelResponse = trusted(
       fromTagged(JSON.parse(String(step.output ?? '{"content":[]}'))),
     );
-    const calls = (response.content ?? []).flatMap((part) =>
-      part.type === "tool-call" && part.providerExecuted !== true
-        ? { part, steps: new Map<string, RecordedStep>() }
-        : [],
+    const calls = (response.content ?? []).flatMap((part): PastCall[] =>
+      part.type === "tool-call" && part.providerExecuted !== true ? [{ part }] : [],
     );
-    const baseOf = ({ name }: RecordedStep): string => name.replace(/ #\d+$/, "");
+    const unnumbered = ({ name }: RecordedStep): string => name.replace(/ #\d+$/, "");
     const reached = calls.length > 0 ? [step] : [];
     let next: RecordedStep | undefined;
     // The loop also visits what it adds.
     for (const { number } of reached)
       for (const one of this.reactionsTo(number)) {
-        const [, kind = "", id, note] = NAME.exec(one.name) ?? [];
-        const own = calls.filter(({ part }) => toolStepName(part.toolName, part.toolCallId) === id);
-        if (own.length === 0 && baseOf(one) === baseOf(step)) next = one;
+        const { kind, call, id } = partsOf(one);
+        const own = calls.filter((past) => nameOf(past).endsWith(` ${id}`));
+        if (own.length === 0 && unnumbered(one) === unnumbered(step)) next = one;
         if (own.length === 0) continue;
-        if (note === undefined) own.find(({ steps }) => !steps.has(kind))?.steps.set(kind, one);
+        const free = kind === "" ? own.filter((past) => past.step === undefined) : [];
+        const exact = free.find((past) => nameOf(past) === call);
+        if (exact !== undefined) exact.step = one;
+        else if (free[0] !== undefined) free[0].repaired ??= one;
         this.#known.add(one.name);
         reached.push(one);
       }
-    return { response, calls, next };
+    return { response, calls, next, steps: reached };
   }
 
   /** The recorded steps that the function has created when it got the record of this number. */
@@ -96,18 +133,70 @@ class Past {
     return this.#byAfter.get(number) ?? [];
   }
 
-  /** Undefined for a call of a response that is new. */
-  fateOf(
-    toolName: string,
+  /**
+   * `repairToolCall` can change a call's name and id, so neither has to be in the response.
+   *
+   * @param purpose the library asks once for each @returns undefined if only the name of its step can tell
+   */
+  fateOf(toolName: string, toolCallId: string, purpose: "allow" | "run"): Fate | undefined {
+    const { cursor, after } = this.replay;
+    const round =
+      this.rounds.findLast(({ steps }) => steps.some(({ number }) => number === after)) ??
+      this.#byCall.get(toolCallId);
+    if (round === undefined) return undefined;
+    const name = toolStepName(toolName, toolCallId);
+    const names = [name, baseOf(cursor.nameOf(name))];
+    const own = [...new Set([...round.steps, ...this.reactionsTo(after)])]
+      .map(partsOf)
+      .filter(({ call }) => names.includes(call));
+    // One response can have an id twice.
+    const recordedCount = new Set(
+      own.flatMap(({ kind, count }) => (kind === "" || kind === "approve" ? count : [])),
+    ).size;
+    const key = `${round.steps[0]?.name} ${name}`;
+    if (purpose === "run") this.#runs.set(key, (this.#runs.get(key) ?? 0) + 1);
+    const mine = purpose === "run" && (this.#runs.get(key) ?? 0) > recordedCount ? [] : own;
+    const hasTwin =
+      round.calls.filter((call) => nameOf(call) === name).length > 1 ||
+      new Set(own.map(({ kind }) => kind)).size < own.length;
+    if (hasTwin && mine.length > 0) return undefined;
+    const signs = this.#signsOfEnd(round, toolCallId, purpose).filter(
+      (one) => !cursor.hasReached(one.name),
+    );
+    return {
+      steps: new Map(mine.map(({ kind, step }) => [kind, step])),
+      isOver: round.next !== undefined && !cursor.hasReached(round.next.name),
+      hasGoneOn: signs.length > 0 ? () => this.leavesOut(signs) : undefined,
+    };
+  }
+
+  /** Whether the function does not create all of these recorded steps here. */
+  async leavesOut(steps: readonly RecordedStep[]): Promise<boolean> {
+    // After the function's other branches have reacted, and before the runtime goes on.
+    await new Promise((resolve) => process.nextTick(resolve));
+    return steps.some(({ name }) => !isMarker(name) && !this.replay.cursor.hasReached(name));
+  }
+
+  /** Steps that the function would not have if the call had only been lost with its worker. `durable` pauses for them by itself. */
+  #signsOfEnd(
+    { steps, calls }: Round,
     toolCallId: string,
-  ): (PastCall & { readonly isOver: boolean }) | undefined {
-    const isIt = ({ part }: PastCall): boolean =>
-      part.toolName === toolName && part.toolCallId === toolCallId;
-    const round = this.replay.isReplaying
-      ? this.rounds.findLast(({ calls }) => calls.some(isIt))
-      : undefined;
-    const [call, twin] = round?.calls.filter(isIt) ?? [];
-    return call && !twin ? { ...call, isOver: round?.next !== undefined } : undefined;
+    purpose: "allow" | "run",
+  ): readonly RecordedStep[] {
+    if (this.#isDurable) return [];
+    const last = steps.reduce((a, b) => (b.number > a.number ? b : a));
+    const later = [...this.reactionsTo(last.number)];
+    if (steps.length === 1 && purpose === "run") return later;
+    const repaired = calls.flatMap((call) =>
+      call.part.toolCallId === toolCallId ? (call.repaired ?? []) : [],
+    );
+    // An inline tool follows its approval, and a callback can follow the end of another call. Only the function goes on to wait.
+    if (partsOf(last).kind !== "" && last.state === "succeeded") return repaired;
+    for (const one of later) {
+      if (WAITS.has(one.kind) || one.name.startsWith("model ")) return [...repaired, one];
+      later.push(...this.reactionsTo(one.number));
+    }
+    return repaired;
   }
 
   /** Whether an earlier round has the step, and the library has left it out in this replay. */

@@ -2,8 +2,10 @@
 import { memberAt } from "../base/member-at.ts";
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
+import type { StepFailed } from "../functions/step-failed.ts";
 import type { ModelRequest } from "./model-interface.ts";
 import { pastOf, type PastCall, type Round } from "./past-rounds.ts";
+import { originalOf } from "./tool-approval.ts";
 
 type Message = ModelRequest["prompt"][number];
 type Result = Extract<
@@ -12,9 +14,45 @@ type Result = Extract<
 >;
 
 export const NOT_RUN = "The call was not run.";
+/** A model that is told of a plain failure calls the tool again, under a new key. */
+export const MAY_HAVE_EFFECT = "It may have taken effect, so check that before you repeat it.";
+
+/** By `ctx`, the calls in doubt. Their errors tell them apart where ids repeat. */
+const doubts = new WeakMap<object, { readonly toolCallId: string; readonly error: string }[]>();
+
+/** Only prompts say so. The function must see the error that it has seen under earlier releases. */
+export function noteDoubt(ctx: object, toolCallId: string, failure: StepFailed): void {
+  if (pastOf(ctx)?.replay.history.isInDoubt(failure.step) === true)
+    doubts.set(ctx, [
+      ...(doubts.get(ctx) ?? []),
+      { toolCallId, error: originalOf(failure).message },
+    ]);
+}
+
+export function truePrompt(ctx: object, given: ModelRequest["prompt"]): ModelRequest["prompt"] {
+  const [prompt, own] = [withLeftOutCalls(ctx, given), doubts.get(ctx)];
+  if (own === undefined) return prompt;
+  const warned = (part: Result): Result => {
+    const { output, toolCallId } = part;
+    return output.type === "error-text" &&
+      own.some((one) => one.toolCallId === toolCallId && output.value.endsWith(one.error))
+      ? { ...part, output: { ...output, value: `${output.value}\n${MAY_HAVE_EFFECT}` } }
+      : part;
+  };
+  return prompt.map((message) =>
+    message.role === "tool"
+      ? {
+          ...message,
+          content: message.content.map((part) =>
+            part.type === "tool-result" ? warned(part) : part,
+          ),
+        }
+      : message,
+  );
+}
 
 /** The prompt with the calls that have run, and that the library has left out in this replay. */
-export function truePrompt(ctx: object, prompt: ModelRequest["prompt"]): ModelRequest["prompt"] {
+function withLeftOutCalls(ctx: object, prompt: ModelRequest["prompt"]): ModelRequest["prompt"] {
   const past = pastOf(ctx);
   if (past === undefined || past.rounds.length === 0) return prompt;
   const isLeftOut = (name: string): boolean => !past.replay.cursor.hasReached(name);
@@ -28,8 +66,9 @@ export function truePrompt(ctx: object, prompt: ModelRequest["prompt"]): ModelRe
     if (round === undefined) return [message];
     const content = message.content.map((part) => {
       const call = callOf(round, part);
-      const step = call?.steps.get("");
-      return call && step && isLeftOut(step.name) ? resultOf(call) : part;
+      if (call === undefined || part.type !== "tool-result") return part;
+      const step = call.step ?? (part.output.type.startsWith("error") ? call.repaired : undefined);
+      return step && isLeftOut(step.name) ? { ...part, output: resultOf(call).output } : part;
     });
     const messages: Message[] = [{ ...message, content }];
     for (let { next } = round; next?.state === "succeeded" && isLeftOut(next.name);) {
@@ -55,8 +94,8 @@ function messagesOf({ response, calls }: Round): Message[] {
   return content.length > 0 ? [{ role: "assistant", content: trusted(content) }, ...results] : [];
 }
 
-function resultOf({ part: { toolCallId, toolName }, steps }: PastCall): Result {
-  const { state, output, error } = steps.get("") ?? {};
+function resultOf({ part: { toolCallId, toolName }, step, repaired }: PastCall): Result {
+  const { state, output, error } = step ?? repaired ?? {};
   const result = { type: "tool-result", toolCallId, toolName } as const;
   if (state !== "succeeded")
     return { ...result, output: { type: "error-text", value: error?.message ?? NOT_RUN } };

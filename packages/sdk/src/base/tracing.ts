@@ -4,6 +4,7 @@
  */
 import type { JobError } from "../gen/baton/v1/job.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
+import { memberAt } from "./member-at.ts";
 import { requireOpenTelemetry } from "./require-open-telemetry.cjs";
 import { Redactor } from "./redactor.ts";
 import { VERSION } from "./version.ts";
@@ -68,6 +69,11 @@ export function describeSpan(
   attributes: Readonly<Record<string, string | number | string[] | undefined>>,
 ): void {
   openTelemetry()?.trace.getActiveSpan()?.setAttributes(attributes);
+}
+
+/** An attribute of the active span. OpenTelemetry's API cannot read any, but the spans of its SDK show them. */
+export function spanAttribute(name: string): unknown {
+  return memberAt(openTelemetry()?.trace.getActiveSpan(), "attributes", name);
 }
 
 /** The span of one attempt's handler. */

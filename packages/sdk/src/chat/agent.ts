@@ -79,6 +79,8 @@ export interface ChatFacts<Context = unknown> {
   readonly context: Context;
   /** The message that the turn answers. Its metadata comes from the page. */
   readonly question: UIMessage;
+  /** The latest `body` among the requests of the turn. It comes from the page, so validate it. */
+  readonly body?: unknown;
 }
 
 export interface PreparedAgent extends ChatAgent {

@@ -10,8 +10,8 @@ import type {
   UIMessageChunk,
 } from "ai";
 
-import { describeModelCall } from "../ai/gen-ai.ts";
-import { modelError, requireFinished, statusOf } from "../ai/model-error.ts";
+import { describeModelCall, isReported } from "../ai/gen-ai.ts";
+import { mayBlamePrompt, modelError, requireFinished } from "../ai/model-error.ts";
 import { Semaphore } from "../base/memory/semaphore.ts";
 import { refuse, BatonError } from "../base/errors.ts";
 import { HEAP_BYTES } from "../base/memory/heap.ts";
@@ -20,12 +20,13 @@ import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import type { StepContext } from "../functions/workflow-context.ts";
 import type { RetryPolicy } from "../gen/options.ts";
-import { controlOf } from "../jobs/control-errors.ts";
+import { controlOf, Fatal } from "../jobs/control-errors.ts";
 import { retryDelayMs } from "../jobs/retry-delay.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { toolOf, toolOptionsOf, type ChatAgent, type WithAgent } from "./agent.ts";
 import { hashOf, pack, type Conversation, type Notes } from "./conversation.ts";
 import { librarySettings, type MutableNotes } from "./library-settings.ts";
+import { questionOmission, type Omission } from "./omissions.ts";
 import { planCall, type CallPlan } from "./plan-calls.ts";
 import { CALLS, piecesOf, type CallEntry } from "./protocol.ts";
 import { Response } from "./response.ts";
@@ -52,6 +53,8 @@ export interface ModelCall {
   readonly steps: TurnSteps;
   readonly name: string;
   readonly attempt: number;
+  /** Of this prompt so far. The first may be a passing fault; after each further one, the next omission is tried. */
+  readonly refusals: number;
   readonly policy: RetryRule;
   readonly conversation: Conversation;
   /** Of this turn. */
@@ -66,8 +69,13 @@ export interface ModelOutcome {
   readonly failure?: {
     readonly forPage: string;
     readonly waitMs?: number | undefined;
+    /** The wait is for the next omission, which uses no attempt. */
+    readonly isRefusal?: boolean;
+    /** Only in records of earlier releases, which have dropped the question for it. */
     readonly blamesPrompt?: boolean;
   };
+  /** What later prompts leave out. */
+  readonly omission?: Omission | undefined;
   /** Tagged. */
   readonly messages?: unknown;
   /** Those that the page has got. */
@@ -95,19 +103,27 @@ export async function callModel(
   withAgent: WithAgent,
   call: ModelCall,
 ): Promise<ModelOutcome> {
-  const bytes = call.conversation.parsedBytes + parsedBytesOf(pack(call.messages));
-  if (bytes > PROMPTS_BYTES_MAX) {
-    step.log.warn(
-      `Parsed, the conversation would take about ${bytes} bytes. Raise the worker's --max-old-space-size.`,
-    );
-    return {
-      failure: { forPage: "The conversation is too long. Begin a new one.", blamesPrompt: true },
-    };
-  }
   const attempt = new ModelAttempt(step, call);
-  const outcome = await PROMPTS.during(bytes, () =>
-    withAgent(step, (agent) => attempt.run(agent)),
-  ).catch((error: unknown) => attempt.fail(error));
+  const run = async (): Promise<ModelOutcome> => {
+    const omission = call.refusals > 1 ? attempt.omissions[call.refusals - 2] : undefined;
+    const past = omission ? call.conversation.copy() : call.conversation;
+    const own = omission ? past.omit(omission, call.messages) : call.messages;
+    const bytes = past.parsedBytes + parsedBytesOf(pack(own));
+    if (bytes > PROMPTS_BYTES_MAX)
+      throw new Fatal(
+        `Parsed, the conversation would take about ${bytes} bytes. Raise the worker's --max-old-space-size.`,
+        { code: "prompt_too_large" },
+      );
+    const answered = await PROMPTS.during(bytes, () =>
+      withAgent(step, (agent) => attempt.run(agent, [...past.messages, ...own])),
+    );
+    if (omission === undefined || answered.isOver === true) return answered;
+    step.log.warn(
+      `The model has answered without ${omission.parts.length} parts and ${omission.turns.length} turns, which later prompts leave out too.`,
+    );
+    return { ...answered, omission };
+  };
+  const outcome = await run().catch((error: unknown) => attempt.fail(error));
   if (outcome.isOver !== true) await attempt.report();
   return { ...outcome, notes: attempt.notes };
 }
@@ -119,13 +135,19 @@ class ModelAttempt {
   readonly #startedAt = performance.now();
   #entry: Partial<CallEntry> = {};
   #response: Response | undefined;
+  #omissions: readonly Omission[] | undefined;
+  #isReported = false;
 
   constructor(step: StepContext, call: ModelCall) {
     [this.#step, this.#call] = [step, call];
   }
 
-  async run(agent: ChatAgent): Promise<ModelOutcome> {
-    const { steps, name, attempt, conversation, finished } = this.#call;
+  get omissions(): readonly Omission[] {
+    return (this.#omissions ??= this.#call.conversation.omissions(this.#call.messages));
+  }
+
+  async run(agent: ChatAgent, messages: ModelMessage[]): Promise<ModelOutcome> {
+    const { steps, name, attempt, refusals, conversation, finished } = this.#call;
     const { stopWhen = isStepCount(STEPS_DEFAULT), model = refuse("durableChat needs a model") } =
       agent;
     const earlier = finished.map(stepResultOf);
@@ -136,7 +158,6 @@ class ModelAttempt {
       )
     )
       return { isOver: true };
-    const messages = [...conversation.messages, ...this.#call.messages];
     let ids: ReadonlySet<string> | undefined;
     const response = (this.#response = new Response(
       agent,
@@ -144,7 +165,7 @@ class ModelAttempt {
       () => (ids ??= callIdsIn(messages)),
     ));
     const running = { type: "message-metadata", messageMetadata: { state: "running" } } as const;
-    await steps.write(this.#step, attempt > 1 ? [running, START_STEP] : [START_STEP]);
+    await steps.write(this.#step, attempt + refusals > 1 ? [running, START_STEP] : [START_STEP]);
     steps.signal.throwIfAborted();
     const result = streamText({
       ...librarySettings(agent, model, {
@@ -182,7 +203,7 @@ class ModelAttempt {
     return {
       messages,
       chunks: [START_STEP, ...chunks],
-      ...(failure ? { failure } : { isStopped: true }),
+      ...(failure ? { failure, omission: this.#vetoOf(error) } : { isStopped: true }),
     };
   }
 
@@ -197,7 +218,7 @@ class ModelAttempt {
       step: `model ${name}`,
       durationMs,
     };
-    describeModelCall(steps.ctx.run.id, entry);
+    describeModelCall(steps.ctx.run.id, entry, this.#isReported);
     await this.#step.stream(CALLS).pipe(piecesOf<CallEntry>(entry));
   }
 
@@ -205,6 +226,7 @@ class ModelAttempt {
     instructions,
     ...model
   }: Pick<CallEntry, "provider" | "model" | "instructions">): void {
+    this.#isReported = isReported("chat");
     this.notes.instructions = hashOf(instructions);
     const isNew = this.notes.instructions !== this.#call.conversation.notes.instructions;
     this.#entry = { ...model, ...(isNew && { instructions }) };
@@ -248,22 +270,34 @@ class ModelAttempt {
     };
   }
 
+  /** A question for which the user's code throws `Fatal`, as a moderation does, must not reach the model with the next one. */
+  #vetoOf(thrown: unknown): Omission | undefined {
+    const { conversation, messages } = this.#call;
+    const [control, [question]] = [controlOf(thrown), messages];
+    const isVeto = control?.kind === "fatal" && !OWN_REFUSALS.has(control.code);
+    return isVeto && question && messages.length === 1
+      ? questionOmission(conversation.length, question)
+      : undefined;
+  }
+
   #failureOf(thrown: unknown): NonNullable<ModelOutcome["failure"]> {
-    const { attempt, policy } = this.#call;
+    const { attempt, refusals, policy } = this.#call;
     const error = modelError(thrown, attempt);
     const control = controlOf(error);
     this.#entry = { ...this.#entry, error: messageOf(error) };
     this.#step.log.warn(`The model call has failed: ${messageOf(error)}`);
     if (thrown instanceof BatonError && thrown.code === "invalid_argument")
       return { forPage: "An error occurred." };
-    if (control?.kind === "fatal")
-      return {
-        forPage:
-          control.code === "download_failed"
-            ? "A file could not be downloaded."
-            : "The model has refused the request.",
-        blamesPrompt: BAD_PROMPT.has(statusOf(thrown) ?? 400) && !isSetup(thrown),
-      };
+    const own = control?.kind === "fatal" ? OWN_REFUSALS.get(control.code) : undefined;
+    const mayBeContent =
+      own !== undefined || (this.#response !== undefined && mayBlamePrompt(thrown));
+    if (mayBeContent || control?.kind === "fatal") {
+      const forPage = own ?? "The model has refused the request.";
+      // As a wait, so that a worker of an earlier release replays it as a retry.
+      return mayBeContent && Math.max(refusals, 1) <= this.omissions.length
+        ? { forPage, isRefusal: true, waitMs: 1 }
+        : { forPage };
+    }
     const waitMs =
       control && "delayMs" in control
         ? control.delayMs
@@ -273,12 +307,11 @@ class ModelAttempt {
   }
 }
 
-/** The provider refuses what the prompt contains, and not its sender. */
-const BAD_PROMPT: ReadonlySet<number> = new Set([400, 413, 415, 422]);
-
-function isSetup(error: unknown): boolean {
-  return error instanceof Error && /^AI_(?:Load|NoSuchModel)/.test(error.name);
-}
+/** By code, what the page is told of a prompt that has not reached the provider. */
+const OWN_REFUSALS: ReadonlyMap<unknown, string> = new Map([
+  ["download_failed", "A file could not be downloaded."],
+  ["prompt_too_large", "The message is too large."],
+]);
 
 function stepResultOf(
   { text = "", calls, ...rest }: FinishedStep,

@@ -2,15 +2,14 @@
  * The function of a chat. It depends on its records alone: all that the user's code decides, it decides inside a step. So no deployment
  * changes its course. One branch reads messages, and the other runs their turns in order.
  */
-import type { UIMessage } from "ai";
-
 import { heldBytesOf, parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import type { WorkflowContext } from "../functions/workflow-context.ts";
-import { withAgentOf, type ChatAgent, type Prepare } from "./agent.ts";
-import { readCommand, type Command } from "./commands.ts";
+import { withAgentOf, type ChatAgent, type Prepare, type WithAgent } from "./agent.ts";
+import { readCommand, type Command, type Question } from "./commands.ts";
 import { Conversation, type CarriedInput, type QueuedTurn } from "./conversation.ts";
 import { SAY, type ChatReply } from "./protocol.ts";
+import { claimCalls } from "./tool-call.ts";
 import { Turn, type ModelPolicy } from "./turn.ts";
 
 export interface ChatSettings {
@@ -46,7 +45,10 @@ export class Chat {
   /** The first is running. */
   readonly #turns: Turn[] = [];
   readonly #spent = { steps: 0, characters: 0, receivedBytes: 0 };
+  #messageCount = 0;
   #isIdle = false;
+  /** Servers list unresolved steps when a generation ends, so it ends after a turn that has one. */
+  #hasDoubt = false;
   #wake: () => void = () => undefined;
 
   constructor(
@@ -71,6 +73,7 @@ export class Chat {
       const message = await this.#ctx.receive(SAY, timeout).catch(unlessTimedOut);
       this.#spent.steps += 2;
       if (message !== undefined) {
+        this.#messageCount += 1;
         this.#spent.receivedBytes += heldBytesOf(JSON.stringify(message.payload ?? null));
         const outcome = this.#take(readCommand(message.payload, `${this.#nextId}?`));
         void message.reply({ runId: this.#ctx.run.id, ...outcome });
@@ -87,6 +90,7 @@ export class Chat {
     for (const spent = this.#spent; ;) {
       const [turn] = this.#turns;
       const isDue =
+        this.#hasDoubt ||
         spent.steps >= stepsMax ||
         spent.characters >= charactersMax ||
         (turn === undefined &&
@@ -94,11 +98,7 @@ export class Chat {
           this.#ctx.patched(COUNTS_BYTES));
       if (isDue && !this.#isIdle) {
         const { key, context } = this.#input;
-        const queued = this.#turns.map(({ id, question, isStopped }) => ({
-          id,
-          question,
-          isStopped,
-        }));
+        const queued = this.#turns.map(({ id, asked, isStopped }) => ({ id, ...asked, isStopped }));
         await this.#ctx.continueAsNew({
           key,
           context,
@@ -108,6 +108,7 @@ export class Chat {
       } else if (turn !== undefined) {
         await turn.run();
         this.#turns.shift();
+        this.#hasDoubt ||= turn.hasDoubt;
         spent.steps += turn.stepCount;
         spent.characters += turn.characters;
       } else if (this.#isIdle) {
@@ -125,22 +126,35 @@ export class Chat {
     if (command.kind === "invalid")
       return { error: { code: "invalid_input", message: command.problem } };
     if (command.kind === "question") {
-      const error = this.#refusalOf(command.question, command.runId);
+      const { kind: _kind, runId, ...asked } = command;
+      const error = this.#refusalOf(asked, runId);
       if (error !== undefined) return { error };
       const id = this.#nextId;
-      this.#conversation.turnCount += 1;
+      const { removed = [], added = [] } = asked.changes ?? {};
+      this.#conversation.turnCount += 1 + added.length;
+      for (const turn of this.#turns) if (removed.includes(turn.asked.question.id)) turn.stop();
       const behind = this.#turns.filter((turn) => turn.isBusy).map((turn) => turn.id);
-      const turn = this.#queue({ id, question: command.question, isStopped: false });
+      const turn = this.#queue({ id, ...asked, isStopped: false });
       if (behind.length > 0) turn.showQueued();
       return { turn: id, behind };
     }
     const turn = this.#turns.find(({ id }) => id === command.turn);
-    if (command.kind === "stop") turn?.stop();
-    return { turn: command.turn, ...(command.kind === "answers" && turn?.answer(command)) };
+    if (command.kind === "stop") {
+      turn?.stop();
+      return { turn: command.turn };
+    }
+    const claim = command.claim && claimCalls(turn?.calls ?? [], command.claim);
+    return { turn: command.turn, ...turn?.answer(command), ...(claim && { claim }) };
   }
 
-  #refusalOf(question: UIMessage, runId: unknown): Refusal | undefined {
-    const conversation = this.#conversation;
+  #refusalOf(asked: Question, runId: unknown): Refusal | undefined {
+    const { question, changes } = asked;
+    // A worker of an earlier release has refused this message, and a replay must do the same.
+    if (changes !== undefined && !this.#ctx.patched(`changes ${this.#messageCount}`))
+      return {
+        code: "unavailable",
+        message: "The chat was being upgraded. Send the message again.",
+      };
     if (runId !== undefined && runId !== this.#ctx.run.id)
       return {
         code: "conversation_ended",
@@ -151,25 +165,39 @@ export class Chat {
         code: "resource_exhausted",
         message: `${QUEUED_MAX} messages already wait for their answers.`,
       };
-    const queued = JSON.stringify([question, ...this.#turns.map((turn) => turn.question)]);
+    const open = [asked, ...this.#turns.map((turn) => turn.asked)];
+    const queued = JSON.stringify(
+      open.flatMap((one) => [one.question, one.body, one.changes].filter(Boolean)),
+    );
     if (parsedBytesOf(queued) > QUEUED_BYTES_MAX && this.#ctx.patched(COUNTS_BYTES))
       return {
         code: "payload_too_large",
         message:
           "The unanswered messages have too many objects, lists and members. Send fewer, or wait for the answers.",
       };
-    const characters = conversation.characters(question.id) + queued.length;
-    return characters > CONVERSATION_CHARACTERS_MAX || conversation.turnCount >= TURNS_MAX
-      ? { code: "conversation_full", message: "The conversation is too long. Begin a new one." }
+    const rest = this.#conversation.copy();
+    rest.remove(this.#ctx.run.id, changes?.removed ?? []);
+    if (this.#conversation.turnCount >= TURNS_MAX)
+      return {
+        code: "conversation_full",
+        message: "The conversation is too long. Begin a new one.",
+      };
+    return rest.characters(question.id) + queued.length > CONVERSATION_CHARACTERS_MAX
+      ? {
+          code: "conversation_full",
+          message: "The conversation is too long. Remove messages, or begin a new one.",
+        }
       : undefined;
   }
 
-  #queue({ id, question, isStopped }: QueuedTurn): Turn {
+  #queue({ id, isStopped, ...asked }: QueuedTurn): Turn {
     const [ctx, conversation] = [this.#ctx, this.#conversation];
     const { agent, prepare, policy } = this.#settings;
     const { key, context } = this.#input;
-    const withAgent = withAgentOf(agent, prepare, { runId: ctx.run.id, key, context, question });
-    const turn = new Turn({ ctx, conversation, id, question, withAgent, policy });
+    const facts = { runId: ctx.run.id, key, context, question: asked.question };
+    const agentFor = (body: unknown): WithAgent =>
+      withAgentOf(agent, prepare, { ...facts, ...(body !== undefined && { body }) });
+    const turn = new Turn({ ctx, conversation, id, asked, agentFor, policy });
     if (isStopped) turn.stop();
     for (const earlier of this.#turns) earlier.yield();
     this.#turns.push(turn);

@@ -1,10 +1,16 @@
 /** Reads the messages that a chat gets. A page can send anything. */
 import type { UIMessage } from "ai";
 
-import type { Answers, Decision, ToolOutput } from "./protocol.ts";
+import type { Answers, Changes, Claim, Decision, ToolOutput } from "./protocol.ts";
+
+export interface Question {
+  readonly question: UIMessage;
+  readonly body?: unknown;
+  readonly changes?: Changes | undefined;
+}
 
 export type Command =
-  | { readonly kind: "question"; readonly question: UIMessage; readonly runId?: unknown }
+  | ({ readonly kind: "question"; readonly runId?: unknown } & Question)
   | { readonly kind: "stop"; readonly turn: string }
   | ({ readonly kind: "answers" } & Answers)
   | { readonly kind: "invalid"; readonly problem: string };
@@ -14,17 +20,28 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Leaves room for the entries and records around a value: servers take 200 levels. */
 const DEPTH_MAX = 100;
 const ID_CHARACTERS_MAX = 200;
+const CLAIM_CHARACTERS_MAX = 64 * 1024;
+const ADDED_MAX = 1_000;
 
 /** @param newId for a question that is plain text */
 export function readCommand(payload: unknown, newId: string): Command {
   if (typeof payload === "string")
     return questionOf({ id: newId, role: "user", parts: [{ type: "text", text: payload }] });
   if (isTooDeep(payload)) return invalid(`A message can have at most ${DEPTH_MAX} levels.`);
-  const { message, runId, stop, turn, approvals = [], outputs = [] } = fieldsOf(payload);
-  if (message !== undefined) return questionOf(fieldsOf(message), runId);
+  const fields = fieldsOf(payload);
+  const { message, runId, body, stop, turn, claim, approvals = [], outputs = [] } = fields;
+  if (message !== undefined) return questionOf(fieldsOf(message), { runId, body });
   if (typeof stop === "string") return { kind: "stop", turn: stop };
   if (typeof turn === "string" && isList(approvals, isDecision) && isList(outputs, isOutput))
-    return { kind: "answers", turn, approvals, outputs };
+    return {
+      kind: "answers",
+      turn,
+      approvals,
+      outputs,
+      body,
+      claim: isClaim(claim) ? claim : undefined,
+    };
+  if (fields["question"] !== undefined) return withChanges(fields);
   return invalid("A chat takes a text, { message }, { stop } or { turn, approvals, outputs }.");
 }
 
@@ -33,14 +50,44 @@ export function isTooDeep(value: unknown, depth = 0): boolean {
   return depth === DEPTH_MAX || Object.values(value).some((one) => isTooDeep(one, depth + 1));
 }
 
-function questionOf({ id, role, parts, metadata }: Fields, runId?: unknown): Command {
-  if (
-    typeof id !== "string" ||
-    id === "" ||
-    id.length > ID_CHARACTERS_MAX ||
-    role !== "user" ||
-    !Array.isArray(parts)
-  )
+function withChanges({ question, runId, body, removed = [], added: given = [] }: Fields): Command {
+  if (!isList(removed, isId) || !Array.isArray(given) || given.length > ADDED_MAX)
+    return invalid(`removed must list ids, and added at most ${ADDED_MAX} messages.`);
+  const added: Changes["added"][number][] = [];
+  for (const { message, before } of given.map(fieldsOf)) {
+    const read = addedOf(fieldsOf(message));
+    if (read.kind !== "question") return read;
+    added.push({ message: read.question, before: isId(before) ? before : undefined });
+  }
+  return questionOf(fieldsOf(question), { runId, body, changes: { removed, added } });
+}
+
+/** Calls, results, approvals and instructions come only from the worker. */
+function addedOf(message: Fields): Command {
+  const { role, parts } = message;
+  if (role === "user") return questionOf(message);
+  const own = [parts]
+    .flat()
+    .map(fieldsOf)
+    .filter(({ type }) => !/^(?:step-start|reasoning|source-)/.test(typeOf(type)));
+  if (role !== "assistant" || own.some(({ type }) => !/^(?:text$|data-)/.test(typeOf(type))))
+    return invalid(
+      "A page can add only messages of the user, and texts of the assistant. Remove system messages and tool calls.",
+    );
+  const read = questionOf({ ...message, role: "user", parts: own });
+  return read.kind === "question" ? { ...read, question: { ...read.question, role } } : read;
+}
+
+/** `String` would throw for an object with a member `toString`. */
+function typeOf(given: unknown): string {
+  return typeof given === "string" ? given : "";
+}
+
+function questionOf(
+  { id, role, parts, metadata }: Fields,
+  rest: Omit<Question, "question"> & { readonly runId?: unknown } = {},
+): Command {
+  if (!isId(id) || role !== "user" || !Array.isArray(parts))
     return invalid('A message needs an id, the role "user" and parts.');
   const own = parts.map((part) => partOf(fieldsOf(part)));
   if (!own.every((part) => part !== undefined))
@@ -51,7 +98,7 @@ function questionOf({ id, role, parts, metadata }: Fields, runId?: unknown): Com
     !own.some((part) => part.type === "file" || (part.type === "text" && part.text.trim() !== ""))
   )
     return invalid("A message needs a text or a file.");
-  return { kind: "question", question: { id, role, parts: own, metadata }, runId };
+  return { kind: "question", question: { id, role, parts: own, metadata }, ...rest };
 }
 
 /** Without options for the provider, and without references to the files that it has. */
@@ -69,6 +116,20 @@ function partOf({
   if (type !== "file" || typeof mediaType !== "string" || typeof url !== "string") return undefined;
   const file = { type, mediaType, url, ...(typeof filename === "string" && { filename }) } as const;
   return /^(?:data:[^,]*;base64,|https?:\/\/)/.test(url) ? file : undefined;
+}
+
+function isId(given: unknown): given is string {
+  return typeof given === "string" && given !== "" && given.length <= ID_CHARACTERS_MAX;
+}
+
+/** Its reply repeats the ids, and must fit a record. */
+function isClaim(given: unknown): given is Claim {
+  const { by, calls } = fieldsOf(given);
+  return (
+    isId(by) &&
+    isList(calls, (id) => typeof id === "string") &&
+    JSON.stringify(calls).length <= CLAIM_CHARACTERS_MAX
+  );
 }
 
 function isDecision(given: unknown): given is Decision {

@@ -7,6 +7,15 @@ import type { ModelMessage, UIMessage, UIMessageChunk } from "ai";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
+import type { Question } from "./commands.ts";
+import {
+  omissionsOf,
+  TURNS_LEFT_OUT,
+  withNotes,
+  withoutLargeOutputs,
+  type Omission,
+} from "./omissions.ts";
+import { answerIdOf, type Changes, type TurnEntry } from "./protocol.ts";
 
 export interface ChatInput<Context = unknown> {
   readonly key?: string | undefined;
@@ -22,9 +31,8 @@ export interface CarriedInput extends ChatInput {
   readonly queued?: readonly QueuedTurn[] | undefined;
 }
 
-export interface QueuedTurn {
+export interface QueuedTurn extends Question {
   readonly id: string;
-  readonly question: UIMessage;
   readonly isStopped: boolean;
 }
 
@@ -53,6 +61,10 @@ export interface PastTurn {
   readonly messages: string;
   /** The beginning of the turn up to its last call with an effect: the number of its messages, and its chunks. */
   readonly effects?: { readonly count: number; readonly chunks: string } | undefined;
+  /** It is only the message `questionId`, of either role, which the page has added. */
+  readonly isAdded?: boolean | undefined;
+  /** What the model still sees of it after an omission. Its effects stay stored, for regenerate. */
+  readonly cutTo?: "effects" | "nothing" | undefined;
 }
 
 /** Where a turn begins. */
@@ -68,7 +80,7 @@ const CACHED_BYTES_MAX = 4 * 1024 * 1024;
 export class Conversation {
   notes: Notes;
   turnCount: number;
-  readonly #turns: PastTurn[];
+  #turns: PastTurn[];
   readonly #parsed = new WeakMap<PastTurn, readonly ModelMessage[]>();
   readonly #parsedBytes = new WeakMap<PastTurn, number>();
 
@@ -86,12 +98,28 @@ export class Conversation {
 
   get messages(): ModelMessage[] {
     const isCached = this.parsedBytes <= CACHED_BYTES_MAX;
-    return this.#turns.flatMap((turn) => this.#messagesOf(turn, isCached));
+    return this.#turns.flatMap((turn, index, all) => [
+      ...(turn.cutTo !== undefined && all[index - 1]?.cutTo === undefined ? [TURNS_LEFT_OUT] : []),
+      ...(turn.cutTo === "nothing" ? [] : this.#messagesOf(turn, isCached)),
+    ]);
+  }
+
+  /** The index of the running turn. */
+  get length(): number {
+    return this.#turns.length;
+  }
+
+  /** To try a change on. */
+  copy(): Conversation {
+    const copy = new Conversation({});
+    [copy.notes, copy.#turns] = [this.notes, [...this.#turns]];
+    return copy;
   }
 
   /** What `messages` would take beside its characters. */
   get parsedBytes(): number {
     return this.#turns.reduce((sum, turn) => {
+      if (turn.cutTo === "nothing") return sum;
       const bytes = this.#parsedBytes.get(turn) ?? parsedBytesOf(turn.messages);
       this.#parsedBytes.set(turn, bytes);
       return sum + bytes;
@@ -122,13 +150,7 @@ export class Conversation {
     const [first, ...later] = index < 0 ? [] : this.#turns.splice(index);
     const again = first?.questionHash === hashOf(question.parts) ? first : undefined;
     for (const turn of again || !first ? later : [first, ...later])
-      if (turn.effects !== undefined) {
-        const { count } = turn.effects;
-        this.#turns.push({
-          messages: pack(this.#messagesOf(turn).slice(0, count)),
-          effects: { count, chunks: "[]" },
-        });
-      }
+      this.#turns.push(...this.#effectsOf(turn));
     if (again?.effects === undefined)
       return { replaces: first?.id, messages: [modelMessageOf(question)], chunks: [] };
     const messages = this.#messagesOf(again).slice(0, again.effects.count);
@@ -137,6 +159,109 @@ export class Conversation {
 
   add(turn: PastTurn): void {
     this.#turns.push(turn);
+  }
+
+  /** The model keeps calls with effects here too. @param ids of messages */
+  remove(runId: string, ids: readonly string[]): TurnEntry["removed"] {
+    if (ids.length === 0) return undefined;
+    const named = new Set<string | undefined>(ids);
+    const removed: Record<"question" | "answer", string[]> = { question: [], answer: [] };
+    this.#rewrite((turn) => {
+      const { id = "", questionId, effects, isAdded = false } = turn;
+      const losesQuestion = named.has(questionId);
+      const losesAnswer = isAdded ? losesQuestion : named.has(answerIdOf(runId, id));
+      if (id === "" || (!losesQuestion && !losesAnswer)) return [turn];
+      if (losesQuestion) removed.question.push(id);
+      if (losesAnswer) removed.answer.push(id);
+      if (losesAnswer && (losesQuestion || questionId === undefined)) return this.#effectsOf(turn);
+      const messages = this.#messagesOf(turn);
+      if (losesAnswer) return [{ ...turn, messages: pack(messages.slice(0, effects?.count ?? 1)) }];
+      const rest = effects && { count: effects.count - 1, chunks: "[]" };
+      return [{ ...turn, questionId: undefined, messages: pack(messages.slice(1)), effects: rest }];
+    });
+    return removed;
+  }
+
+  /** @param turn the one that is about to begin @returns the entries for the history */
+  insert(added: Changes["added"], turn: Pick<QueuedTurn, "id" | "question">): TurnEntry[] {
+    const indexOf = (id: string): number =>
+      this.#turns.findIndex(({ questionId }) => questionId === id);
+    return added.flatMap(({ message, before = turn.question.id }, number) => {
+      // The page has missed the reply to it.
+      if (indexOf(message.id) >= 0) return [];
+      const index =
+        [before, turn.question.id].map(indexOf).find((one) => one >= 0) ?? this.#turns.length;
+      const [id, next] = [`${turn.id}.${number + 1}`, this.#turns[index]?.id ?? turn.id];
+      const messages = pack([modelMessageOf(message)]);
+      this.#turns.splice(index, 0, { id, questionId: message.id, messages, isAdded: true });
+      const side = message.role === "user" ? { question: message } : { answer: message };
+      return { turn: id, state: "done", waits: 0, before: next, ...side } as const;
+    });
+  }
+
+  /** @param running the messages of the running turn */
+  omissions(running: readonly ModelMessage[]): Omission[] {
+    return omissionsOf(this.#eachTurn(running), this.#turns);
+  }
+
+  /** @returns what is left of the messages of the running turn */
+  omit({ parts, turns, hidesEffects }: Omission, running: readonly ModelMessage[]): ModelMessage[] {
+    const cut = new Set(turns);
+    const placesIn = (index: number): Omission["parts"] => parts.filter(([turn]) => turn === index);
+    this.#rewrite((turn, index) => {
+      const places = placesIn(index);
+      if (places.length === 0 && !cut.has(index)) return [turn];
+      const messages = withNotes(this.#messagesOf(turn), places);
+      const effects = turn.effects && {
+        ...turn.effects,
+        chunks: withoutLargeOutputs(turn.effects.chunks),
+      };
+      if (!cut.has(index)) return [{ ...turn, effects, messages: pack(messages) }];
+      const cutTo = hidesEffects ? "nothing" : "effects";
+      return [{ ...turn, effects, cutTo, messages: pack(messages.slice(0, effects?.count ?? 0)) }];
+    });
+    return withNotes(running, placesIn(this.#turns.length));
+  }
+
+  /** The ids of the page's messages that it touches. */
+  idsIn({ parts, turns }: Omission, runId: string, running: Omit<PastTurn, "messages">): string[] {
+    const places = [...parts, ...turns.flatMap((turn) => [[turn, 0] as const, [turn, 1] as const])];
+    return places.flatMap(([index, message]) => {
+      const { id, questionId, isAdded = false } = this.#turns[index] ?? running;
+      if (id === undefined) return [];
+      return (message === 0 || isAdded ? questionId : undefined) ?? answerIdOf(runId, id);
+    });
+  }
+
+  /** One at a time, since together they may not fit the heap. */
+  *#eachTurn(running: readonly ModelMessage[]): Generator<readonly ModelMessage[], undefined> {
+    for (const turn of this.#turns) yield turn.cutTo === "nothing" ? [] : this.#messagesOf(turn);
+    yield running;
+  }
+
+  /** Also frees the downloads whose links go. */
+  #rewrite(change: (turn: PastTurn, index: number) => readonly PastTurn[]): void {
+    const before = this.#turns;
+    this.#turns = before.flatMap(change);
+    const has = (turns: readonly PastTurn[], link: string): boolean =>
+      turns.some(({ messages }) => messages.includes(link));
+    const files = Object.entries(this.notes.files ?? {}).filter(
+      ([link]) => has(this.#turns, link) || !has(before, link),
+    );
+    this.notes = { ...this.notes, files: Object.fromEntries(files) };
+  }
+
+  /** What the model keeps of a turn that the page no longer has. */
+  #effectsOf(turn: PastTurn): PastTurn[] {
+    if (turn.effects === undefined) return [];
+    const { count } = turn.effects;
+    return [
+      {
+        messages: pack(this.#messagesOf(turn).slice(0, count)),
+        effects: { count, chunks: "[]" },
+        cutTo: turn.cutTo,
+      },
+    ];
   }
 
   #messagesOf(turn: PastTurn, isCached = false): readonly ModelMessage[] {
@@ -158,7 +283,7 @@ export function hashOf(value: unknown): string {
 }
 
 /** As `convertToModelMessages` makes it. A later release of the library must not change the past. */
-function modelMessageOf({ parts }: UIMessage): ModelMessage {
+function modelMessageOf({ role, parts }: UIMessage): ModelMessage {
   const content = parts.flatMap(
     (part): Extract<ModelMessage, { role: "user" }>["content"][number][] => {
       if (part.type === "text") return [{ type: "text", text: part.text }];
@@ -167,5 +292,5 @@ function modelMessageOf({ parts }: UIMessage): ModelMessage {
       return [{ type: "file", mediaType, data: url, ...(filename !== undefined && { filename }) }];
     },
   );
-  return { role: "user", content: trusted(content) };
+  return trusted({ role, content });
 }

@@ -2,8 +2,14 @@
 import type { UIMessage } from "ai";
 
 import { memberAt } from "../base/member-at.ts";
-import type { Answers, Decision, ToolOutput } from "./protocol.ts";
-import type { ResponseStart } from "./read-response.ts";
+import type { Decision, ToolOutput } from "./protocol.ts";
+
+export interface ResponseStart {
+  readonly runId: string;
+  readonly turn: string;
+  /** The waits of the turn that are over. */
+  readonly waits: number;
+}
 
 type ToolPart = Extract<UIMessage["parts"][number], { readonly toolCallId: string }>;
 
@@ -15,44 +21,61 @@ export function turnOf({ id, role, metadata }: UIMessage): ResponseStart | undef
   return isAnswer ? { runId, turn, waits } : undefined;
 }
 
-/** For `sendAutomaticallyWhen`: the turn waits for the page, and has all its approvals and tool outputs. */
+/** For `sendAutomaticallyWhen`: the turn waits for the page, which has a new tool output or has decided all approvals. */
 export function isAnswered({ messages }: { readonly messages: readonly UIMessage[] }): boolean {
   const last = messages.at(-1);
+  if (last === undefined || !isWaiting(last)) return false;
+  const { approvals, outputs } = answersIn(last);
+  // At once, since a reload would lose it.
+  if (outputs.length > 0) return true;
+  const [calls, received] = [latestCalls(last), receivedOf(last)];
+  if (calls.some(({ state }) => state === "approval-requested")) return false;
   return (
-    isWaiting(last) &&
-    latestCalls(last).every(
-      ({ state }) => state !== "approval-requested" && state !== "input-available",
+    approvals.length > 0 ||
+    calls.every(
+      ({ state, toolCallId }) => state !== "input-available" || received.includes(toolCallId),
     )
   );
+}
+
+/** The ids of the approvals and calls whose answers the chat has already. The transport notes them in the metadata. */
+export function receivedOf({ metadata }: UIMessage): readonly unknown[] {
+  return [memberAt(metadata, "received") ?? []].flat();
+}
+
+export function runsInPage(call: object): boolean {
+  return memberAt(call, "toolMetadata", "runsInPage") === true;
 }
 
 export function isWaiting(message: UIMessage | undefined): boolean {
   return memberAt(message?.metadata, "state") === "waiting";
 }
 
-export function answersIn(message: UIMessage): Omit<Answers, "turn"> {
-  const calls = latestCalls(message);
+/** Those that the chat has not received. */
+export function answersIn(message: UIMessage): { approvals: Decision[]; outputs: ToolOutput[] } {
+  const [calls, received] = [latestCalls(message), receivedOf(message)];
   return {
     approvals: calls.flatMap(({ state, approval }): Decision[] =>
-      state === "approval-responded"
+      state === "approval-responded" && !received.includes(approval.id)
         ? [{ id: approval.id, approved: approval.approved, reason: approval.reason }]
         : [],
     ),
-    outputs: calls.flatMap(({ state, toolCallId, output, errorText, toolMetadata }): ToolOutput[] =>
-      toolMetadata?.["runsInPage"] === true &&
-      (state === "output-available" || state === "output-error")
-        ? [{ toolCallId, output, errorText }]
-        : [],
-    ),
+    outputs: calls
+      .filter(runsInPage)
+      .flatMap(({ state, toolCallId, output, errorText }): ToolOutput[] =>
+        (state === "output-available" || state === "output-error") && !received.includes(toolCallId)
+          ? [{ toolCallId, output, errorText }]
+          : [],
+      ),
   };
 }
 
-function latestCalls(message: UIMessage | undefined): readonly ToolPart[] {
+export function latestCalls(message: UIMessage | undefined): readonly ToolPart[] {
   const parts = message?.parts ?? [];
   return parts
     .slice(parts.findLastIndex(({ type }) => type === "step-start") + 1)
     .filter((part) => "toolCallId" in part)
     .filter(
-      ({ providerExecuted, approval }) => providerExecuted !== true || approval !== undefined,
+      (part) => part.providerExecuted !== true || part.approval !== undefined || runsInPage(part),
     );
 }

@@ -15,16 +15,47 @@ export const TURN = "chat:turn:";
 
 export type ChatCommand =
   | string
-  /** @param runId of the latest answer that the sender has seen */
-  | { readonly message: UIMessage; readonly runId?: string | undefined }
+  | ({ readonly message: UIMessage } & Asking)
+  /** Without `message`, so that a worker of an earlier release refuses it, and does not ignore the changes. */
+  | ({ readonly question: UIMessage } & Asking & Changes)
   | { readonly stop: string }
   | Answers;
+
+interface Asking {
+  /** Of the latest answer that the sender has seen. */
+  readonly runId?: string | undefined;
+  readonly body?: unknown;
+}
+
+/** What a page has done to the messages before its question. */
+export interface Changes {
+  /** Ids of messages. */
+  readonly removed: readonly string[];
+  /** @param before the id of a question or of an added message; absent: the new question */
+  readonly added: readonly { readonly message: UIMessage; readonly before?: string | undefined }[];
+}
 
 /** What a user gives to the calls of a turn. */
 export interface Answers {
   readonly turn: string;
   readonly approvals?: readonly Decision[] | undefined;
   readonly outputs?: readonly ToolOutput[] | undefined;
+  readonly body?: unknown;
+  readonly claim?: Claim | undefined;
+}
+
+/** A page asks whether it may run these calls. */
+export interface Claim {
+  readonly by: string;
+  readonly calls: readonly string[];
+}
+
+export interface ClaimReply {
+  readonly granted: readonly string[];
+  /** The ids of the calls that need no output any more. */
+  readonly received: readonly string[];
+  /** The outputs and decisions that pages have given in this wait. */
+  readonly chunks: readonly UIMessageChunk[];
 }
 
 export interface Decision {
@@ -46,6 +77,7 @@ export interface ChatReply {
   readonly behind?: readonly string[] | undefined;
   /** To answers that leave a call open: the number of the wait in which the turn stays. */
   readonly waits?: number | undefined;
+  readonly claim?: ClaimReply | undefined;
   readonly error?: { readonly code: string; readonly message: string } | undefined;
 }
 
@@ -57,6 +89,8 @@ export interface ChatMetadata {
   readonly waits: number;
   /** While it is retrying: the time of the next attempt. */
   readonly retryAt?: string;
+  /** The ids of messages that the model no longer sees in full since this turn, because their content was refused. */
+  readonly omitted?: readonly string[];
 }
 
 /** A change of a turn. Its later entries add to the earlier ones. */
@@ -64,6 +98,10 @@ export interface TurnEntry extends Pick<ChatMetadata, "state" | "waits"> {
   readonly turn: string;
   /** That turn, and all between it and this one, are discarded. */
   readonly replaces?: string | undefined;
+  /** The turns whose questions, and those whose answers, the page has removed. */
+  readonly removed?: Readonly<Record<"question" | "answer", readonly string[]>> | undefined;
+  /** It is only a message that the page has added, before that turn. */
+  readonly before?: string | undefined;
   readonly question?: UIMessage | undefined;
   readonly answer?: UIMessage | undefined;
 }
@@ -133,11 +171,27 @@ export function withoutCallback(chunk: UIMessageChunk): readonly UIMessageChunk[
   ];
 }
 
+export function answerIdOf(runId: string, turn: string): string {
+  return `${runId}:${turn}`;
+}
+
 /** The turns that no later one has replaced, each with its latest entry. A repeated entry changes nothing. */
 export function addEntry(turns: Map<string, TurnEntry>, entry: TurnEntry): void {
-  const { turn, replaces } = entry;
+  const { turn, replaces, removed, before = "" } = entry;
   const ids = replaces !== undefined && turns.has(replaces) ? [...turns.keys()] : [];
   const end = ids.includes(turn) ? ids.indexOf(turn) : undefined;
   for (const id of ids.slice(ids.indexOf(replaces ?? ""), end)) turns.delete(id);
+  for (const side of ["question", "answer"] as const)
+    for (const id of removed?.[side] ?? []) {
+      const old = turns.get(id);
+      const rest = old && { ...old, [side]: undefined };
+      if (rest?.question === undefined && rest?.answer === undefined) turns.delete(id);
+      else turns.set(id, rest);
+    }
+  const all = turns.has(before) && !turns.has(turn) ? [...turns.values()] : [];
   turns.set(turn, { ...turns.get(turn), ...entry });
+  for (const later of all.slice(all.findIndex((one) => one.turn === before))) {
+    turns.delete(later.turn);
+    turns.set(later.turn, later);
+  }
 }

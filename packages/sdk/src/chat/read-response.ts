@@ -5,32 +5,32 @@ import { BatonError } from "../base/errors.ts";
 import { trusted } from "../base/trusted.ts";
 import type { Http } from "../web/http.ts";
 import { readLive } from "../web/live-stream.ts";
+import type { ResponseStart } from "./page-messages.ts";
+import type { PageTools } from "./page-tools.ts";
 import { joinPieces, TURN, withoutCallback, type ChatMetadata } from "./protocol.ts";
-
-export interface ResponseStart {
-  readonly runId: string;
-  readonly turn: string;
-  /** The waits of the turn that are over. */
-  readonly waits: number;
-}
 
 interface ResponseOptions {
   /** The page also needs what came before. */
   readonly isReplay: boolean;
   readonly signal: AbortSignal | undefined;
+  readonly tools: PageTools;
+  /** The page gets the answer. */
+  readonly onStart: () => void;
 }
 
 export function readResponse(
   http: Http,
   start: ResponseStart,
-  { isReplay, signal }: ResponseOptions,
+  { isReplay, signal, tools, onStart }: ResponseOptions,
 ): ReadableStream<UIMessageChunk> {
   const cancel = new AbortController();
   signal?.addEventListener("abort", () => cancel.abort());
-  const chunks = responseOf(chunksOf(http, start, cancel.signal), start.waits, isReplay);
+  const response = responseOf(chunksOf(http, start, cancel.signal), start.waits, isReplay);
+  const chunks = tools.guard(start.turn, response, cancel.signal);
   return new ReadableStream({
     async pull(controller) {
       const { value } = await chunks.next();
+      if (value?.type === "start") onStart();
       if (value === undefined) controller.close();
       else controller.enqueue(value);
     },

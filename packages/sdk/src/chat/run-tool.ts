@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { asSchema, type ModelMessage, type ToolSet } from "ai";
 
 import { runAsTool } from "../ai/durable-tools.ts";
+import { describeToolCall } from "../ai/gen-ai.ts";
 import { memberAt } from "../base/member-at.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
@@ -36,6 +37,7 @@ export interface Call {
 
 const OUTPUT_CHARACTERS_MAX = 8 * 1024 * 1024;
 const PREPARE_RETRY_MS = 1_000;
+export const UNAVAILABLE = "The tool is not available";
 const CHANGED = "The tool has changed since this call";
 
 export function runTool(call: Call): {
@@ -49,7 +51,7 @@ export function runTool(call: Call): {
     const { tool, input } = (await resolve(agent, plan)) ?? {};
     // An earlier attempt of an idempotent call may have had the effect.
     if (tool === undefined && idempotent)
-      return { error: `${CHANGED}. It may have taken effect, so check that before you repeat it.` };
+      throw Object.assign(new Error(`${CHANGED}.`), { name: "thrown" });
     if (tool === undefined) return { error: `${CHANGED}, which was not run.`, isUnrun: true };
     if (steps.signal.aborted && !idempotent)
       return { error: "The call was stopped before it began.", isUnrun: true };
@@ -66,12 +68,13 @@ export function runTool(call: Call): {
           preliminary: true,
         },
       ]);
+    describeToolCall(toolName, toolCallId);
     try {
       return await resultOf(
         tool,
         plan,
         input,
-        await runAsTool(step, [toolName, trusted(tool)], input, options, show),
+        await runAsTool(step, trusted(tool), input, options, show),
       );
     } catch (error) {
       if (abortSignal.aborted)
@@ -92,7 +95,7 @@ export function runTool(call: Call): {
         if (isPrepared || controlOf(error) !== undefined) throw error;
         throw new RetryAfter(
           PREPARE_RETRY_MS * step.attempt,
-          `The tool is not available: ${messageOf(error)}`,
+          `${UNAVAILABLE}: ${messageOf(error)}`,
           { cause: error },
         );
       }

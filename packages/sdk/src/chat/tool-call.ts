@@ -4,18 +4,46 @@ import type { ToolContent, UIMessageChunk } from "ai";
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import { toolStepName } from "../ai/step-names.ts";
+import { MAY_HAVE_EFFECT } from "../ai/true-prompt.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import type { FinishedCall } from "./call-model.ts";
 import type { CallPlan, ModelOutput } from "./plan-calls.ts";
-import type { Decision, ToolOutput } from "./protocol.ts";
-import { acceptOutput, checkTool, runTool, type Call, type ToolResult } from "./run-tool.ts";
+import type { Claim, ClaimReply, Decision, ToolOutput } from "./protocol.ts";
+import {
+  acceptOutput,
+  checkTool,
+  runTool,
+  UNAVAILABLE,
+  type Call,
+  type ToolResult,
+} from "./run-tool.ts";
 import type { Attempted, TurnSteps } from "./turn-steps.ts";
 
 const STOPPED =
   "The call was not run, because the user has stopped the answer or has sent another message.";
 /** Baton's own codes, after which nobody knows whether the tool has had its effect. */
-const IN_DOUBT: ReadonlySet<string> = new Set(["worker_lost", "timed_out", "skipped"]);
+const INTERRUPTED: ReadonlySet<string> = new Set(["worker_lost", "timed_out", "skipped"]);
 const LOST_RESULT: ReadonlySet<string> = new Set(["invalid_result", "payload_too_large"]);
+/** Of the answers in the reply to a claim. The page sees larger ones when the turn goes on. */
+const GIVEN_CHARACTERS_MAX = 64 * 1024;
+
+/** @param calls of the latest response of the turn */
+export function claimCalls(calls: readonly ToolCall[], claim: Claim): ClaimReply {
+  const open = calls.filter((call) => call.awaitsOutput && claim.calls.includes(call.pageId));
+  let room = GIVEN_CHARACTERS_MAX;
+  // A page that is behind does not have the calls of this response.
+  const isCurrent = calls.some((call) => !call.hasEnded && claim.calls.includes(call.pageId));
+  return {
+    granted: open.filter((call) => call.claim(claim.by)).map(({ pageId }) => pageId),
+    received: claim.calls.filter((id) => open.every(({ pageId }) => pageId !== id)),
+    chunks: (isCurrent ? calls : [])
+      .flatMap((call) => call.given ?? [])
+      .filter(
+        (chunk) =>
+          chunk.type === "tool-approval-response" || (room -= JSON.stringify(chunk).length) >= 0,
+      ),
+  };
+}
 
 export class ToolCall {
   hasEnded: boolean;
@@ -29,6 +57,7 @@ export class ToolCall {
   #decision: Omit<Decision, "id"> | undefined;
   #decideOnPage: ((decision: Decision) => void) | undefined;
   #isAllowed: boolean;
+  #claimant: string | undefined;
   #pageOutput: ToolOutput | undefined;
   #output: { readonly value: unknown } | undefined;
 
@@ -56,8 +85,40 @@ export class ToolCall {
   }
 
   get awaitsPage(): boolean {
-    if (!this.#isAllowed) return this.isUndecided && this.#decideOnPage !== undefined;
-    return !this.hasEnded && this.#plan.runsIn === "page" && this.#pageOutput === undefined;
+    return this.awaitsOutput || (this.isUndecided && this.#decideOnPage !== undefined);
+  }
+
+  get awaitsOutput(): boolean {
+    return (
+      this.#isAllowed &&
+      !this.hasEnded &&
+      this.#plan.runsIn === "page" &&
+      this.#pageOutput === undefined
+    );
+  }
+
+  get pageId(): string {
+    return this.#plan.pageId;
+  }
+
+  /** Its answer while the turn waits for others, and so has not written it. */
+  get given(): UIMessageChunk | undefined {
+    const { pageId: toolCallId, approvalId = "" } = this;
+    if (this.hasEnded) return undefined;
+    if (!this.#isAllowed)
+      return (
+        this.#decision && {
+          type: "tool-approval-response",
+          approvalId,
+          approved: this.#decision.approved,
+        }
+      );
+    if (this.#pageOutput === undefined) return undefined;
+    const { output = null, errorText } = this.#pageOutput;
+    const own = { toolCallId, providerExecuted: false };
+    return errorText === undefined
+      ? { ...own, type: "tool-output-available", output }
+      : { ...own, type: "tool-output-error", errorText };
   }
 
   /** The page learns of a call only when it is recorded. */
@@ -83,8 +144,14 @@ export class ToolCall {
       this.#decideOnPage?.(decision);
       this.#decideOnPage = undefined;
     }
-    if (this.#isAllowed)
-      this.#pageOutput ??= outputs.find(({ toolCallId }) => toolCallId === this.#plan.pageId);
+    if (this.awaitsOutput)
+      this.#pageOutput = outputs.find(({ toolCallId }) => toolCallId === this.#plan.pageId);
+  }
+
+  /** Whether this page may run it. */
+  claim(by: string): boolean {
+    const { readOnly = false, idempotent = false } = this.#plan;
+    return readOnly || idempotent || (this.#claimant ??= by) === by;
   }
 
   /** Resolves when its approval is decided or stopped. */
@@ -133,7 +200,18 @@ export class ToolCall {
     const { code, options } = runTool(call);
     const attempted = await steps.attempt(this.#name, code, options);
     this.mayHaveEffect = plan.readOnly !== true && attempted.result?.isUnrun !== true;
-    await this.#end(attempted);
+    const { error } = attempted;
+    const isUnresolved =
+      error !== undefined && this.#isInDoubt(error) && steps.leaveUnresolved(this.#name);
+    await this.#end(attempted, isUnresolved);
+  }
+
+  #isInDoubt({ code, message }: Pick<StepFailed, "code" | "message">): boolean {
+    const { readOnly = false, idempotent = false } = this.#plan;
+    // Only `prepare` has failed: an attempt that had reached the tool would have been the last.
+    const isUnrun = !idempotent && code === "RetryAfter" && message.startsWith(UNAVAILABLE);
+    if (readOnly || isUnrun || code === "skipped") return false;
+    return INTERRUPTED.has(code) || this.#steps.isInDoubt(this.#name);
   }
 
   async #takeDecision(): Promise<void> {
@@ -182,9 +260,10 @@ export class ToolCall {
     if (error !== undefined) await this.#end({ result: { error } });
   }
 
-  #end({ result, error }: Attempted<ToolResult>): Promise<void> {
+  #end({ result, error }: Attempted<ToolResult>, isUnresolved = false): Promise<void> {
     const { pageId: toolCallId } = this.#plan;
-    const errorText = error === undefined ? result.error : errorTextOf(error, this.#plan);
+    const errorText =
+      error === undefined ? result.error : errorTextOf(error, this.#plan, isUnresolved);
     const { output = null, forModel } = result ?? {};
     if (errorText !== undefined) this.#add({ type: "error-text", value: errorText });
     else if (forModel !== undefined) this.#add(trusted(fromTagged(forModel)));
@@ -219,11 +298,11 @@ export class ToolCall {
 function errorTextOf(
   { code, message }: Pick<StepFailed, "code" | "message">,
   { readOnly }: CallPlan,
+  isUnresolved: boolean,
 ): string {
   if (LOST_RESULT.has(code)) return `The tool has run, but its result cannot be stored: ${message}`;
-  if (!IN_DOUBT.has(code)) return code === "thrown" ? message : `${code}: ${message}`;
-  const interrupted = "The call was interrupted.";
-  return readOnly === true
-    ? interrupted
-    : `${interrupted} It may have taken effect, so check that before you repeat it.`;
+  if (INTERRUPTED.has(code))
+    return `The call was interrupted.${readOnly === true ? "" : ` ${MAY_HAVE_EFFECT}`}`;
+  const text = code === "thrown" ? message : `${code}: ${message}`;
+  return isUnresolved ? `${text}\n${MAY_HAVE_EFFECT}` : text;
 }

@@ -1,68 +1,121 @@
-/** The `ChatTransport` of `useChat`. It sends only what is new, since the run has the history. */
+/** The `ChatTransport` of `useChat`. The run has the history, so it sends only how the page differs from that. */
 import type { ChatTransport, UIMessage, UIMessageChunk } from "ai";
 
 import { BatonError, refuse } from "../base/errors.ts";
+import { tolerate } from "../base/untidy.ts";
 import type { Http } from "../web/http.ts";
-import { headOf, readLive } from "../web/live-stream.ts";
 import { awaitReply, encodeMessage } from "../web/messages.ts";
-import { answersIn, isWaiting, turnOf } from "./page-messages.ts";
-import { addEntry, joinPieces, SAY, TURNS } from "./protocol.ts";
-import type { ChatCommand, ChatReply, Joiner, TurnEntry } from "./protocol.ts";
-import { readResponse, type ResponseStart } from "./read-response.ts";
+import { changesOf, requireStoredInputs } from "./page-changes.ts";
+import { PageHistory, type Stored } from "./page-history.ts";
+import {
+  answersIn,
+  isWaiting,
+  latestCalls,
+  receivedOf,
+  runsInPage,
+  turnOf,
+  type ResponseStart,
+} from "./page-messages.ts";
+import { PageTools } from "./page-tools.ts";
+import { answerIdOf, SAY, type Answers, type ChatCommand, type ChatReply } from "./protocol.ts";
+import { readResponse } from "./read-response.ts";
 
 export interface DurableChatTransport<
   Message extends UIMessage = UIMessage,
 > extends ChatTransport<Message> {
-  /** The messages of the conversation, without a worker. It gives the same list until they change. */
-  history(): Promise<Message[]>;
+  /**
+   * The messages of the conversation, without a worker. It gives the same list until they change.
+   *
+   * @param isShown whether the page will show them, as it does by default. Those that it then lacks count as removed.
+   */
+  history(isShown?: () => boolean): Promise<Message[]>;
   /** Stops the latest turn that it has sent or resumed, and those that this one waits for. */
   stop(): Promise<void>;
 }
 
 type Request = Parameters<ChatTransport<UIMessage>["sendMessages"]>[0];
 
+/** Errors about a question itself. `useChat` keeps showing it, and every later one would fail with it. */
+const REFUSALS: ReadonlySet<string> = new Set([
+  "invalid_input",
+  "payload_too_large",
+  "conversation_full",
+]);
+
 export class Transport implements DurableChatTransport {
   readonly resumeStreamIsReplay = true;
   readonly #http: Http;
   readonly #stopsOnAbort: boolean;
-  #read = unread("");
-  /** The turn that `history` has given unfinished. It may have ended since. */
-  #unfinished: ResponseStart | undefined;
-  #unfinishedIds: readonly string[] = [];
+  readonly #history: PageHistory;
+  readonly #tools = new PageTools((answers) => this.#ask(answers));
+  /** The ids of the messages that the page has had. */
+  readonly #had = new Set<string>();
+  readonly #refused = new Set<string>();
+  #loadsHistory = false;
+  /** What `history` has given with an unfinished turn. That may have ended since. */
+  #unfinished: Stored | undefined;
   /** The turn that it has sent or resumed last, after those that it waits for. */
   #latest: Promise<readonly string[]> = Promise.resolve([]);
   #stopTimer: ReturnType<typeof setTimeout> | undefined;
-  #reading: Promise<unknown> = Promise.resolve();
 
   constructor(http: Http, stopsOnAbort: boolean) {
-    [this.#http, this.#stopsOnAbort] = [http, stopsOnAbort];
+    [this.#http, this.#stopsOnAbort, this.#history] = [http, stopsOnAbort, new PageHistory(http)];
   }
 
-  history(): Promise<UIMessage[]> {
-    const messages = this.#reading.then(() => this.#readHistory());
-    this.#reading = messages.catch(() => undefined);
-    return messages;
+  async history(isShown?: () => boolean): Promise<UIMessage[]> {
+    this.#loadsHistory = true;
+    const stored = await this.#history.read();
+    if (typeof isShown === "function" && !isShown()) return stored.messages;
+    for (const { id } of stored.messages) this.#had.add(id);
+    this.#unfinished = stored.open.length > 0 ? stored : undefined;
+    return stored.messages;
   }
 
-  async sendMessages({ messages, abortSignal }: Request): Promise<ReadableStream<UIMessageChunk>> {
+  async sendMessages({
+    messages,
+    abortSignal,
+    body,
+    headers,
+  }: Request): Promise<ReadableStream<UIMessageChunk>> {
     const last = messages.at(-1) ?? refuse("A chat needs a message.");
-    const seen = messages.findLast(turnOf);
-    const { runId, turn = "", waits = 0 } = (seen && turnOf(seen)) ?? {};
-    const isAnswer = last === seen;
-    if (last.role !== "user" && !(isAnswer && isWaiting(last)))
+    const waiting = isWaiting(last) ? turnOf(last) : undefined;
+    if (last.role !== "user" && waiting === undefined)
       refuse(
         "The last message must be the user's, or an answer that waits for the page. Use regenerate to repeat one.",
       );
+    if (headers !== undefined)
+      tolerate(
+        "The headers of a request do not reach a chat",
+        "Use body, or the context of chatToken.",
+      );
     this.#unfinished = undefined;
-    const asked = this.#ask(isAnswer ? { turn, ...answersIn(last) } : { message: last, runId });
+    const { turn = "", waits = 0 } = waiting ?? {};
+    const { approvals, outputs } = answersIn(last);
+    const asked = waiting
+      ? this.#answer(last, { turn, approvals, outputs, body })
+      : this.#question(last, messages.slice(0, -1), body);
     this.#follow(
       asked.then((reply) => [...(reply.behind ?? []), reply.turn ?? turn]),
       abortSignal,
     );
     const reply = await unlessAborted(asked, abortSignal);
-    if (reply.waits === waits) return new ReadableStream({ start: (own) => own.close() });
-    const start = { runId: reply.runId, turn: reply.turn ?? turn, waits: isAnswer ? waits : 0 };
-    return readResponse(this.#http, start, { isReplay: false, signal: abortSignal });
+    if (reply.waits !== waits)
+      return this.#respond(
+        { runId: reply.runId, turn: reply.turn ?? turn, waits },
+        false,
+        abortSignal,
+      );
+    const received = [
+      ...receivedOf(last),
+      ...approvals.map(({ id }) => id),
+      ...outputs.map(({ toolCallId }) => toolCallId),
+    ];
+    return new ReadableStream({
+      start(controller) {
+        controller.enqueue({ type: "message-metadata", messageMetadata: { received } });
+        controller.close();
+      },
+    });
   }
 
   async reconnectToStream({
@@ -72,16 +125,93 @@ export class Transport implements DurableChatTransport {
   }): Promise<ReadableStream<UIMessageChunk> | null> {
     // `useChat` aborts its earlier resume for this one.
     clearTimeout(this.#stopTimer);
-    if (this.#unfinished === undefined) await this.history();
-    const start = this.#unfinished;
-    if (start === undefined || abortSignal?.aborted === true) return null;
+    const shown = this.#unfinished;
+    const { runId, turns, open } = shown ?? (await this.#history.read());
+    const { turn = "", state, waits = 0, answer } = turns.at(-1) ?? {};
+    const isCurrent =
+      shown !== undefined &&
+      state === "waiting" &&
+      (await unlessAborted(this.#isClaimed(turn, answer), abortSignal));
+    if (!open.includes(turn) || abortSignal?.aborted === true) return null;
     this.#unfinished = undefined;
-    this.#follow(Promise.resolve(this.#unfinishedIds), abortSignal);
-    return readResponse(this.#http, start, { isReplay: true, signal: abortSignal });
+    this.#follow(Promise.resolve(open), abortSignal);
+    return isCurrent
+      ? null
+      : this.#respond(
+          { runId, turn, waits: waits - Number(state === "waiting") },
+          true,
+          abortSignal,
+        );
   }
 
   async stop(): Promise<void> {
     await this.#stop(this.#latest);
+  }
+
+  async #question(
+    question: UIMessage,
+    earlier: readonly UIMessage[],
+    body: unknown,
+  ): Promise<ChatReply> {
+    // A history that arrives from now on is not among these messages.
+    const had = new Set(this.#had);
+    this.#had.add(question.id);
+    const { runId } = earlier.map(turnOf).findLast(Boolean) ?? {};
+    // Otherwise a question that is still on its way would count as an added message.
+    await this.#latest;
+    const stored = await this.#history.readWithExpected();
+    const shown = earlier.filter(({ id }) => !this.#refused.has(id));
+    const hasEnded = runId !== undefined && runId !== stored.runId;
+    const {
+      removed = [],
+      added = [],
+      isBehind = false,
+    } = hasEnded ? {} : changesOf(stored, { shown, had, questionId: question.id });
+    for (const { id } of earlier) this.#had.add(id);
+    if (isBehind && !this.#loadsHistory)
+      tolerate(
+        "The model sees messages that the page has not loaded",
+        "Use useChatHistory, or show transport.history().",
+      );
+    const own =
+      removed.length + added.length > 0 ? { question, removed, added } : { message: question };
+    try {
+      const reply = await this.#ask({ ...own, runId, body });
+      this.#refused.delete(question.id);
+      this.#history.expect(reply.runId, reply.turn ?? "", question);
+      return reply;
+    } catch (error) {
+      if (error instanceof BatonError && REFUSALS.has(error.code)) this.#refused.add(question.id);
+      throw error;
+    }
+  }
+
+  async #answer(message: UIMessage, answers: Answers): Promise<ChatReply> {
+    if (answers.approvals?.some(({ approved }) => approved) === true)
+      requireStoredInputs(await this.#history.read(), message);
+    return this.#ask(answers);
+  }
+
+  /** Whether other pages have the open calls, and have answered none. A replay would only mark them as the provider's. */
+  async #isClaimed(turn: string, answer: UIMessage | undefined): Promise<boolean> {
+    const calls = latestCalls(answer).filter(
+      (call) => runsInPage(call) && call.state === "input-available",
+    );
+    if (calls.length === 0) return false;
+    const { granted, received, chunks } = await this.#tools.claim(
+      turn,
+      calls.map(({ toolCallId }) => toolCallId),
+    );
+    return granted.length + received.length + chunks.length === 0;
+  }
+
+  #respond(
+    start: ResponseStart,
+    isReplay: boolean,
+    signal: AbortSignal | undefined,
+  ): ReadableStream<UIMessageChunk> {
+    const onStart = (): void => void this.#had.add(answerIdOf(start.runId, start.turn));
+    return readResponse(this.#http, start, { isReplay, signal, onStart, tools: this.#tools });
   }
 
   async #stop(named: Promise<readonly string[]>): Promise<void> {
@@ -104,63 +234,6 @@ export class Transport implements DurableChatTransport {
     if (reply.error === undefined) return reply;
     throw new BatonError(reply.error.code, reply.error.message);
   }
-
-  async #readHistory(): Promise<UIMessage[]> {
-    const head = await headOf(this.#http, TURNS).catch((error: unknown) => {
-      if (!(error instanceof BatonError) || error.code !== "run_not_found") throw error;
-    });
-    // The next message begins a new conversation.
-    const { runId = "", position: last = 0 } = head?.state === "running" ? head : {};
-    if (runId !== this.#read.runId) this.#read = unread(runId);
-    const read = this.#read;
-    const events = readLive(this.#http, TURNS, {
-      runId,
-      after: read.position,
-      last,
-      outageMsMax: OUTAGE_MS_MAX,
-    });
-    for await (const event of events) {
-      if (event.kind === "end") break;
-      [read.position, read.messages] = [event.position, undefined];
-      const { source, position } = event;
-      const entry = event.kind === "chunk" ? read.join(source, event.value) : undefined;
-      if (entry !== undefined) read.entries.push({ source, position, entry });
-      // A restart of the run discards turns.
-      if (event.kind === "reset")
-        read.entries = read.entries.filter(
-          (one) => one.source !== source || one.position < event.from,
-        );
-    }
-    const byId = new Map<string, TurnEntry>();
-    for (const { entry } of read.entries) addEntry(byId, entry);
-    const turns = [...byId.values()];
-    const { turn = "", state, waits = 0 } = turns.at(-1) ?? {};
-    const open = turns.filter((one) => one.state === "running" || one.state === "waiting");
-    this.#unfinishedIds = open.map((one) => one.turn);
-    this.#unfinished = this.#unfinishedIds.includes(turn)
-      ? { runId, turn, waits: waits - Number(state === "waiting") }
-      : undefined;
-    // A regenerate or an edit that is queued has not replaced its turn yet.
-    const lastIds = new Map(turns.map((one) => [one.question?.id, one.turn]));
-    return (read.messages ??= turns.flatMap(({ turn: id, question, answer }) =>
-      lastIds.get(question?.id) === id ? [question ?? [], answer ?? []].flat() : [],
-    ));
-  }
-}
-
-const OUTAGE_MS_MAX = 30_000;
-
-/** What is known of the history of one run. */
-interface History {
-  readonly runId: string;
-  entries: { readonly source: string; readonly position: number; readonly entry: TurnEntry }[];
-  readonly join: Joiner<TurnEntry>;
-  position: number;
-  messages: UIMessage[] | undefined;
-}
-
-function unread(runId: string): History {
-  return { runId, entries: [], join: joinPieces(), position: 0, messages: undefined };
 }
 
 /** The request goes on, so that its turn can be stopped. */

@@ -2,6 +2,8 @@
 import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
 
 import { trusted } from "../base/trusted.ts";
+import { factsOf } from "../functions/context-facts.ts";
+import { UNDOABLE } from "../functions/core/fold-record.ts";
 import { StepFailed } from "../functions/step-failed.ts";
 import type {
   FunctionStepOptions,
@@ -24,6 +26,7 @@ export class TurnSteps {
   readonly chunks: UIMessageChunk[] = [];
   readonly stopped: Promise<void>;
   count = 0;
+  hasDoubt = false;
   readonly #stop = new AbortController();
 
   constructor(ctx: WorkflowContext, turn: string) {
@@ -70,11 +73,28 @@ export class TurnSteps {
     }
   }
 
-  /** @param entry for the history; it gets the answer so far, unless the turn is running */
+  /** Of a step that has failed, by the rules of all functions. */
+  isInDoubt(name: string): boolean {
+    return factsOf(this.ctx)?.replay.history.isInDoubt(name) === true;
+  }
+
+  /**
+   * Has the server account for a step in doubt as for one with a compensation. A real `compensate` would run the tool again at a cancel.
+   *
+   * @returns false if a worker of an earlier release has gone on without that
+   */
+  leaveUnresolved(name: string): boolean {
+    if (!this.ctx.patched(`doubt ${name}`)) return false;
+    factsOf(this.ctx)?.replay.cursor.mark(UNDOABLE + name);
+    return (this.hasDoubt = true);
+  }
+
+  /** @param entry for the history; it gets the answer so far, unless the turn is running @param earlier entries before it */
   async show(
     name: string,
     chunks: readonly UIMessageChunk[],
     entry?: Omit<TurnEntry, "turn">,
+    earlier: readonly TurnEntry[] = [],
   ): Promise<void> {
     this.count += 1;
     this.chunks.push(...chunks);
@@ -82,7 +102,8 @@ export class TurnSteps {
       // First, so that a page which has seen the end of a response finds it in the history.
       if (entry !== undefined) {
         const answer = entry.state === "running" ? undefined : await this.#answer();
-        await step.stream(TURNS).pipe(piecesOf({ ...entry, turn: this.turn, answer }));
+        const entries = [...earlier, { ...entry, turn: this.turn, answer }];
+        await step.stream(TURNS).pipe(entries.flatMap((one) => [...piecesOf(one)]));
       }
       await this.write(step, chunks);
     });

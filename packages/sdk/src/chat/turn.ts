@@ -1,13 +1,21 @@
 /** One question and its answer: model calls and their tool calls, until the model is done, fails or is stopped. */
-import type { ModelMessage, UIMessage, UIMessageChunk } from "ai";
+import type { ModelMessage, UIMessageChunk } from "ai";
 
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import type { FunctionStepOptions, WorkflowContext } from "../functions/workflow-context.ts";
 import type { WithAgent } from "./agent.ts";
 import { callModel, type FinishedStep, type ModelOutcome, type RetryRule } from "./call-model.ts";
+import type { Question } from "./commands.ts";
 import { hashOf, pack, type Conversation } from "./conversation.ts";
-import { withoutCallback, type Answers, type ChatMetadata, type ChatReply } from "./protocol.ts";
+import { withoutLargeOutputs, type Omission } from "./omissions.ts";
+import {
+  answerIdOf,
+  withoutCallback,
+  type Answers,
+  type ChatMetadata,
+  type ChatReply,
+} from "./protocol.ts";
 import { ToolCall } from "./tool-call.ts";
 import { TurnSteps } from "./turn-steps.ts";
 
@@ -17,8 +25,8 @@ interface TurnFacts {
   readonly ctx: WorkflowContext;
   readonly conversation: Conversation;
   readonly id: string;
-  readonly question: UIMessage;
-  readonly withAgent: WithAgent;
+  readonly asked: Question;
+  readonly agentFor: (body: unknown) => WithAgent;
   readonly policy: ModelPolicy;
 }
 
@@ -32,7 +40,7 @@ const TOO_LONG = { state: "failed", errorText: "The answer has become too long."
 
 export class Turn {
   readonly id: string;
-  readonly question: UIMessage;
+  readonly asked: Question;
   /** About what it has added to the history. */
   characters = 0;
   /** It waits for people, or for a tool of the page. */
@@ -44,6 +52,9 @@ export class Turn {
   /** Since the latest wait, after which the library would begin a new loop. */
   #finished: FinishedStep[] = [];
   #calls: readonly ToolCall[] = [];
+  #body: unknown;
+  /** Ids of messages. */
+  readonly #omitted = new Set<string>();
   #waits = 0;
   #isYielding = false;
   #isEnding = false;
@@ -51,12 +62,26 @@ export class Turn {
   #wake: () => void = () => undefined;
 
   constructor(facts: TurnFacts) {
-    [this.#facts, this.id, this.question] = [facts, facts.id, facts.question];
+    [this.#facts, this.id, this.asked, this.#body] = [
+      facts,
+      facts.id,
+      facts.asked,
+      facts.asked.body,
+    ];
     this.#steps = new TurnSteps(facts.ctx, facts.id);
   }
 
   get stepCount(): number {
     return this.#steps.count;
+  }
+
+  /** Of its latest response. */
+  get calls(): readonly ToolCall[] {
+    return this.#calls;
+  }
+
+  get hasDoubt(): boolean {
+    return this.#steps.hasDoubt;
   }
 
   get isStopped(): boolean {
@@ -72,7 +97,7 @@ export class Turn {
   showQueued(): void {
     this.#queued = this.#steps.show(`queue ${this.id}`, [], {
       ...this.#metadata("running"),
-      question: this.question,
+      question: this.asked.question,
     });
   }
 
@@ -87,7 +112,11 @@ export class Turn {
     this.#wake();
   }
 
-  answer({ approvals = [], outputs = [] }: Answers): Pick<ChatReply, "waits" | "error"> {
+  answer({
+    approvals = [],
+    outputs = [],
+    body = this.#body,
+  }: Answers): Pick<ChatReply, "waits" | "error"> {
     if (
       this.#calls.some(
         (call) => call.awaitsApprovers && approvals.some(({ id }) => id === call.approvalId),
@@ -96,6 +125,7 @@ export class Turn {
       return {
         error: { code: "permission_denied", message: "Only its approvers can decide this call." },
       };
+    this.#body = body;
     for (const call of this.#calls) call.answer(approvals, outputs);
     this.#wake();
     return this.isWaiting && this.#calls.some((call) => call.awaitsPage)
@@ -104,21 +134,21 @@ export class Turn {
   }
 
   async run(): Promise<void> {
-    const { ctx, conversation, id, question } = this.#facts;
+    const { ctx, conversation, id } = this.#facts;
+    const { question, changes } = this.asked;
     const steps = this.#steps;
     await this.#queued;
+    const removed = conversation.remove(ctx.run.id, changes?.removed ?? []);
+    const added = conversation.insert(changes?.added ?? [], { id, question });
     const { replaces, messages, chunks } = conversation.begin(question);
     const start = {
       type: "start",
-      messageId: `${ctx.run.id}:${id}`,
+      messageId: answerIdOf(ctx.run.id, id),
       messageMetadata: this.#metadata("running"),
     } as const;
     this.#messages = messages;
-    await steps.show(`begin ${id}`, [start, ...chunks.flatMap(withoutCallback)], {
-      ...start.messageMetadata,
-      replaces,
-      question,
-    });
+    const entry = { ...start.messageMetadata, replaces, removed, question };
+    await steps.show(`begin ${id}`, [start, ...chunks.flatMap(withoutCallback)], entry, added);
     if (chunks.length > 0) this.#noteEffects();
     let end: End | undefined;
     for (let round = 1; end === undefined; round += 1) end = await this.#round(`${id}-${round}`);
@@ -149,6 +179,8 @@ export class Turn {
       (chunk) => !("messageMetadata" in chunk),
     );
     const effects = count > 0 ? { count, chunks: JSON.stringify(kept) } : undefined;
+    if (effects && this.#omitted.has(start.messageId))
+      effects.chunks = withoutLargeOutputs(effects.chunks);
     const packed = pack(this.#messages);
     this.characters = Math.max(this.characters, packed.length);
     conversation.add({
@@ -161,7 +193,21 @@ export class Turn {
   }
 
   #metadata(state: ChatMetadata["state"]): ChatMetadata {
-    return { state, waits: this.#waits };
+    return {
+      state,
+      waits: this.#waits,
+      ...(this.#omitted.size > 0 && { omitted: [...this.#omitted] }),
+    };
+  }
+
+  #omit(omission: Omission): void {
+    const { ctx, conversation, id, asked } = this.#facts;
+    for (const one of conversation.idsIn(omission, ctx.run.id, {
+      id,
+      questionId: asked.question.id,
+    }))
+      this.#omitted.add(one);
+    this.#messages = conversation.omit(omission, this.#messages);
   }
 
   #noteEffects(): void {
@@ -169,14 +215,17 @@ export class Turn {
   }
 
   async #round(name: string): Promise<End | undefined> {
-    const [{ conversation, withAgent }, steps, promptCount] = [
+    const [{ conversation, agentFor }, steps, promptCount] = [
       this.#facts,
       this.#steps,
       this.#messages.length,
     ];
     if (steps.signal.aborted) return { state: "stopped" };
     if (steps.count > TURN_MAX.steps || this.characters > TURN_MAX.characters) return TOO_LONG;
-    const outcome = await this.#callModel(name);
+    // A later body must not change the tools of calls that were already shown, or approved.
+    const withAgent = agentFor(this.#body);
+    const outcome = await this.#callModel(name, withAgent);
+    if (outcome.omission !== undefined) this.#omit(outcome.omission);
     if (outcome.isOver === true)
       return { state: "done", finishReason: this.#finished.at(-1)?.finishReason };
     const { failure, finishReason, isStopped = false, hasMore = false, calls = [] } = outcome;
@@ -184,7 +233,6 @@ export class Turn {
     const said: ModelMessage[] = trusted(fromTagged(outcome.messages ?? []));
     this.#messages.push(...said);
     steps.chunks.push(...(outcome.chunks ?? []));
-    // A question that the provider refuses would make all later turns fail.
     if (failure?.blamesPrompt === true && this.#messages.length === 1) this.#messages = [];
     if (outcome.hasEffect === true) this.#noteEffects();
     if (failure !== undefined) return { state: "failed", errorText: failure.forPage };
@@ -212,14 +260,15 @@ export class Turn {
     return hasMore || steps.signal.aborted ? undefined : { state: "done", finishReason };
   }
 
-  async #callModel(name: string): Promise<ModelOutcome> {
-    const { ctx, conversation, withAgent, policy } = this.#facts;
+  async #callModel(name: string, withAgent: WithAgent): Promise<ModelOutcome> {
+    const { ctx, conversation, policy } = this.#facts;
     const steps = this.#steps;
-    for (let attempt = 1; ; attempt += 1) {
+    for (let attempt = 1, refusals = 0; ;) {
       const call = {
         steps,
         name,
         attempt,
+        refusals,
         policy,
         conversation,
         messages: this.#messages,
@@ -242,6 +291,8 @@ export class Turn {
       };
       const waitMs = result.failure?.waitMs;
       if (waitMs === undefined) return result;
+      if (result.failure?.isRefusal === true) refusals += 1;
+      else attempt += 1;
       await ctx.race(`wait ${name}`, {
         over: ctx.sleep(`backoff ${name}`, waitMs),
         stopped: () => steps.stopped,

@@ -1,6 +1,6 @@
 /** Replays a function's code over the history of a run, without running any step. */
 import type { FunctionCheck } from "../workflows/workflow-views.ts";
-import { baseOf } from "./core/cursor.ts";
+import { baseOf, PATCH } from "./core/cursor.ts";
 import { isMarker } from "./core/fold-record.ts";
 import type { Program } from "./program.ts";
 import type { Waiter } from "./waiter.ts";
@@ -53,11 +53,13 @@ export async function checkFunction(
 }
 
 function undoWarnings({ replay: { changedUndos, cursor, history } }: Program): ReadonlySet<string> {
+  // A chat marks its tools in doubt, which have never had a compensation.
+  const changed = [...changedUndos].filter((name) => !history.steps.has(`${PATCH}doubt ${name}`));
   const removed = cursor.unused.filter(
     ({ name, isUndoable }) => isUndoable && cursor.isRemoved(name),
   );
   return new Set(
-    [...changedUndos, ...removed.map(({ name }) => name)].map((name) =>
+    [...changed, ...removed.map(({ name }) => name)].map((name) =>
       history.steps.get(name)?.isUndoable === true
         ? `The code drops compensate from the recorded step ${baseOf(name)}. If the run fails, that step is not undone.`
         : `The code adds compensate to the recorded step ${baseOf(name)}. It applies to this run too.`,

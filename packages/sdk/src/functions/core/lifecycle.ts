@@ -342,7 +342,10 @@ export class Lifecycle<Own extends Step> {
     const { cursor, history } = this.replay;
     const undoable = [...this.#undoable.values()];
     const hasLosers = undoable.some(({ cancellation }) => cancellation === "race");
-    const isUnsettled = hasLosers || undoable.some(({ name }) => history.isInDoubt(name));
+    // A step can be marked as undoable without a compensation in this code, as the tools of chats are.
+    const marked = [...history.steps.values()].filter(({ isUndoable }) => isUndoable);
+    const isUnsettled =
+      hasLosers || [...undoable, ...marked].some(({ name }) => history.isInDoubt(name));
     // A deployment may have removed a wait.
     const isUnsure =
       this.#signals.doubt() !== undefined || cursor.unused.some(({ kind }) => kind === "signal");
