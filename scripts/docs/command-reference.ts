@@ -36,6 +36,10 @@ export function exitCodeTable(): string {
 
 function sectionsOf(command: Command, parent: string): readonly string[] {
   const name = `${parent} ${command.name()}`;
+  if (name === "baton jobs") {
+    const links = command.commands.map((child) => `[\`${child.name()}\`](#baton-${child.name()})`);
+    return [`### ${name}`, `${command.description()} See ${links.join(", ")}.`];
+  }
   if (command.commands.length > 0) {
     const children = command.commands.flatMap((child) => sectionsOf(child, name));
     return [`### ${name}\n\n${command.description()}`, ...children];
@@ -58,7 +62,7 @@ function argumentTable(list: readonly Argument[]): readonly string[] {
   if (list.length === 0) return [];
   const rows = list.map((argument) => {
     const choices = argument.argChoices === undefined ? "" : `: ${argument.argChoices.join(", ")}`;
-    return `| \`${argument.name()}\` | ${cell(argument.description + choices)} |`;
+    return `| \`${cell(argument.name())}\` | ${cell(argument.description + choices)} |`;
   });
   return [["| argument | meaning |", "|---|---|", ...rows].join("\n")];
 }

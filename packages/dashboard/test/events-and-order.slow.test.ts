@@ -109,8 +109,8 @@ describe("app events and ordered limits in the dashboard", { skip: whyNoBrowser(
     for (const dead of [deadA, deadB]) await assert.rejects(dead.result());
 
     await page.goto(`${site.origin}/ui/jobs/${nextA.id}`);
-    await page.getByRole("link", { name: deadA.id }).waitFor();
-    await checkScreen(page, "blocked-job");
+    await page.getByRole("link", { name: "comes first" }).click();
+    await page.waitForURL(new RegExp(deadA.id));
     await page.goto(`${site.origin}/ui/limits`);
     await blocked("A").getByTitle(deadA.id).waitFor();
     await checkScreen(page, "blocked-keys");

@@ -17,7 +17,7 @@ const CONFLICT = { tolerated: /status of 412/ };
 /** The server has the overview's first reads made before it is known who asks. */
 const PRELOADS = {
   tolerated:
-    /status of 40[034].*v1\/(queues|workers|jobs|jobs\/errors)\?batonValues=references(&limit=6&searchMs=150|&finishedAfter=24h&limit=200)?$/,
+    /status of 40[034].*v1\/(queues|workers|jobs|jobs\/errors)\?batonValues=references(&hideEndedFunctions=true&limit=6&searchMs=150|&finishedAfter=24h&limit=200)?$/,
 };
 const YEARLY = { rule: { cron: ["0 3 1 1 *"] }, job: { task: "echo" } };
 

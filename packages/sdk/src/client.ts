@@ -219,7 +219,7 @@ export interface Client {
   readonly appEvents: AppEvents;
   /** Incoming webhooks. */
   readonly webhooks: Webhooks;
-  /** Why a job, run or queue is blocked, how to unblock it, and its estimated start. @param name of a job or a run its id */
+  /** Why a job, run or queue is blocked, how to unblock it, and its estimated start; also its app events and batches. @param name of a job or a run its id */
   explain(kind: ExplainedKind, name: string): Promise<Explanation>;
   readonly holds: Holds;
   readonly secrets: Secrets;

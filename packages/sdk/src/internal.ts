@@ -126,3 +126,4 @@ export { baseOf } from "./functions/core/cursor.ts";
 export { createGuestWorker } from "./worker/create-worker.ts";
 export type { GuestWorker } from "./worker/worker.ts";
 export { resolverOptions } from "./worker/isolate/resolver-options.ts";
+export { batchText, deliveryText } from "./portable/relation-text.ts";

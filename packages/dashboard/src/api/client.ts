@@ -43,7 +43,7 @@ export function addressOf(path: string, query: Query = {}): URL {
 
 export type Query = Readonly<Record<string, string | number | readonly string[] | undefined>>;
 
-interface CallOptions {
+export interface CallOptions {
   readonly query?: Query;
   readonly body?: string;
   readonly signal?: AbortSignal;

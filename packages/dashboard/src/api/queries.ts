@@ -30,7 +30,7 @@ import { refreshMs } from "../live/follow.ts";
 import { costMs, measured, restMs } from "../live/rest.ts";
 import { call, get, isGone, parse, tagOf } from "./client.ts";
 import { putTagged } from "./definitions.ts";
-import { FIRST_SEARCH_MS } from "./job-list.ts";
+import { FIRST_SEARCH_MS, getJobs } from "./job-list.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
 const POLL_MS = 5_000;
@@ -101,7 +101,7 @@ export const jobs = (filter: JobFilter, limit = PAGE_ROWS) =>
     queryKey: ["jobs", filter, limit],
     queryFn: ({ queryKey, pageParam: cursor, signal }) =>
       measured(queryKey, () =>
-        get<JobPage>("jobs", {
+        getJobs<JobPage>("jobs", {
           query: { ...filter, limit, cursor, searchMs: FIRST_SEARCH_MS },
           signal,
           isShared: true,
@@ -117,7 +117,7 @@ export const counts = (filter: JobFilter, isExact: boolean) =>
   queryOptions({
     queryKey: ["counts", filter, isExact],
     queryFn: ({ signal }) =>
-      get<JobCounts>("jobs/count", { query: { ...filter, quick: String(!isExact) }, signal }),
+      getJobs<JobCounts>("jobs/count", { query: { ...filter, quick: String(!isExact) }, signal }),
     refetchInterval: COUNT_MS,
     staleTime: COUNT_MS,
   });

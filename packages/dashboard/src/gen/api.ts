@@ -14,6 +14,12 @@ export type AppEvent = {
   readonly quarantinedCount: number;
   /** At most 1,000, quarantined ones first. Empty in lists. */
   readonly deliveries: readonly (AppEventDelivery)[];
+  /** The ordered keys that its quarantined deliveries block. Empty in lists. */
+  readonly blockedKeys: readonly ({
+    readonly limit: string;
+    /** Needs payloads:read. */
+    readonly key: string | null;
+  })[];
 };
 
 /** What an app event did to one job or run. */
@@ -445,6 +451,28 @@ export type Explanation = {
   readonly holds: readonly (Hold)[];
   /** What about the job or run needs a person. */
   readonly risks: readonly (Risk)[];
+  /** The first and the latest 19 app events of the job or run. Empty without app_events:read for all tasks. */
+  readonly events: readonly ({
+    readonly name: string;
+    readonly id: string;
+    readonly at: string;
+    readonly action: "start" | "cancel" | "signal";
+    readonly signal: string | null;
+    readonly state: "delivered" | "pending" | "quarantined" | "dismissed" | "skipped" | "unmatched";
+  })[];
+  /** Of the job's latest 20 attempts, oldest first. */
+  readonly batches: readonly ({
+    /** The job's attempt that ran in it. */
+    readonly attempt: number;
+    readonly size: number;
+    /** Items that failed, timed out or were lost in it. */
+    readonly failedCount: number;
+    /** Up to 10 other items with their present states: dead ones first, then those that failed in it. */
+    readonly others: readonly ({
+      readonly jobId: string;
+      readonly state: "waiting" | "scheduled" | "queued" | "running" | "succeeded" | "dead" | "cancelled";
+    })[];
+  })[];
   /** Jobs that wait in the queue, or that start before the job. */
   readonly waitingCount: number | null;
   /** Estimated job start or queue drain time, with a 95 % confidence interval. */
@@ -483,6 +511,21 @@ export type Hold = {
   readonly until: string | null;
   /** The command that resolves it; also included in the message. */
   readonly command: string | null;
+  /** Of turn_awaited and key_blocked: the job or quarantined app event that comes first. */
+  readonly blocker: {
+    readonly jobId: string | null;
+    readonly event: string | null;
+    readonly eventId: string | null;
+  } | null;
+  /** Of slots_busy. */
+  readonly slots: {
+    /** Slots that the job takes. */
+    readonly needed: number;
+    /** Free slots of the worker that has the most. */
+    readonly freeMax: number;
+    /** Workers that can run the job. */
+    readonly workerCount: number;
+  } | null;
 };
 
 /** The caller's identity. namespaces and tasks are null if unrestricted. */
@@ -1522,9 +1565,9 @@ export type SchedulePage = {
 export type SearchPage = {
   /** Newest first, but a run comes before its steps. */
   readonly items: readonly ({
-    readonly kind: "job" | "run";
+    readonly kind: "job" | "run" | "event";
     readonly id: string;
-    /** Its task or workflow. Empty for an item of `each`. */
+    /** Its task, workflow or event name. Empty for an item of `each`. */
     readonly name: string;
     readonly state: string;
     /** Of an unfinished run. */
@@ -1540,6 +1583,8 @@ export type SearchPage = {
     readonly excerpt: string;
     /** The step whose result has it. */
     readonly step: string | null;
+    /** Of an app event: the id that it was emitted with. */
+    readonly eventId: string | null;
   })[];
   readonly nextCursor: string | null;
   /** Older jobs and runs were not searched yet. null: the search is complete. */

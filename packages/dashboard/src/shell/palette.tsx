@@ -96,7 +96,7 @@ export function Palette({ onClose, onShortcuts }: PaletteProps) {
   return (
     <Dialog title="Go to or do" look="palette" onClose={onClose}>
       <Combobox
-        label="Search jobs and runs, or go to a place"
+        label="Search jobs, runs and events, or go to a place"
         onText={setWanted}
         icon={<Search size={18} aria-hidden="true" />}
         offersFor={offersFor}

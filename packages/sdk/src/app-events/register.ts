@@ -70,8 +70,10 @@ export function subscriptionsRefused(
 export function refusalOfDeclared(workflow: Workflow, error: unknown): Error | undefined {
   const { declared } = workflow[WORKFLOW];
   if (declared === undefined || !(error instanceof BatonError)) return undefined;
+  const { problems } = error.details;
+  const field: unknown = Array.isArray(problems) && Reflect.get(Object(problems[0]), "field");
   const option = (["cancelOn", "signalOn"] as const).find((one) =>
-    error.message.includes(`${one}[`),
+    String(field).startsWith(`${one}[`),
   );
   return option ? badDeclaration(declared.subject, option, error.message) : error;
 }

@@ -1,12 +1,12 @@
-/** The search over jobs and runs. */
+/** The search over jobs, runs and app events. */
 import { checkOptionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/job.ts";
 import type { Calls } from "../transport/services.ts";
 
 export interface SearchOptions {
-  /** @default both */
-  readonly kind?: "job" | "run" | undefined;
+  /** `event` searches app events. @default jobs and runs */
+  readonly kind?: "job" | "run" | "event" | undefined;
   /** The time budget, at most 3,000. @default 200 once there are hits, otherwise 3,000 */
   readonly searchMs?: number | undefined;
   /** 1 to 1,000. @default 50 */

@@ -1,4 +1,4 @@
-/** How the command ends, for scripts. docs/cli.md and `baton --help` list the table. */
+/** How the command ends, for scripts. docs/cli.md and `baton help` list the table. */
 
 export const EXIT = {
   ok: 0,

@@ -14,70 +14,90 @@ interface CommandModule {
 
 type Commands = Readonly<Record<string, () => Promise<CommandModule>>>;
 
-/** The group "Run" of the help. */
-const RUN_COMMANDS: Commands = {
-  init: () => import("./commands/init.ts"),
-  dev: () => import("./commands/dev.ts"),
-  server: () => import("./commands/server.ts"),
-  worker: () => import("./commands/worker.ts"),
-  cluster: () => import("./commands/cluster.ts"),
-  doctor: () => import("./commands/doctor.ts"),
-  torture: () => import("./commands/torture.ts"),
-  "test-server": () => import("./commands/test-server.ts"),
-  embed: () => import("./commands/embed.ts"),
-  migrate: () => import("./commands/migrate.ts"),
-  config: () => import("./commands/config.ts"),
-  plugins: () => import("./commands/plugins.ts"),
-  certs: () => import("./commands/access/certs.ts"),
+/** In the order of the help, a line for each group. Each is loaded only when it is needed: a client command needs no server. */
+const GROUPS: Readonly<Record<string, Commands>> = {
+  Project: {
+    init: () => import("./commands/init.ts"),
+    dev: () => import("./commands/dev.ts"),
+    import: () => import("./commands/import.ts"),
+    mcp: () => import("./commands/mcp.ts"),
+    completion: () => import("./commands/completion.ts"),
+  },
+  Jobs: {
+    jobs: () => import("./commands/jobs/jobs.ts"),
+    submit: () => import("./commands/jobs/submit.ts"),
+    status: () => import("./commands/jobs/status.ts"),
+    list: () => import("./commands/jobs/list.ts"),
+    watch: () => import("./commands/jobs/watch.ts"),
+    logs: () => import("./commands/jobs/logs.ts"),
+    cancel: () => import("./commands/jobs/cancel.ts"),
+    dlq: () => import("./commands/jobs/dlq.ts"),
+    "bulk-changes": () => import("./commands/jobs/bulk-changes.ts"),
+  },
+  Workflows: {
+    workflows: () => import("./commands/workflows.ts"),
+    runs: () => import("./commands/runs.ts"),
+    streams: () => import("./commands/streams.ts"),
+  },
+  Schedules: {
+    schedules: () => import("./commands/schedules.ts"),
+    calendars: () => import("./commands/calendars.ts"),
+  },
+  Events: {
+    emit: () => import("./commands/app-events/emit.ts"),
+    "app-events": () => import("./commands/app-events/app-events.ts"),
+    webhooks: () => import("./commands/webhooks.ts"),
+    outbox: () => import("./commands/jobs/outbox.ts"),
+  },
+  Queues: {
+    queues: () => import("./commands/jobs/queues.ts"),
+    tasks: () => import("./commands/jobs/tasks.ts"),
+    limits: () => import("./commands/jobs/limits.ts"),
+    pause: () => import("./commands/jobs/pause.ts"),
+    resume: () => import("./commands/jobs/resume.ts"),
+    holds: () => import("./commands/jobs/holds.ts"),
+  },
+  Diagnosis: {
+    doctor: () => import("./commands/doctor.ts"),
+    explain: () => import("./commands/jobs/explain.ts"),
+    search: () => import("./commands/search.ts"),
+  },
+  Alerts: {
+    channels: () => import("./commands/channels.ts"),
+    undelivered: () => import("./commands/undelivered.ts"),
+  },
+  Workers: {
+    worker: () => import("./commands/worker.ts"),
+    workers: () => import("./commands/jobs/workers.ts"),
+    deployments: () => import("./commands/deployments/deployments.ts"),
+  },
+  Servers: {
+    server: () => import("./commands/server.ts"),
+    servers: () => import("./commands/servers.ts"),
+    cluster: () => import("./commands/cluster.ts"),
+    migrate: () => import("./commands/migrate.ts"),
+    config: () => import("./commands/config.ts"),
+    plugins: () => import("./commands/plugins.ts"),
+    embed: () => import("./commands/embed.ts"),
+  },
+  Access: {
+    login: () => import("./commands/access/login.ts"),
+    keys: () => import("./commands/access/keys.ts"),
+    tokens: () => import("./commands/access/tokens.ts"),
+    roles: () => import("./commands/access/roles.ts"),
+    namespaces: () => import("./commands/access/namespaces.ts"),
+    quota: () => import("./commands/access/quota.ts"),
+    secrets: () => import("./commands/access/secrets.ts"),
+    certs: () => import("./commands/access/certs.ts"),
+    audit: () => import("./commands/access/audit.ts"),
+  },
+  Tests: {
+    "test-server": () => import("./commands/test-server.ts"),
+    torture: () => import("./commands/torture.ts"),
+  },
 };
 
-/** In the order of the help. Each is loaded only when it is needed: a client command needs no server. */
-const COMMANDS: Commands = {
-  ...RUN_COMMANDS,
-  submit: () => import("./commands/jobs/submit.ts"),
-  status: () => import("./commands/jobs/status.ts"),
-  list: () => import("./commands/jobs/list.ts"),
-  search: () => import("./commands/search.ts"),
-  watch: () => import("./commands/jobs/watch.ts"),
-  logs: () => import("./commands/jobs/logs.ts"),
-  cancel: () => import("./commands/jobs/cancel.ts"),
-  dlq: () => import("./commands/jobs/dlq.ts"),
-  "bulk-changes": () => import("./commands/jobs/bulk-changes.ts"),
-  outbox: () => import("./commands/jobs/outbox.ts"),
-  schedules: () => import("./commands/schedules.ts"),
-  channels: () => import("./commands/channels.ts"),
-  undelivered: () => import("./commands/undelivered.ts"),
-  calendars: () => import("./commands/calendars.ts"),
-  workflows: () => import("./commands/workflows.ts"),
-  runs: () => import("./commands/runs.ts"),
-  streams: () => import("./commands/streams.ts"),
-  webhooks: () => import("./commands/webhooks.ts"),
-  emit: () => import("./commands/app-events/emit.ts"),
-  "app-events": () => import("./commands/app-events/app-events.ts"),
-  explain: () => import("./commands/jobs/explain.ts"),
-  pause: () => import("./commands/jobs/pause.ts"),
-  resume: () => import("./commands/jobs/resume.ts"),
-  holds: () => import("./commands/jobs/holds.ts"),
-  import: () => import("./commands/import.ts"),
-  queues: () => import("./commands/jobs/queues.ts"),
-  tasks: () => import("./commands/jobs/tasks.ts"),
-  workers: () => import("./commands/jobs/workers.ts"),
-  deployments: () => import("./commands/deployments/deployments.ts"),
-  servers: () => import("./commands/servers.ts"),
-  limits: () => import("./commands/jobs/limits.ts"),
-  secrets: () => import("./commands/access/secrets.ts"),
-  namespaces: () => import("./commands/access/namespaces.ts"),
-  quota: () => import("./commands/access/quota.ts"),
-  login: () => import("./commands/access/login.ts"),
-  keys: () => import("./commands/access/keys.ts"),
-  tokens: () => import("./commands/access/tokens.ts"),
-  audit: () => import("./commands/access/audit.ts"),
-  roles: () => import("./commands/access/roles.ts"),
-  mcp: () => import("./commands/mcp.ts"),
-  completion: () => import("./commands/completion.ts"),
-};
-
-export const COMMAND_NAMES: readonly string[] = Object.keys(COMMANDS);
+export const COMMAND_NAMES: readonly string[] = Object.values(GROUPS).flatMap(Object.keys);
 
 /**
  * Makes the program.
@@ -98,19 +118,36 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
       styleTitle: (text) => forTerminal(paint("bold", text)),
       styleSubcommandTerm: (text) => forTerminal(paint("cyan", text)),
       styleOptionTerm: (text) => forTerminal(paint("cyan", text)),
-    })
-    .addHelpText("after", () => `\n${exitCodesText()}`);
-  const isAlone = argv[0] !== "completion" && Object.hasOwn(COMMANDS, argv[0] ?? "");
-  for (const [name, load] of Object.entries(COMMANDS)) {
-    if (isAlone && argv[0] !== name) continue;
-    const { createCommand } = await load();
-    const command = createCommand();
-    command.helpGroup(name in RUN_COMMANDS ? "Run:" : name === "completion" ? "Other:" : "Use:");
-    inherit(command, program);
-    program.addCommand(command);
-  }
+    });
+  const isAlone = argv[0] !== "completion" && COMMAND_NAMES.includes(argv[0] ?? "");
+  for (const [group, commands] of Object.entries(GROUPS))
+    for (const [name, load] of Object.entries(commands)) {
+      if (isAlone && argv[0] !== name) continue;
+      const command = (await load()).createCommand().helpGroup(`${group}:`);
+      inherit(command, program);
+      program.addCommand(command);
+    }
+  // After the commands, which would inherit it.
+  if (argv[0] === "help") program.addHelpText("after", () => `\n${exitCodesText()}`);
+  else program.configureHelp({ formatHelp: shortHelp });
   const help = new Command("help").argument("[command]").description("Prints help for a command.");
-  return program.addHelpCommand(help.helpOption(false).helpGroup("Other:"));
+  return program.addHelpCommand(help.helpOption(false).helpGroup("Project:"));
+}
+
+/** Fits a screen of 24 × 80. */
+function shortHelp(program: Command): string {
+  const groups = Object.entries(GROUPS).map(
+    ([group, commands]) =>
+      `${paint("bold", group.padEnd(11))}${paint("cyan", Object.keys(commands).join(", "))}`,
+  );
+  return forTerminal(
+    [
+      `Usage: baton [--version] [${ENV_FILE_OPTION} <file>] <command>`,
+      program.description(),
+      groups.join("\n"),
+      '"baton <command> --help" explains a command.\n"baton help" describes them all, and lists the exit codes.\n',
+    ].join("\n\n"),
+  );
 }
 
 /** Commander does so itself only for commands that are made by `program.command()`. */

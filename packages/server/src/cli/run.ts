@@ -5,6 +5,7 @@ import { embeddedAddresses } from "../embed/directory.ts";
 import { EXIT } from "./exit-codes.ts";
 import { describeFailure, failureJson, failureText } from "./failure.ts";
 import { loadEnvFiles } from "./input/env-file.ts";
+import { expandShortIds } from "./input/short-ids.ts";
 import { errorPage, manualLine } from "./output/manual-link.ts";
 import { endWithReader, note } from "./output/output.ts";
 import { forgetWarnings } from "./output/warnings.ts";
@@ -22,6 +23,7 @@ export async function run(given: readonly string[]): Promise<string> {
     program = await createProgram(argv);
     program.hook("preAction", (_program, command) => {
       ({ address } = command.opts<{ readonly address?: string }>());
+      return expandShortIds(command);
     });
     await program.parseAsync(argv, { from: "user" });
   } catch (error) {

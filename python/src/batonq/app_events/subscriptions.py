@@ -49,8 +49,9 @@ class Subscriptions:
         """None if it declares nothing."""
         problem = error.message.replace("runKey", "run_key")
         problem = problem.replace("cancelOn", "cancel_on").replace("signalOn", "signal_on")
-        named = (option for option in ("cancel_on", "signal_on") if option in problem)
-        example = next(named, None) if error.code == "invalid_workflow" else None
+        first, *_ = error.details.get("problems") or [{}]
+        option = first.get("field", "").partition("[")[0]
+        example = {"cancelOn": "cancel_on", "signalOn": "signal_on"}.get(option)
         own = (one for one in self.declared if one.kind == "workflow" and one.name == name)
         return next((one.refusal(error.code, problem, example) for one in own), None)
 

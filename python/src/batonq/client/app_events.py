@@ -60,6 +60,13 @@ class AppEventDelivery(NamedTuple):
     error: str | None
 
 
+class BlockedKey(NamedTuple):
+    """An ordered key that a quarantined delivery blocks."""
+
+    limit: str
+    key: str | None
+
+
 class AppEvent(NamedTuple):
     """Only `get` fills `payload`, and `list` leaves `deliveries` empty."""
 
@@ -72,6 +79,7 @@ class AppEvent(NamedTuple):
     pending_count: int
     quarantined_count: int
     deliveries: list[AppEventDelivery]
+    blocked_keys: list[BlockedKey] = []  # noqa: RUF012
 
 
 class AppSubscription(NamedTuple):

@@ -10,6 +10,7 @@ from typing_extensions import Self, TypeVar, Unpack
 from . import app_events, jobs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
+from .explanation import Explanation
 from .remote import Handle
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
 
@@ -101,6 +102,10 @@ class AsyncJobHandle(Handle, Generic[R]):
         await self._job.locate(timeout)
         result: R = await self._job.result(timeout)
         return result
+
+    async def explain(self) -> Explanation:
+        """Returns why the job waits, the keys that it blocks, its app events and its batches."""
+        return await self._job.explain()
 
     async def get(self) -> Job:
         """Returns the job as it is now, with its attempts."""
@@ -194,6 +199,10 @@ class AsyncRunHandle(Handle, Generic[R]):
         """Waits for the end. Raises `RunFailedError`, or `deadline_exceeded` while it continues."""
         result: R = await self._run.result(timeout)
         return result
+
+    async def explain(self) -> Explanation:
+        """Returns why the run waits, the risks that it has, and its app events."""
+        return await self._run.explain()
 
     async def get(self) -> Run:
         """Returns the run as it is now, with its steps."""

@@ -10,6 +10,7 @@ from typing_extensions import Self, TypeVar, Unpack
 from . import app_events, jobs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
+from .explanation import Explanation
 from .http.driver import BlockingDriver, block, block_each
 from .remote import Handle
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
@@ -99,6 +100,10 @@ class JobHandle(Handle, Generic[R]):
         block(self._job.locate(timeout))
         result: R = block(self._job.result(timeout))
         return result
+
+    def explain(self) -> Explanation:
+        """Returns why the job waits, the keys that it blocks, its app events and its batches."""
+        return block(self._job.explain())
 
     def get(self) -> Job:
         """Returns the job as it is now, with its attempts."""
@@ -190,6 +195,10 @@ class RunHandle(Handle, Generic[R]):
         """Waits for the end. Raises `RunFailedError`, or `deadline_exceeded` while it continues."""
         result: R = block(self._run.result(timeout))
         return result
+
+    def explain(self) -> Explanation:
+        """Returns why the run waits, the risks that it has, and its app events."""
+        return block(self._run.explain())
 
     def get(self) -> Run:
         """Returns the run as it is now, with its steps."""

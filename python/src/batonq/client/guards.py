@@ -8,8 +8,8 @@ from typing import Protocol
 from weakref import WeakSet
 
 from ..errors import refuse
+from .explanation import AwaitedJob
 from .http.driver import BlockingDriver, Driver
-from .views import Job
 
 
 class Waiter(Protocol):
@@ -20,7 +20,7 @@ class Waiter(Protocol):
     def note(self, subject: str, change: int) -> None:
         """A wait begins or ends."""
 
-    def check(self, awaited: Job) -> None:
+    def check(self, awaited: AwaitedJob) -> None:
         """Raises if that job can never start."""
 
 

@@ -13,6 +13,7 @@ from ..tasks import Call, Task
 from ..tracing import trace_parent
 from ..untidy import warn_once
 from .api import Api, body_of, defining, new_id, segment, wait_of
+from .explanation import AwaitedJob
 from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
@@ -69,7 +70,7 @@ class RemoteJob(Remote):
             wait.check()
             if waiter and job["state"] != "running":
                 job = await self.api.poll(lambda _: Request("GET", self.path), wait)
-                waiter.check(view_of(Job, job))
+                waiter.check(view_of(AwaitedJob, job))
 
 
 async def enqueue(

@@ -14,6 +14,7 @@ from ..errors import BatonError, milliseconds, refuse, shown
 from ..signature import Signature
 from ..typed.restoring import without_marks
 from .api import Api, body_of, segment
+from .explanation import Explanation
 from .http.transport import Request
 from .http.waits import Wait, events
 from .views import LogLine, StreamChunk, StreamEnd, StreamEvent, StreamReset, view_of
@@ -81,6 +82,10 @@ class Remote:
     @property
     def path(self) -> str:
         return f"/{self.collection}/{self._own_id}"
+
+    async def explain(self) -> Explanation:
+        await self.locate()
+        return view_of(Explanation, await self.api.get(f"{self.path}/explanation"))
 
     async def logs(self) -> AsyncGenerator[LogLine, None]:
         await self.locate()

@@ -58,8 +58,7 @@ def read_registration(code: Registered, registration: wire.Registration) -> bool
     is_final = True
     # Workflows first: their subscriptions are refused for the same cause, which says less.
     for one in sorted(registration.refusals, key=lambda one: one.kind != "workflow"):
-        is_cause = one.HasField("index") and one.code == "invalid_argument"
-        error = BatonError(one.code, one.message, {"index": one.index} if is_cause else {})
+        error = _error_of(one)
         workflow = code.workflows.get(one.name, {}) if one.kind == "workflow" else {}
         if _is_transient(error, awaits_upgrade=not _has_rules(workflow)):
             _logger.warning('the %s "%s" is not stored yet: %s', one.kind, one.name, error)
@@ -71,6 +70,15 @@ def read_registration(code: Registered, registration: wire.Registration) -> bool
         else:
             _logger.error("the server refused the %ss: %s", one.kind, error)
     return is_final
+
+
+def _error_of(refusal: wire.DeclarationRefusal) -> BatonError:
+    details: dict[str, Any] = {"isUpgrading": refusal.is_upgrading}
+    if refusal.HasField("index") and refusal.code == "invalid_argument":
+        details["index"] = refusal.index
+    if refusal.code == "invalid_workflow":
+        details["problems"] = [{"field": refusal.field}]
+    return BatonError(refusal.code, refusal.message, details)
 
 
 def _fail(code: Registered, refusal: BatonError) -> None:
@@ -91,8 +99,9 @@ def _has_rules(workflow: Mapping[str, Any]) -> bool:
 
 
 def _is_transient(error: BatonError, *, awaits_upgrade: bool) -> bool:
-    # Only its text tells an unfinished upgrade from an outage.
-    return error.code in _TRANSIENT and (awaits_upgrade or "older release" not in error.message)
+    # Released servers, which know no manifests, say it only in their text.
+    is_upgrading = error.details.get("isUpgrading", "older release" in error.message)
+    return error.code in _TRANSIENT and (awaits_upgrade or not is_upgrading)
 
 
 async def register(host: Host, code: Registered, features: Sequence[str]) -> None:

@@ -5,7 +5,7 @@ import threading
 from collections import Counter
 from collections.abc import Callable
 
-from ..client.views import Job
+from ..client.explanation import AwaitedJob, WaitReason
 from ..errors import BatonError
 from ..pipe import now
 from ..untidy import warn_once
@@ -57,11 +57,9 @@ class Waits:
                     *(self._subject, _ADVICE),
                 )
 
-    def check(self, serial: int, awaited: Job) -> None:
+    def check(self, serial: int, awaited: AwaitedJob) -> None:
         """Refuses the wait that completes a deadlock, which frees a slot."""
-        holds = {hold.kind: hold.message for hold in awaited.holds}
-        # In the singular, the server says that no other worker has the task.
-        is_alone = " of the worker " in holds.get("slots_busy", "")
+        is_alone = any(map(_fills_only_worker, awaited.holds))
         if not is_alone or not self._serves(awaited.task, awaited.queue):
             return
         with self._lock:
@@ -91,18 +89,30 @@ class JobWaits:
     def note(self, subject: str, change: int) -> None:
         self._note(self._serial, subject, change)
 
-    def check(self, awaited: Job) -> None:
-        holds = {hold.kind: hold.message for hold in awaited.holds}
-        if "limit_reached" in holds:
+    def check(self, awaited: AwaitedJob) -> None:
+        if any(hold.kind == "limit_reached" for hold in awaited.holds):
             warn_once(
                 f"A handler waits for a job of {awaited.task}, which waits for a limit. "
                 f"If the handler holds the permit, this is a deadlock; {_ADVICE}."
             )
         # Some slots may be free, so the worker does not count as full.
-        if holds.get("slots_busy", "").startswith("The job takes "):
+        if any(map(_lacks_several_slots, awaited.holds)):
             warn_once(
                 f"A handler waits for a job of {awaited.task}, which needs several slots. "
                 f"If the handler holds one of them, this is a deadlock; {_ADVICE}."
             )
         if self._waits:
             self._waits.check(self._serial, awaited)
+
+
+def _fills_only_worker(hold: WaitReason) -> bool:
+    if slots := hold.slots:
+        return slots.worker_count == 1 and slots.needed == 1 and slots.free_max == 0
+    # Released servers send only their text, here and below.
+    return hold.kind == "slots_busy" and " of the worker " in hold.message
+
+
+def _lacks_several_slots(hold: WaitReason) -> bool:
+    if slots := hold.slots:
+        return slots.needed > max(1, slots.free_max)
+    return hold.kind == "slots_busy" and hold.message.startswith("The job takes ")

@@ -40,12 +40,17 @@ export function AppEventScreen() {
   }
   if (data === undefined) return <Unread title="App event" error={error} />;
   const { event, payload = "null" } = data;
+  // An older server sends none.
+  const blocked = (event.blockedKeys ?? []).map(({ limit, key }) =>
+    key ? `key ${key} of ${limit}` : limit,
+  );
   const facts = {
     Id: <code>{visibleText(event.id)}</code>,
     Emitted: <ExactTime at={event.at} />,
     By: event.emittedBy !== "" && visibleText(event.emittedBy),
     Subscribers: numberText(event.subscriberCount),
     Pending: event.pendingCount > 0 && numberText(event.pendingCount),
+    Blocks: blocked.length > 0 && <Link to="/limits">{visibleText(blocked.join(", "))}</Link>,
   };
   return (
     <Page title={visibleText(event.name)} above={above} beside={<EventMark event={event} />}>

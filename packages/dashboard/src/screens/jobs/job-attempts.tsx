@@ -1,12 +1,21 @@
+import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
+import { explanation } from "../../api/queries.ts";
 import type { Attempt } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { lazyPart } from "../../parts/lazy-part.tsx";
 import { Section } from "../../parts/page.tsx";
 import { StackTrace } from "../../parts/stack-trace.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { ExactTime, Took } from "../../parts/time.tsx";
+import type { Batch } from "../relations.tsx";
 import table from "../../parts/table.module.css";
 import styles from "./job-attempts.module.css";
+
+const BatchOfAttempt = lazyPart(
+  "its batch",
+  async () => (await import("../relations.tsx")).BatchOfAttempt,
+);
 
 interface AttemptsProps {
   readonly jobId: string;
@@ -16,6 +25,7 @@ interface AttemptsProps {
 /** Every try of a job, the latest first, each with its own error. */
 export function Attempts({ jobId, attempts }: AttemptsProps) {
   const [before, last] = attempts.slice(-2);
+  const { data } = useQuery(explanation("jobs", jobId));
   return (
     <Section
       title="Attempts"
@@ -31,14 +41,24 @@ export function Attempts({ jobId, attempts }: AttemptsProps) {
         )
       }
     >
-      <AttemptList attempts={attempts} />
+      <AttemptList attempts={attempts} batches={data?.batches ?? []} />
     </Section>
   );
 }
 
-export function AttemptList({ attempts }: Pick<AttemptsProps, "attempts">) {
+interface AttemptListProps extends Pick<AttemptsProps, "attempts"> {
+  readonly batches?: readonly Batch[];
+}
+
+export function AttemptList({ attempts, batches }: AttemptListProps) {
   // After a repair, the attempts of a step count from 1 again.
-  const items = attempts.map((attempt, index) => <AttemptItem key={index} attempt={attempt} />);
+  const items = attempts.map((attempt, index) => (
+    <AttemptItem
+      key={index}
+      attempt={attempt}
+      batch={batches?.find((one) => one.attempt === attempt.attempt)}
+    />
+  ));
   return (
     <ol className={table.frame} aria-label="Attempts">
       {items.toReversed()}
@@ -46,7 +66,13 @@ export function AttemptList({ attempts }: Pick<AttemptsProps, "attempts">) {
   );
 }
 
-function AttemptItem({ attempt }: { readonly attempt: Attempt }) {
+function AttemptItem({
+  attempt,
+  batch,
+}: {
+  readonly attempt: Attempt;
+  readonly batch: Batch | undefined;
+}) {
   const { error, worker } = attempt;
   const from = attempt.startedAt ?? attempt.leasedAt;
   return (
@@ -66,6 +92,11 @@ function AttemptItem({ attempt }: { readonly attempt: Attempt }) {
         )}
         {worker !== null && <span className={table.soft}>on {worker}</span>}
       </div>
+      {batch !== undefined && (
+        <div className={styles.detail}>
+          <BatchOfAttempt batch={batch} />
+        </div>
+      )}
       {error !== null && (
         <div className={styles.error}>
           <p>

@@ -1,14 +1,13 @@
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, Navigate, useParams } from "@tanstack/react-router";
 import { Ban, GitCompare, Pencil, RotateCw, Route } from "lucide-react";
-import { type ComponentType, lazy, Suspense, useState } from "react";
+import { useState } from "react";
 
 import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
 import { forgetLeftLists } from "../../api/job-list.ts";
 import { cancelJob, FINAL_STATES, job as jobQuery, redriveJob } from "../../api/queries.ts";
 import { run as runQuery } from "../../api/runs.ts";
-import type { StreamOwner } from "../../api/streams.ts";
 import type { Job, JobWithAttempts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
@@ -17,6 +16,7 @@ import { Copy } from "../../parts/copy.tsx";
 import { ReasonDialog } from "../../parts/dialog.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
+import { lazyPart } from "../../parts/lazy-part.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -31,12 +31,10 @@ import { originalOf, RepairNote, useRepair, type Repair } from "./job-repair.tsx
 import styles from "./job.module.css";
 import { UnknownId } from "./unknown-id.tsx";
 
-// The rest of the page must stay if this cannot be loaded, as after an upgrade of the server.
-const Streams = lazy<ComponentType<StreamOwner>>(() =>
-  import("./streams.tsx").then(
-    (loaded) => ({ default: loaded.Streams }),
-    () => ({ default: () => <p>Reload the page to see streams.</p> }),
-  ),
+const Streams = lazyPart("streams", async () => (await import("./streams.tsx")).Streams);
+const Relations = lazyPart(
+  "app events and risks",
+  async () => (await import("../relations.tsx")).Relations,
 );
 
 /** Everything about one job: what happened, why, and what can be done about it. */
@@ -70,6 +68,7 @@ export function JobScreen() {
       <RepairNote job={job} repair={repair} />
       {job.state === "dead" && job.runId !== null && <ParentNote runId={job.runId} />}
       <JobHolds job={job} />
+      <Relations kind="jobs" id={job.id} />
       <JobLife job={job} />
       <Facts job={job} />
       <div className={styles.payloads}>
@@ -88,13 +87,11 @@ export function JobScreen() {
         )}
       </div>
       {(job.runId === null || mayReadRuns) && (
-        <Suspense>
-          <Streams
-            key={id}
-            owner={job.runId === null ? `jobs/${job.id}` : `runs/${job.runId}`}
-            finishedAt={job.finishedAt}
-          />
-        </Suspense>
+        <Streams
+          key={id}
+          owner={job.runId === null ? `jobs/${job.id}` : `runs/${job.runId}`}
+          finishedAt={job.finishedAt}
+        />
       )}
       {job.attempts.length > 0 && <Attempts jobId={id} attempts={job.attempts} />}
       <JobLog id={id} isOver={FINAL_STATES.includes(job.state)} />
@@ -157,7 +154,9 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
   const onSettled = () => {
     forgetLeftLists(client);
     return Promise.all(
-      [["job", job.id], ["runs"]].map((queryKey) => client.invalidateQueries({ queryKey })),
+      [["job", job.id], ["runs"], ["explanation"]].map((queryKey) =>
+        client.invalidateQueries({ queryKey }),
+      ),
     );
   };
   const cancel = useMutation({

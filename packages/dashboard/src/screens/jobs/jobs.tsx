@@ -8,7 +8,7 @@ import { Link, Navigate, useNavigate, useSearch } from "@tanstack/react-router";
 import { ArrowUp, Ban, Plus, RotateCw, X } from "lucide-react";
 import { useCallback, useEffect, useState } from "react";
 
-import { useIdentity } from "../../api/identity.ts";
+import { useIdentity, useLacks } from "../../api/identity.ts";
 import { jobPages, type JobPages, useLiveJobs } from "../../api/job-list.ts";
 import { counts, FINAL_STATES } from "../../api/queries.ts";
 import { askBulk } from "../../bulk-question.ts";
@@ -65,7 +65,18 @@ export function Jobs() {
     >
       <FilterBar filter={filter} />
       <List filter={filter} />
+      {(filter.task ?? filter.idPrefix) === undefined && <FunctionNote />}
     </Page>
+  );
+}
+
+function FunctionNote() {
+  if (useLacks("runs:read")) return null;
+  return (
+    <p className={`${table.more} ${table.small}`}>
+      Durable functions show here only while their jobs are unfinished or dead. Their history is
+      under Runs.
+    </p>
   );
 }
 

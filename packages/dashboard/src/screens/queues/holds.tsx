@@ -117,22 +117,23 @@ function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
   );
 }
 
-const ORDERED: readonly string[] = ["turn_awaited", "key_blocked"];
-/** The last match, because the user's key comes earlier in the message. */
-const FIRST_JOB = /^(.* job )([\da-f-]{36})(.*)$/s;
-
-/** The message, with a link to the job that comes first in an ordered key. */
+/** The message, with a link to what comes first in an ordered key. */
 function Reason({ hold }: { readonly hold: Hold }) {
-  const text = visibleText(reasonOf(hold));
-  const [, before, id, after] = FIRST_JOB.exec(text) ?? [];
-  if (id === undefined || !ORDERED.includes(hold.kind)) return text;
+  const { jobId, event, eventId } = hold.blocker ?? {};
+  const text = reasonOf(hold);
   return (
     <>
-      {before}
-      <Link to="/jobs/$id" params={{ id }} className={styles.link}>
-        {id}
-      </Link>
-      {after}
+      {visibleText(jobId ? text.replaceAll(jobId, jobId.slice(-8)) : text)}
+      {jobId && (
+        <Link to="/jobs/$id" params={{ id: jobId }} className={styles.link}>
+          Open the job that comes first
+        </Link>
+      )}
+      {event && eventId && (
+        <Link to="/app-events/event" search={{ name: event, id: eventId }} className={styles.link}>
+          Open the app event
+        </Link>
+      )}
     </>
   );
 }

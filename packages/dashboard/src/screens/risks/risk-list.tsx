@@ -31,15 +31,20 @@ export function RiskList({
           {error.message}
         </Note>
       )}
-      {data !== undefined && data.length > 0 && (
-        <ul className={styles.risks} aria-label="Needs your attention">
-          {data.map((risk) => (
-            <Suspense key={`${risk.kind} ${risk.namespace}`} fallback={<li>{risk.cause}</li>}>
-              <Entry risk={risk} />
-            </Suspense>
-          ))}
-        </ul>
-      )}
+      <Risks risks={data ?? []} />
     </>
+  );
+}
+
+export function Risks({ risks }: { readonly risks: readonly Risk[] }) {
+  if (risks.length === 0) return null;
+  return (
+    <ul className={styles.risks} aria-label="Needs your attention">
+      {risks.map((risk) => (
+        <Suspense key={`${risk.kind} ${risk.namespace}`} fallback={<li>{risk.cause}</li>}>
+          <Entry risk={risk} />
+        </Suspense>
+      ))}
+    </ul>
   );
 }

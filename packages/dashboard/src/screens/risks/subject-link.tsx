@@ -31,7 +31,7 @@ export function SubjectLink({
   const page = pageOf(kind, subject);
   const { name, limit, key, step, workflow } = subject;
   // Ids say little, and the page has them.
-  const ofKey = key && limit && `${key} of ${limit}`;
+  const ofKey = key && limit && `key ${key} of ${limit}`;
   const text = visibleText(ofKey || (step && workflow ? `${step} of ${workflow}` : name));
   return page === undefined ? <strong>{text}</strong> : <Link {...page}>{text}</Link>;
 }

@@ -26,6 +26,7 @@ import { stepTree } from "../../run/step-tree.ts";
 import { StreamChoice } from "../jobs/streams.tsx";
 import { UnknownId } from "../jobs/unknown-id.tsx";
 import { RunHolds } from "../queues/holds.tsx";
+import { Relations } from "../relations.tsx";
 import { nameOf } from "../workflows/run-list.tsx";
 import { ParentNote } from "./parent-note.tsx";
 import { RunActions } from "./run-actions.tsx";
@@ -67,6 +68,7 @@ export function RunScreen() {
         <Note key={text} look="warning" title={visibleText(text)} />
       ))}
       {run.parentId !== null && <ParentNote runId={run.id} />}
+      <Relations kind="runs" id={run.id} />
       <Work key={run.id} details={data} offset={offset} />
     </Page>
   );

@@ -5,7 +5,7 @@ import type { SearchAddress } from "../../api/search.ts";
 import { Button } from "../../parts/button.tsx";
 import styles from "./search.module.css";
 
-/** Leads to the search. @param kind absent: jobs and runs */
+/** Leads to the search. @param kind absent: all */
 export function SearchField({ q = "", kind }: SearchAddress) {
   const navigate = useNavigate();
   const [text, setText] = useState(q);
@@ -13,7 +13,7 @@ export function SearchField({ q = "", kind }: SearchAddress) {
     event.preventDefault();
     void navigate({ to: "/search", search: { q: text.trim(), ...(kind && { kind }) } });
   };
-  const label = kind === "run" ? "Search runs" : "Search jobs and runs";
+  const label = kind === undefined ? "Search jobs, runs and events" : `Search ${kind}s`;
   return (
     <form role="search" onSubmit={submit} className={styles.field}>
       <input

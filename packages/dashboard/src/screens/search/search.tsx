@@ -21,24 +21,26 @@ import filters from "../jobs/jobs.module.css";
 
 const ENOUGH_HITS = 20;
 const KINDS = [
-  [undefined, "Jobs and runs"],
-  ["job", "Jobs"],
-  ["run", "Runs"],
+  [undefined, "All", "jobs:read"],
+  ["job", "Jobs", "jobs:read"],
+  ["run", "Runs", "runs:read"],
+  ["event", "App events", "app_events:read"],
 ] as const;
 
-/** The jobs and runs that match a text, newest first. */
+/** The jobs, runs and app events that match a text, newest first. */
 export function SearchScreen() {
   const { q = "", kind } = useSearch({ from: "/search" });
   const address = { q, ...(kind && { kind }) };
-  const mayReadRuns = useMay()("runs:read");
+  const may = useMay();
+  const kinds = KINDS.filter(([, , needs]) => may(needs));
   return (
     <Page title="Search">
       <div className={filters.filters}>
         <SearchField key={q} {...address} />
         <div className={filters.foot}>
           <nav className={filters.chips} aria-label="Kinds">
-            {mayReadRuns &&
-              KINDS.map(([one, words]) => (
+            {kinds.length > 2 &&
+              kinds.map(([one, words]) => (
                 <Link
                   key={words}
                   to="/search"
@@ -73,43 +75,42 @@ export function SearchScreen() {
 }
 
 function Hits(address: SearchAddress) {
-  const { query, hits, last, isSearching } = useHits(address, ENOUGH_HITS);
-  const backTo = last?.searchedBackTo ?? null;
+  const { hits, error, isSearching, isComplete, backTo, arePayloadsSearched, searchOn } = useHits(
+    address,
+    ENOUGH_HITS,
+  );
   return (
     <>
       {hits.length > 0 && <ListTable rows={hits} keyOf={({ id }) => id} columns={COLUMNS} />}
-      {query.error !== null && <Fault error={query.error} title="The search failed" />}
-      {hits.length === 0 && last !== undefined && backTo === null && (
+      {error !== null && <Fault error={error} title="The search failed" />}
+      {hits.length === 0 && isComplete && (
         <Empty title="Nothing matches">
           <Syntax />
         </Empty>
       )}
       <div className={table.more} role="status">
-        {backTo !== null && (
+        {backTo !== undefined && (
           <span>
             Searched back to <ExactTime at={backTo} />
           </span>
         )}
         {isSearching && "Searching …"}
-        {!isSearching && backTo !== null && (
-          <Button onClick={() => void query.fetchNextPage()}>Search on</Button>
-        )}
-        {last !== undefined && backTo === null && "Search complete."}
-        {last?.arePayloadsSearched === false &&
-          " Inputs and results need the permission payloads:read."}
+        {!isSearching && backTo !== undefined && <Button onClick={searchOn}>Search on</Button>}
+        {isComplete && "Search complete."}
+        {arePayloadsSearched === false && " Inputs and results need the permission payloads:read."}
       </div>
     </>
   );
 }
 
 const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
-  "Job or run": (hit) => (
+  Name: (hit) => (
     <>
       <Link {...linkOf(hit)} className={`${table.rowLink} ${table.noWrap}`} data-row>
         {nameOf({ workflow: hit.name })}
       </Link>
       <div className={`${table.small} ${table.noWrap}`}>
-        {kindOf(hit)} <ShortId id={hit.id} />
+        {kindOf(hit)} {hit.kind !== "event" && <ShortId id={hit.id} />}
       </div>
     </>
   ),

@@ -64,8 +64,9 @@ export function readRegistration(
   { refusals, warnings }: Registration,
 ): Error | undefined {
   for (const warning of warnings) settings.logger.warn(warning);
-  const errors = refusals.map(({ kind, name, index, code, message }): Error | undefined => {
-    const error = new BatonError(code, message, code === "invalid_argument" ? { index } : {});
+  const errors = refusals.map(({ kind, name, index, code, message, field }): Error | undefined => {
+    const details = code === "invalid_workflow" ? { problems: [{ field, message }] } : {};
+    const error = new BatonError(code, message, code === "invalid_argument" ? { index } : details);
     if (kind === "subscription") return subscriptionsRefused(settings, error);
     const workflow =
       kind === "workflow" ? settings.workflows.find((one) => one.name === name) : undefined;

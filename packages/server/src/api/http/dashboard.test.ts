@@ -45,7 +45,7 @@ describe("the dashboard's files", () => {
     const { body } = await app.inject("/ui/jobs?task=mail&state=dead&tag=%22%3E");
 
     const query =
-      "batonValues=references&amp;limit=50&amp;searchMs=150&amp;state=dead&amp;tag=%22%3E&amp;task=mail";
+      "batonValues=references&amp;hideEndedFunctions=true&amp;limit=50&amp;searchMs=150&amp;state=dead&amp;tag=%22%3E&amp;task=mail";
     const link = `<link rel="preload" as="fetch" crossorigin href="../api/v1/jobs?${query}" />`;
     assert.equal(body, `<head>${link}</head>`);
   });

@@ -35,8 +35,13 @@ const NOT_BUILT =
  * way. A query that the dashboard does not repeat letter by letter only costs a needless read.
  */
 const FIRST_READS: Readonly<Record<string, readonly string[]>> = {
-  "": ["jobs?limit=6&searchMs=150", "jobs/errors?finishedAfter=24h&limit=200", "queues", "workers"],
-  jobs: ["jobs?limit=50&searchMs=150"],
+  "": [
+    "jobs?limit=6&searchMs=150&hideEndedFunctions=true",
+    "jobs/errors?finishedAfter=24h&limit=200",
+    "queues",
+    "workers",
+  ],
+  jobs: ["jobs?limit=50&searchMs=150&hideEndedFunctions=true"],
 };
 
 type Files = ReadonlyMap<string, Buffer>;

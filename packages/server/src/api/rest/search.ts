@@ -1,4 +1,4 @@
-/** The search over jobs and runs. */
+/** The search over jobs, runs and app events. */
 import { Type } from "@fastify/type-provider-typebox";
 
 import { SEARCH_KINDS, SearchPage } from "../../app/domain/search-view.ts";
@@ -12,7 +12,7 @@ export function searchRoutes(app: HttpApp): void {
   const route = routesOf(app, "search");
   route("GET /search", {
     operationId: "search",
-    summary: "Searches jobs and runs, newest first",
+    summary: "Searches jobs and runs, or app events, newest first",
     description:
       "Finds ids, names, tags, keys, correlation ids, errors, inputs and results. A page can be short or empty while " +
       "nextCursor is set: searchedBackTo says how far the search has come.",
@@ -22,7 +22,7 @@ export function searchRoutes(app: HttpApp): void {
         examples: ["4711", "input.orderId=4711"],
       }),
       kind: Type.Optional(
-        Type.Enum(SEARCH_KINDS, { type: "string", description: "Default: both." }),
+        Type.Enum(SEARCH_KINDS, { type: "string", description: "Default: jobs and runs." }),
       ),
       searchMs: Type.Optional(
         Type.Integer({

@@ -1,7 +1,15 @@
 /** The schemas of app events, their deliveries and their subscriptions. */
 import { Type } from "typebox";
 
-import { instant, jsonText, optional, refTo, resource, type View } from "../../base/schema.ts";
+import {
+  instant,
+  jsonText,
+  optional,
+  refTo,
+  resource,
+  withDefault,
+  type View,
+} from "../../base/schema.ts";
 
 export interface NewAppEvent {
   readonly name: string;
@@ -63,6 +71,16 @@ export const AppEventDelivery = resource(
 );
 export type DeliveryView = View<typeof AppEventDelivery>;
 
+export const RelatedEvent = resource({
+  name: Type.String(),
+  id: Type.String(),
+  at: instant(),
+  action: target.action,
+  signal: target.signal,
+  state: AppEventDelivery.properties.state,
+});
+export type RelatedEventView = View<typeof RelatedEvent>;
+
 export const AppEvent = resource(
   {
     name: Type.String(),
@@ -76,6 +94,12 @@ export const AppEvent = resource(
     deliveries: Type.Array(refTo(AppEventDelivery), {
       description: "At most 1,000, quarantined ones first. Empty in lists.",
     }),
+    blockedKeys: withDefault(
+      Type.Array(resource({ limit: Type.String(), key: text("Needs payloads:read.") }), {
+        description: "The ordered keys that its quarantined deliveries block. Empty in lists.",
+      }),
+      [],
+    ),
   },
   { $id: "AppEvent", description: "An event of an application, and what it caused." },
 );

@@ -28,6 +28,7 @@ import {
   eventLockUntaken,
 } from "../store/app-event.ts";
 import { deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.ts";
+import { keysHeldBy } from "../store/held-turn.ts";
 import { subscribersOf } from "../store/subscription.ts";
 import { dismissEvent, retryEvent, replayEvent } from "../transactions/retry.ts";
 
@@ -41,7 +42,11 @@ const OF_EVENT = {
   ...IN_NAMESPACE,
   permission: "app_events:change",
   object: (name: string, id: string) => `${name} ${id}`,
-  payloads: { payload: omitted, deliveries: { key: omitted, error: omitted } },
+  payloads: {
+    payload: omitted,
+    deliveries: { key: omitted, error: omitted },
+    blockedKeys: { key: omitted },
+  },
 } as const;
 
 export const APP_EVENTS = {
@@ -209,6 +214,8 @@ async function eventView(
   return {
     ...summaryView(summary),
     deliveries: await read(reads, () => deliveryList(reads, number)),
+    blockedKeys:
+      summary.quarantinedCount === 0 ? [] : await read(reads, () => keysHeldBy(reads, number)),
   };
 }
 

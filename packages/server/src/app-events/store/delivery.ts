@@ -3,10 +3,11 @@ import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
 import { hasOtherKey } from "../../workflows/store/run-subscription.ts";
-import type { DeliveryView } from "../domain/app-event.ts";
+import type { DeliveryView, RelatedEventView } from "../domain/app-event.ts";
 import type { Delivery, Outcome } from "../domain/delivery.ts";
 
 const LISTED_MAX = 1_000;
+const RELATED_MAX = 20;
 
 export interface NewDelivery extends Delivery {
   readonly eventNumber: number;
@@ -168,5 +169,18 @@ export function deliveryList(db: Db, eventNumber: number): Promise<readonly Deli
      where event_number = ${eventNumber}
      order by state <> 'quarantined', action <> 'start', number
      limit ${LISTED_MAX}`,
+  );
+}
+
+/** The first and the latest events of a job or run, oldest first. Many signals must not hide the one that has started it. */
+export function eventsOfWork(db: Db, workId: string): Promise<readonly RelatedEventView[]> {
+  const own = sql`select number, event_number, action, signal, state from baton.app_delivery where coalesce(job_id, run_id) = ${workId}`;
+  return queryViews(
+    db,
+    sql`
+    select name, id, at, action, signal, state
+      from ((${own} order by number limit 1) union (${own} order by number desc limit ${RELATED_MAX - 1})) as delivery
+     cross join lateral (select name, id, at from baton.app_event where number = event_number offset 0) as event
+     order by delivery.number`,
   );
 }

@@ -14,3 +14,19 @@ export async function turnHold(tx: Db, heldId: string, keys: readonly string[]):
     insert into baton.job_turn (job_id, key, position, is_dead)
     select ${heldId}, key, 1 + greatest((extract(epoch from baton.clock()) * 1000000)::bigint, max(last) over ()), true from line`);
 }
+
+const KEYS_MAX = 100;
+
+export function keysHeldBy(
+  db: Db,
+  eventNumber: number,
+): Promise<readonly { readonly limit: string; readonly key: string }[]> {
+  return db.query(sql`
+    select distinct job_limit.name as limit, substr(turn.key, strpos(turn.key, ':') + 1) as key
+      from baton.app_delivery as delivery
+     cross join lateral (select key from baton.job_turn where job_id = delivery.job_id offset 0) as turn
+      join baton.job_limit on job_limit.id = split_part(turn.key, ':', 1)::integer
+     where event_number = ${eventNumber} and state = 'quarantined'
+     order by 1, 2
+     limit ${KEYS_MAX}`);
+}

@@ -54,7 +54,10 @@ export class SearchScan {
   }
 
   async idBelow(before: string | undefined, count: number): Promise<string | undefined> {
-    if (this.#spans === undefined || before === (this.#keysDownTo ?? "")) await this.#plan(before);
+    // App events have neither segments nor idempotency keys.
+    const isIndexed = !this.#scope.kinds.includes("event");
+    if (isIndexed && (this.#spans === undefined || before === (this.#keysDownTo ?? "")))
+      await this.#plan(before);
     const bound = await searchBound(this.#tx, this.#scope, { before, spans: this.#spans }, count);
     return highestOf([bound, this.#keysDownTo]);
   }
@@ -68,7 +71,10 @@ export class SearchScan {
     return rows.map((row) => ({
       ...row,
       error: row.error && cutText(row.error.message, ERROR_CHARACTERS_MAX),
-      field: row.field ?? "idempotencyKey",
+      field:
+        row.kind === "event" && row.field === "correlationId"
+          ? "id"
+          : (row.field ?? "idempotencyKey"),
       excerpt: row.excerpt ?? this.#keys[0]?.get(row.id) ?? "",
     }));
   }

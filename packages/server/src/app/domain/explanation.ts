@@ -2,7 +2,9 @@
 import { Type } from "typebox";
 
 import { commandText } from "../../base/shell/command-line.ts";
+import { RelatedEvent } from "../../app-events/domain/app-event.ts";
 import { instant, optional, refTo, resource, withDefault, type View } from "../../base/schema.ts";
+import { AttemptBatch } from "../../engine/domain/batches/batch-view.ts";
 import {
   forecastDrain,
   forecastStart,
@@ -47,6 +49,17 @@ export const ExplanationSchema = resource(
     holds: Type.Array(refTo(HoldSchema), { description: "All wait reasons." }),
     risks: withDefault(
       Type.Array(refTo(RiskSchema), { description: "What about the job or run needs a person." }),
+      [],
+    ),
+    events: withDefault(
+      Type.Array(RelatedEvent, {
+        description:
+          "The first and the latest 19 app events of the job or run. Empty without app_events:read for all tasks.",
+      }),
+      [],
+    ),
+    batches: withDefault(
+      Type.Array(AttemptBatch, { description: "Of the job's latest 20 attempts, oldest first." }),
       [],
     ),
     waitingCount: optional(

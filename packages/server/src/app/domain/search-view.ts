@@ -3,7 +3,7 @@ import { Type } from "typebox";
 
 import { instant, optional, resource, type View } from "../../base/schema.ts";
 
-export const SEARCH_KINDS = ["job", "run"] as const;
+export const SEARCH_KINDS = ["job", "run", "event"] as const;
 export type SearchKind = (typeof SEARCH_KINDS)[number];
 
 const MATCHED_FIELDS = [
@@ -24,7 +24,9 @@ export type MatchedField = (typeof MATCHED_FIELDS)[number];
 export const SearchHit = resource({
   kind: Type.Enum(SEARCH_KINDS, { type: "string" }),
   id: Type.String({ format: "uuid" }),
-  name: Type.String({ description: "Its task or workflow. Empty for an item of `each`." }),
+  name: Type.String({
+    description: "Its task, workflow or event name. Empty for an item of `each`.",
+  }),
   state: Type.String(),
   activity: optional(Type.String({ description: "Of an unfinished run." })),
   createdAt: instant(),
@@ -33,6 +35,9 @@ export const SearchHit = resource({
   field: Type.Enum(MATCHED_FIELDS, { type: "string", description: "Where the first term is." }),
   excerpt: Type.String({ description: "The text around it." }),
   step: optional(Type.String({ description: "The step whose result has it." })),
+  eventId: optional(
+    Type.String({ description: "Of an app event: the id that it was emitted with." }),
+  ),
 });
 export type SearchHitView = View<typeof SearchHit>;
 

@@ -1,4 +1,6 @@
 /** Operations that say why jobs, runs and queues do not go on, and when they will. */
+import { eventsOfWork } from "../../app-events/store/delivery.ts";
+import { isPermittedForAll } from "../../base/scope.ts";
 import { isFinal } from "../../engine/domain/job.ts";
 import { riskViews } from "../../engine/domain/risk-list.ts";
 import { RISK_PAYLOADS } from "../../engine/domain/views/risk-view.ts";
@@ -10,6 +12,7 @@ import type { JobView } from "../../engine/domain/views/job-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { OF_JOB, requireJob } from "../../engine/operations/job-policy.ts";
 import { requireQueue } from "../../engine/operations/queues.ts";
+import { batchesOfJob } from "../../engine/store/batches/batch-history.ts";
 import { queueLimited } from "../../engine/store/hold.ts";
 import { jobsAhead, queueMoments, queueWaiting } from "../../engine/store/pace.ts";
 import { pauseFind } from "../../engine/store/pause.ts";
@@ -46,7 +49,7 @@ export const EXPLANATIONS = {
       const { holds, namespaceId } = context;
       const job = await requireJob(context, jobId);
       if (!isFinal(job.state) && (await isSetAside(context, `job ${job.id}`)))
-        return explainSetAside("job", job.id);
+        return withRelations(context, "job", explainSetAside("job", job.id));
       const [facts, limits, crashes, queue] = await Promise.all([
         holds.facts(namespaceId, [job]),
         holds.limits(context, [job]),
@@ -59,7 +62,7 @@ export const EXPLANATIONS = {
         limits: limits.get(job.id),
         crashCount: crashes.get(job.id),
       };
-      return withRisks(
+      return withRelations(
         context,
         "job",
         explainJob(context.namespace, job, known, queue, Date.now()),
@@ -74,7 +77,7 @@ export const EXPLANATIONS = {
       const { reads, namespaceId } = context;
       const run = await runGet(context, runId);
       if (run.state === "running" && (await isSetAside(context, `run ${run.id}`)))
-        return explainSetAside("run", run.id);
+        return withRelations(context, "run", explainSetAside("run", run.id));
       const jobIds = run.steps.flatMap(({ state, kind, jobId }) =>
         state === "running" && kind === "job" && jobId !== undefined ? [jobId] : [],
       );
@@ -82,7 +85,11 @@ export const EXPLANATIONS = {
         holdsOfSteps(context, jobIds),
         read(reads, () => pauseFind(reads, namespaceId, "workflow", run.workflow)),
       ]);
-      return withRisks(context, "run", explainRun(context.namespace, run, { pauses, jobHolds }));
+      return withRelations(
+        context,
+        "run",
+        explainRun(context.namespace, run, { pauses, jobHolds }),
+      );
     },
   }),
   /** What holds a queue, and when it will be empty. @throws AppError queue_not_found */
@@ -122,13 +129,20 @@ export const EXPLANATIONS = {
   }),
 };
 
-async function withRisks(
+/** They are no part of `jobGet` and `runGet`, which programs poll. Items of a batch have one task, so they need no further check. */
+async function withRelations(
   context: EngineContext,
   kind: "job" | "run",
   explanation: Explanation,
 ): Promise<Explanation> {
-  const found = await context.risks.find(context, { of: { kind, id: explanation.name } });
-  return { ...explanation, risks: riskViews(found) };
+  const { reads, caller } = context;
+  const id = explanation.name;
+  const [found, events, batches] = await Promise.all([
+    context.risks.find(context, { of: { kind, id } }),
+    isPermittedForAll(caller, "app_events:read") ? read(reads, () => eventsOfWork(reads, id)) : [],
+    kind === "job" ? read(reads, () => batchesOfJob(reads, id)) : [],
+  ]);
+  return { ...explanation, risks: riskViews(found), events, batches };
 }
 
 function isSetAside({ reads }: EngineContext, item: string): Promise<boolean> {

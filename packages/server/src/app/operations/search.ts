@@ -1,11 +1,11 @@
-/** The search over jobs and runs. */
+/** The search over jobs, runs and app events. */
 import { encodeCursor } from "../../base/cursor.ts";
 import { AppError } from "../../base/errors.ts";
 import { jobIdTimeMs } from "../../base/job-id.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, SEARCH_MS_MAX } from "../../base/limits.ts";
 import { operation } from "../../base/operation.ts";
 import { checkCount, checkLimit, positionOf, type PageOptions } from "../../base/pages.ts";
-import { isPermitted, type Permission, type Scope } from "../../base/scope.ts";
+import { isPermitted, isPermittedForAll, type Permission, type Scope } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { searchJobs, type Found } from "../../engine/dispatch/search-jobs.ts";
@@ -14,7 +14,6 @@ import { SearchScan } from "../dispatch/search-scan.ts";
 import { readSearchQuery, type SearchTerm } from "../domain/search-query.ts";
 import {
   runsFirst,
-  SEARCH_KINDS,
   type SearchHitView,
   type SearchKind,
   type SearchPageView,
@@ -30,7 +29,7 @@ const FOUND_MS = 200;
 
 export interface SearchOptions extends PageOptions {
   readonly query: string;
-  /** Absent: both. */
+  /** Absent: jobs and runs, because released programs take every hit for one of these. */
   readonly kind?: SearchKind | undefined;
   /** The time budget. @default FOUND_MS once there are hits, otherwise SEARCH_MS_MAX */
   readonly searchMs?: number | undefined;
@@ -97,6 +96,8 @@ function scopeOf(
   if (!hasPayloads && terms.some(({ path }) => path !== undefined))
     throw needs("payloads:read", "to search inputs and results");
   if (!hasRuns && kind === "run") throw needs("runs:read", "and all tasks to search runs");
-  const kinds = SEARCH_KINDS.filter((one) => one === (kind ?? one) && (one === "job" || hasRuns));
+  if (kind === "event" && !isPermittedForAll(caller, "app_events:read"))
+    throw needs("app_events:read", "and all tasks to search app events");
+  const kinds: readonly SearchKind[] = kind ? [kind] : hasRuns ? ["job", "run"] : ["job"];
   return { namespaceId, kinds, hasPayloads, hasRuns, tasks: caller.tasks && [...caller.tasks] };
 }

@@ -8,7 +8,7 @@ import { STEP_RESULT_BYTES, stepResults } from "./step-results.ts";
 
 /** Ids from `low` to below `high`. */
 export interface Span {
-  readonly kind: SearchKind;
+  readonly kind: Exclude<SearchKind, "event">;
   readonly low: string;
   readonly high: string;
 }

@@ -1,4 +1,4 @@
-/** Statements that scan jobs and runs for search terms. */
+/** Statements that scan jobs, runs and app events for search terms. */
 import assert from "node:assert/strict";
 
 import { HIGHEST_ID, LOWEST_ID } from "../../base/job-id.ts";
@@ -85,7 +85,7 @@ export function searchScan(
   // Without `offset 0`, PostgreSQL merges all partitions in the order of their ids, which takes longer than the search.
   const statement = sql`
     select item.kind, item.id, ${NAME} as name, item.state, item.created_at as "createdAt", item.run_id as "runId",
-           item.error, place.field, place.step,
+           item.error, place.field, place.step, case when item.kind = 'event' then item.correlation_id end as "eventId",
            (select ${activityOfRun} from baton.run where run.id = item.id) as activity,
            substr(place.text, greatest(1, regexp_instr(place.text, ${inText}) - ${EXCERPT_BEFORE}::integer),
                   ${EXCERPT_CHARACTERS}::integer) as excerpt
@@ -110,7 +110,7 @@ export async function searchBound(
   const parts = sourcesOf(scope).map((source) => {
     const ids = sql`select id from ${source.from} and ${IN_SPAN} order by id desc limit ${count}`;
     const rows = eachSpan(source, range, ids);
-    if (source.kind === "job" || !scope.hasPayloads)
+    if (source.kind !== "run" || !scope.hasPayloads)
       return sql`(${rows} offset ${count - 1} limit 1)`;
     return sql`(
       select id
@@ -120,7 +120,7 @@ export async function searchBound(
        limit 1)`;
   });
   const [row] = await db.query<{ id: string }>(
-    sql`${joined(parts, sql` union all `)} order by id desc limit 1`,
+    sql`select id from (${joined(parts, sql` union all `)}) as bound order by id desc limit 1`,
   );
   return row?.id;
 }
@@ -153,7 +153,8 @@ interface Source {
   readonly isFinished?: boolean;
 }
 
-function sourcesOf({ namespaceId, kinds, tasks }: SearchScope): readonly Source[] {
+function sourcesOf(scope: SearchScope): readonly Source[] {
+  const { namespaceId, kinds, tasks } = scope;
   const ofTasks = tasks === undefined ? sql`` : sql`and lane.task = any(${tasks}::text[])`;
   const jobs = (table: Statement, result: Statement): Source => ({
     kind: "job",
@@ -178,7 +179,27 @@ function sourcesOf({ namespaceId, kinds, tasks }: SearchScope): readonly Source[
       ...runs(sql`baton.run_finished`, sql`outcome::text`, sql`error, input, output as result`),
       isFinished: true,
     },
+    eventSource(scope),
   ].filter(({ kind }) => kinds.includes(kind));
+}
+
+/** Its `uuid` orders it, and the id that it was emitted with takes the place of a correlation id. Its errors can quote its payload. */
+function eventSource({ namespaceId, hasPayloads }: SearchScope): Source {
+  const deliveries = sql`from baton.app_delivery where event_number = event.number`;
+  const error = sql`(select json_build_object('code', error_code, 'message', error) ${deliveries} and state = 'quarantined' limit 1)`;
+  return {
+    kind: "event",
+    columns: sql`'event' as kind, id, null::integer as lane_id, name as workflow,
+      coalesce((select state ${deliveries} and state in ('quarantined', 'pending', 'dismissed') order by state desc limit 1),
+               case when subscriber_count = 0 then 'untaken'
+                    when exists (select ${deliveries} and state = 'delivered' offset 0) then 'delivered' else 'skipped' end) as state,
+      at as created_at, null::uuid as run_id, array(select json_array_elements_text(tags)) as tags, null::text as unique_key,
+      null::text as limit_key, given_id as correlation_id, ${hasPayloads ? error : sql`null::json`} as error, payload as input,
+      null::text as result, null::text as kept, null::integer as program_id`,
+    from: sql`(select uuid as id, id as given_id, number, namespace_id, name, at, subscriber_count, tags, payload from baton.app_event) as event
+      where namespace_id = ${namespaceId}`,
+    isAllowed: sql`true`,
+  };
 }
 
 const IN_SPAN = sql`id >= span.low and id < span.high`;
@@ -201,7 +222,7 @@ const NAME = sql`coalesce(item.workflow, (select task from baton.lane where lane
 function matches(term: KeyedTerm, kind: SearchKind, scope: SearchScope): Statement {
   const conditions = fieldsOf(term, scope).map(([field, , isMatch]) => {
     if (field !== "name") return isMatch;
-    if (kind === "run") return has(sql`item.workflow`, term);
+    if (kind !== "job") return has(sql`item.workflow`, term);
     return sql`item.lane_id in (
       select id from baton.lane where namespace_id = ${scope.namespaceId} and task ~ ${term.pattern})`;
   });

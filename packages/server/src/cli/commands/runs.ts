@@ -15,6 +15,7 @@ import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-fi
 import { hintText } from "../output/hint-text.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
+import { writeRelations } from "../output/relations.ts";
 import { retryPlanText } from "../output/repair-text.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";
 import { printable } from "../output/terminal.ts";
@@ -147,12 +148,14 @@ async function definitionIn(file: string): Promise<WorkflowDefinition> {
 function statusCommand(): Command {
   return clientCommand("status", "Shows a run: its steps as a graph with a timeline.")
     .argument("[run]", "id of the run (default: the latest one)")
-    .action(async (id: string | undefined, flags: ClientFlags) => {
-      const run = await useClient(flags, async (client) =>
-        client.runs.get(id ?? (await latestRunId(client))),
-      );
-      await (flags.json ? writeJson(run) : writeLine(runText(run, flags.namespace)));
-    });
+    .action((id: string | undefined, flags: ClientFlags) =>
+      useClient(flags, async (client) => {
+        const run = await client.runs.get(id ?? (await latestRunId(client)));
+        if (flags.json) return writeJson(run);
+        await writeLine(runText(run, flags.namespace));
+        await writeRelations(client, "run", run.id);
+      }),
+    );
 }
 
 function watchCommand(): Command {

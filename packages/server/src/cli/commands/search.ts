@@ -2,10 +2,12 @@ import type { Client, SearchHit, SearchPage } from "@baton/sdk";
 import { activityText } from "@baton/sdk/internal";
 import { Option, type Command } from "commander";
 
+import { reasonOf } from "../../base/error-reason.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
+import { printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 
 const LIMIT_DEFAULT = 20;
@@ -13,7 +15,7 @@ const LIMIT_MAX = 1_000;
 const TIMEOUT_MS_DEFAULT = 10_000;
 
 interface SearchFlags extends ClientFlags {
-  readonly kind?: "job" | "run";
+  readonly kind?: "job" | "run" | "event";
   readonly limit: number;
   readonly searchMs?: number;
   readonly cursor?: string;
@@ -23,10 +25,16 @@ interface SearchFlags extends ClientFlags {
 export function createCommand(): Command {
   return clientCommand(
     "search",
-    "Finds jobs and runs by ids, tags, keys, errors, inputs and results, newest first.",
+    "Finds jobs, runs and app events by ids, tags, keys, errors, inputs and results, newest first.",
   )
     .argument("<terms...>", "all must match, for example 4711 or input.orderId=4711")
-    .addOption(new Option("--kind <kind>", "only jobs, or only runs").choices(["job", "run"]))
+    .addOption(
+      new Option("--kind <kind>", "only this kind; --json needs it for app events").choices([
+        "job",
+        "run",
+        "event",
+      ]),
+    )
     .option(
       "--limit <n>",
       `maximum number to show, 1 to ${LIMIT_MAX}`,
@@ -35,20 +43,41 @@ export function createCommand(): Command {
     )
     .option("--search-ms <duration>", "maximum time to search (default: 10s)", parseDuration)
     .option("--cursor <cursor>", "continue an earlier search")
-    .action(async (terms: readonly string[], flags: SearchFlags) => {
-      const page = await useClient(flags, (client) =>
-        searchOn(client, terms.map(quoted).join(" "), flags),
-      );
-      if (flags.json) return writeView(page);
-      if (page.items.length > 0) await writeLine(tableText(COLUMNS, page.items));
-      else note(`Nothing found. Numbers match whole: 471* finds 4711.`);
-      if (!page.arePayloadsSearched)
-        note("Inputs and results were not searched: that needs payloads:read.");
-      if (page.searchedBackTo !== undefined)
-        note(
-          `Searched back to ${page.searchedBackTo.toISOString()}. To go on, add --cursor ${page.nextCursor}`,
-        );
-    });
+    .action((terms: readonly string[], flags: SearchFlags) =>
+      useClient(flags, async (client) => {
+        const query = terms.map(quoted).join(" ");
+        const page = await searchOn(client, query, flags);
+        if (flags.json) return writeView(page);
+        if (page.items.length > 0) await writeLine(tableText(COLUMNS, page.items));
+        noteRest(page, "");
+        const hasEvents =
+          (flags.kind ?? flags.cursor) === undefined && (await noteEvents(client, query, flags));
+        if (page.items.length === 0 && !hasEvents)
+          note(`Nothing found. Numbers match whole: 471* finds 4711.`);
+        if (!page.arePayloadsSearched)
+          note("Inputs and results were not searched: that needs payloads:read.");
+      }),
+    );
+}
+
+/** On standard error, because scripts take each row of the output for a job or run. @returns whether it has found any */
+async function noteEvents(client: Client, query: string, flags: SearchFlags): Promise<boolean> {
+  try {
+    const page = await searchOn(client, query, { ...flags, kind: "event" });
+    if (page.items.length > 0) note(`\n${tableText(COLUMNS, page.items)}`);
+    noteRest(page, "--kind event ");
+    return page.items.length > 0;
+  } catch (error) {
+    note(`App events were not searched: ${printable(reasonOf(error))}`);
+    return false;
+  }
+}
+
+function noteRest({ searchedBackTo, nextCursor }: SearchPage, options: string): void {
+  if (searchedBackTo !== undefined)
+    note(
+      `Searched back to ${searchedBackTo.toISOString()}. To go on, add ${options}--cursor ${nextCursor}`,
+    );
 }
 
 /** The shell has removed the quotes of `input.name="a b"`. */
@@ -82,7 +111,7 @@ const COLUMNS: readonly Column<SearchHit>[] = [
     head: "KIND",
     cell: ({ kind, runId }) => (kind === "job" && runId !== undefined ? "step" : kind),
   },
-  { head: "ID", cell: ({ id }) => id },
+  { head: "ID", cell: ({ id, eventId }) => eventId ?? id },
   { head: "NAME", cell: ({ name }) => name },
   { head: "STATE", cell: activityText },
   { head: "CREATED", cell: ({ createdAt }) => agoText(createdAt) },

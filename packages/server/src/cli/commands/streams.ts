@@ -31,7 +31,7 @@ export function createCommand(): Command {
 
 function listCommand(): Command {
   return clientCommand("list", "Lists the streams of a run or job.")
-    .argument("<id>", "id of the run or job")
+    .argument("<job|run>", "id of the run or job")
     .action(async (id: string, flags: ClientFlags) => {
       const items = await useClient(flags, async (client) =>
         client.streams.list(await ownerOf(client, id)),
@@ -52,7 +52,7 @@ function readCommand(): Command {
     "read",
     "Follows a stream until its run or job ends. In a pipe, it fails if a retry voids text that it has printed.",
   )
-    .argument("<id>", "id of the run or job")
+    .argument("<job|run>", "id of the run or job")
     .argument("<stream>", "name of the stream")
     .option(
       "--after <position>",

@@ -127,6 +127,8 @@ describe("baton mcp", () => {
       query: "input.orderId=4711",
       kind: "run",
     });
+    const { appEvents } = await reader.data<{ appEvents: SearchPage }>("search", { query: "4711" });
+    assert.equal(appEvents.arePayloadsSearched, true);
     const run = await reader.data<Run>("get_run", { runId: items[0]?.id });
     const step = run.steps.findLast(({ state }) => state === "failed")?.name;
     const { error } = await reader.data<StepDetails>("get_step", { runId: run.id, step });

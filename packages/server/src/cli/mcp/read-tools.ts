@@ -5,6 +5,7 @@ import { z } from "zod";
 import { RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { findingPage, HOLDS_PAGE } from "../output/manual-link.ts";
 import { clientTool, type ClientTool } from "./client-tool.ts";
+import { reasonOf } from "../../base/error-reason.ts";
 
 const JOB_STATES = [
   "waiting",
@@ -34,14 +35,21 @@ export const READ_TOOLS: readonly ClientTool[] = [
   clientTool({
     name: "search",
     description:
-      "Finds jobs and runs by ids, tags, keys, errors, inputs and results, newest first.",
+      "Finds jobs and runs by ids, tags, keys, errors, inputs and results, newest first. App events come apart, as appEvents; their cursor needs the kind event.",
     input: {
       query: text.describe("all terms must match, such as 4711 or input.orderId=4711"),
-      kind: z.enum(["job", "run"]).optional(),
+      kind: z.enum(["job", "run", "event"]).optional(),
       limit,
       cursor,
     },
-    run: (client, { query, ...options }) => client.search(query, options),
+    run: async (client, { query, ...options }) => {
+      const page = await client.search(query, options);
+      if ((options.kind ?? options.cursor) !== undefined) return page;
+      const appEvents = await client
+        .search(query, { ...options, kind: "event" })
+        .catch((error: unknown) => ({ notSearched: reasonOf(error) }));
+      return { ...page, appEvents };
+    },
   }),
   clientTool({
     name: "list_runs",
@@ -125,7 +133,8 @@ export const READ_TOOLS: readonly ClientTool[] = [
   }),
   clientTool({
     name: "explain",
-    description: "Says why a job, run or queue waits, how to unblock it, and when it will start.",
+    description:
+      "Says why a job, run or queue waits, how to unblock it, and when it will start. Also names its app events, its batches and the keys that it blocks.",
     input: { kind: z.enum(["job", "run", "queue"]), id: text.describe("for a queue, its name") },
     run: async (client, { kind, id }) => ({
       ...(await client.explain(kind, id)),

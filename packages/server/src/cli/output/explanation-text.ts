@@ -2,6 +2,7 @@
 import type { Explanation, Forecast, Hold } from "@baton/sdk";
 
 import { countText } from "./count-text.ts";
+import { relationTexts } from "./relations.ts";
 import { riskText } from "./risk-text.ts";
 import { paint, printable, withCommandName } from "./terminal.ts";
 import { agoText, durationText } from "./time-text.ts";
@@ -12,6 +13,7 @@ export function explanationText(explanation: Explanation, now = new Date()): str
     paint("bold", printable(withCommandName(summary))),
     ...explanation.risks.map((risk) => riskText(risk, now)),
     ...holds.map((hold) => holdText(hold, now)),
+    ...relationTexts(explanation, now),
   ];
   const facts = [
     forecast === undefined || (kind === "queue" && waitingCount === 0)

@@ -23,7 +23,11 @@ import {
   limitPausedList,
   taskLimitPut,
 } from "../store/limits/job-limit.ts";
-import { hasServerWithoutAtMostOnce, hasServerWithoutOrder } from "../store/old-server.ts";
+import {
+  hasServerWithoutAtMostOnce,
+  hasServerWithoutOrder,
+  upgradeUnfinished,
+} from "../store/old-server.ts";
 import { incidentNote } from "../store/risk.ts";
 import { changeLimits } from "../transactions/change-limits.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
@@ -249,8 +253,7 @@ export async function requireOrderKept(db: Db, limits: readonly JobLimit[]): Pro
   const isShared = limits.some(({ sharedAs }) => sharedAs !== undefined);
   // Shared orders have come with the same release.
   if (!(await (isShared ? hasServerWithoutAtMostOnce : hasServerWithoutOrder)(db))) return;
-  const message = `Cannot use ${isShared ? "sharedAs" : "an ordered limit"} while a server of an older release is running. Finish the upgrade.`;
-  throw new AppError("unavailable", message);
+  throw upgradeUnfinished(`use ${isShared ? "sharedAs" : "an ordered limit"}`);
 }
 
 /** A member's dead job blocks all others, so a caller with some tasks must not join the order of other ones. @throws AppError permission_denied */

@@ -9,7 +9,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import { ANYWHERE } from "../domain/wants.ts";
 import * as store from "../store/lane.ts";
-import { hasServerWithoutAtMostOnce } from "../store/old-server.ts";
+import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../store/old-server.ts";
 import {
   laneKey,
   laneRefusals,
@@ -88,10 +88,7 @@ export class Lanes {
   async requireAtMostOnce(): Promise<void> {
     this.hasAtMostOnce = !(await withRetry(this.#db, () => hasServerWithoutAtMostOnce(this.#db)));
     if (this.hasAtMostOnce) return;
-    throw new AppError(
-      "unavailable",
-      "Cannot use idempotent: false while a server of an older release is running. Finish the upgrade.",
-    );
+    throw upgradeUnfinished("use idempotent: false");
   }
 
   /** Reads which lanes are held. Jobs of those that no longer are can be leased from now on. */

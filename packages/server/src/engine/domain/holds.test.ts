@@ -98,6 +98,7 @@ describe("why a job does not run", () => {
             "All 20 slots of the 2 workers for this task are busy. " +
             "Start more workers, or give them more slots: baton worker --slots <n>",
           command: "baton worker --slots <n>",
+          slots: { needed: 1, freeMax: 0, workerCount: 2 },
         },
       ],
     ],

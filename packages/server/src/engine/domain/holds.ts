@@ -63,6 +63,29 @@ export const HoldSchema = resource(
     command: optional(
       Type.String({ description: "The command that resolves it; also included in the message." }),
     ),
+    blocker: optional(
+      resource(
+        {
+          jobId: optional(Type.String()),
+          event: optional(Type.String()),
+          eventId: optional(Type.String()),
+        },
+        {
+          description:
+            "Of turn_awaited and key_blocked: the job or quarantined app event that comes first.",
+        },
+      ),
+    ),
+    slots: optional(
+      resource(
+        {
+          needed: Type.Integer({ description: "Slots that the job takes." }),
+          freeMax: Type.Integer({ description: "Free slots of the worker that has the most." }),
+          workerCount: Type.Integer({ description: "Workers that can run the job." }),
+        },
+        { description: "Of slots_busy." },
+      ),
+    ),
   },
   { $id: "Hold", description: "A wait reason." },
 );
@@ -263,7 +286,7 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
     commandText({ name: "explain", operands: [id] }, namespace);
   if (state !== "dead" && state !== null) {
     const message = `${rule}, and job ${jobId} comes first. It is ${state}: ${explain(jobId)}`;
-    return { kind: "turn_awaited", message };
+    return { kind: "turn_awaited", message, blocker: { jobId } };
   }
   const [first, last = first] = blockerRepairs(blocker);
   const [again, skip] = [commandText(first, namespace), commandText(last, namespace)];
@@ -274,6 +297,7 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
     kind: "key_blocked",
     message: `${rule}, and the ${what} blocks it. ${outlook} go on without it: ${skip}`,
     command,
+    blocker: event ? { event: event.name, eventId: event.id } : { jobId },
   });
   if (event) return blocked(`Fix the cause, and run "${again}". Or, to`);
   if (first !== last) return blocked(`Run it again with "${again}". Or, to`);
@@ -413,7 +437,16 @@ function workerHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | un
         "It starts when a worker has finished enough other jobs. More workers make that faster.",
     };
   }
-  return slotHold(job, lane, namespace);
+  const hold = slotHold(job, lane, namespace);
+  if (hold?.kind !== "slots_busy") return hold;
+  return {
+    ...hold,
+    slots: {
+      needed: slots,
+      freeMax: Math.max(0, lane.freeSlotsMax),
+      workerCount: lane.workerCount,
+    },
+  };
 }
 
 function slotHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | undefined {

@@ -127,7 +127,9 @@ async function jobPage(
   { cursor, includePayloads = false, searchMs }: JobListOptions,
 ): Promise<Page<JobView>> {
   const { reads, namespaceId, holds } = context;
-  const list = ["jobs", withoutInstants(filter)];
+  // The next page may come from an older server, which lacks that condition.
+  const { hideEndedFunctions: _hide, ...released } = filter;
+  const list = ["jobs", withoutInstants(released)];
   const { tag } = filter;
   const isLookedUp =
     tag !== undefined &&

@@ -47,9 +47,11 @@ export async function requireStartOptions(db: Db): Promise<void> {
   if (await hasServerWithoutAtMostOnce(db)) throw upgradeUnfinished("subscribe with options");
 }
 
-function upgradeUnfinished(what: string): AppError {
+/** @param what continues "Cannot" */
+export function upgradeUnfinished(what: string): AppError {
   return new AppError(
     "unavailable",
     `Cannot ${what} while a server of an older release is running. Finish the upgrade.`,
+    { isUpgrading: true },
   );
 }

@@ -1,16 +1,13 @@
 /** Statements about the unique keys of runs. A transaction that has locked a key waits for no run. */
-import { AppError } from "../../base/errors.ts";
 import { textArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../db/sql.ts";
-import { hasServerWithoutMessages } from "../../engine/store/old-server.ts";
+import { hasServerWithoutMessages, upgradeUnfinished } from "../../engine/store/old-server.ts";
 import { keyHashOf, type Address } from "../domain/messages/message.ts";
 
 /** @throws AppError unavailable */
 export async function requireNewServers(db: Db): Promise<void> {
   if (!(await hasServerWithoutMessages(db))) return;
-  const message =
-    "Cannot use messages or unique keys of runs while a server of an older release is running. Finish the upgrade.";
-  throw new AppError("unavailable", message);
+  throw upgradeUnfinished("use messages or unique keys of runs");
 }
 
 /** The id in an address, or that of the latest run of its key. An id can be of any namespace. */

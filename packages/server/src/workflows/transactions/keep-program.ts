@@ -5,6 +5,7 @@ import {
   hasServerOf010,
   hasServerWithoutPins,
   requireAppEvents,
+  upgradeUnfinished,
 } from "../../engine/store/old-server.ts";
 import { compileWorkflow, hashOf } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
@@ -24,9 +25,7 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
     throw new AppError("unavailable", message);
   }
   if (definition.pin === true && (await hasServerWithoutPins(db))) {
-    const message =
-      "Cannot use pin while a server of an older release is running. Finish the upgrade.";
-    throw new AppError("unavailable", message);
+    throw upgradeUnfinished("use pin");
   }
   if (rulesOf(definition).length > 0) await requireAppEvents(db, "use cancelOn or signalOn");
   return keepProgram(db, definition);

@@ -79,6 +79,14 @@ export interface AppEvent {
   quarantinedCount: number;
   /** At most 1,000, quarantined ones first. */
   deliveries: AppEventDelivery[];
+  /** The ordered keys that its quarantined deliveries block. Empty in lists. */
+  blockedKeys: BlockedKey[];
+}
+
+export interface BlockedKey {
+  limit: string;
+  /** Needs payloads:read. */
+  key?: string | undefined;
 }
 
 export interface AppEventDelivery {
@@ -619,6 +627,7 @@ function createBaseAppEvent(): AppEvent {
     pendingCount: 0,
     quarantinedCount: 0,
     deliveries: [],
+    blockedKeys: [],
   };
 }
 
@@ -650,6 +659,9 @@ export const AppEvent: MessageFns<AppEvent> = {
     }
     for (const v of message.deliveries ?? []) {
       AppEventDelivery.encode(v!, writer.uint32(74).fork()).join();
+    }
+    for (const v of message.blockedKeys ?? []) {
+      BlockedKey.encode(v!, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -739,6 +751,14 @@ export const AppEvent: MessageFns<AppEvent> = {
             message.deliveries.push(AppEventDelivery.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.blockedKeys.push(BlockedKey.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -765,6 +785,74 @@ export const AppEvent: MessageFns<AppEvent> = {
     message.pendingCount = object.pendingCount ?? 0;
     message.quarantinedCount = object.quarantinedCount ?? 0;
     message.deliveries = object.deliveries?.map((e) => AppEventDelivery.fromPartial(e)) || [];
+    message.blockedKeys = object.blockedKeys?.map((e) => BlockedKey.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseBlockedKey(): BlockedKey {
+  return { limit: "", key: undefined };
+}
+
+export const BlockedKey: MessageFns<BlockedKey> = {
+  encode(message: BlockedKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.limit !== "") {
+      writer.uint32(10).string(message.limit);
+    }
+    if (message.key !== undefined) {
+      writer.uint32(18).string(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BlockedKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBlockedKey();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.limit = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BlockedKey>, I>>(base?: I): BlockedKey {
+    return BlockedKey.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BlockedKey>, I>>(object: I): BlockedKey {
+    const message = createBaseBlockedKey();
+    message.limit = object.limit ?? "";
+    message.key = object.key ?? undefined;
     return message;
   },
 };

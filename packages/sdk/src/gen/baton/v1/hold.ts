@@ -96,6 +96,43 @@ export interface Explanation {
     | undefined;
   /** What about the job or run needs a person. */
   risks: Risk[];
+  /** The first and the latest 19 app events of the job or run. Empty without app_events:read for all tasks. */
+  events: RelatedEvent[];
+  /** Of the job's latest 20 attempts, oldest first. */
+  batches: AttemptBatch[];
+}
+
+/** An app event that was meant for a job or run. */
+export interface RelatedEvent {
+  name: string;
+  id: string;
+  at:
+    | Date
+    | undefined;
+  /** start, cancel or signal. */
+  action: string;
+  signal?:
+    | string
+    | undefined;
+  /** Of its delivery. */
+  state: string;
+}
+
+/** One call of a batch handler. */
+export interface AttemptBatch {
+  /** The job's attempt that ran in it. */
+  attempt: number;
+  size: number;
+  /** Items that failed, timed out or were lost in it. */
+  failedCount: number;
+  /** Up to 10 other items: dead ones first, then those that failed in it. */
+  others: OtherItem[];
+}
+
+export interface OtherItem {
+  jobId: string;
+  /** Its present state. */
+  state: string;
 }
 
 /** When a job starts, or when nothing waits in a queue any more, from the pace of the last minutes. */
@@ -726,6 +763,8 @@ function createBaseExplanation(): Explanation {
     startedPerSecond: undefined,
     arrivedPerSecond: undefined,
     risks: [],
+    events: [],
+    batches: [],
   };
 }
 
@@ -757,6 +796,12 @@ export const Explanation: MessageFns<Explanation> = {
     }
     for (const v of message.risks ?? []) {
       Risk.encode(v!, writer.uint32(74).fork()).join();
+    }
+    for (const v of message.events ?? []) {
+      RelatedEvent.encode(v!, writer.uint32(82).fork()).join();
+    }
+    for (const v of message.batches ?? []) {
+      AttemptBatch.encode(v!, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -846,6 +891,22 @@ export const Explanation: MessageFns<Explanation> = {
             message.risks.push(Risk.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.events.push(RelatedEvent.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.batches.push(AttemptBatch.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -874,6 +935,281 @@ export const Explanation: MessageFns<Explanation> = {
     message.startedPerSecond = object.startedPerSecond ?? undefined;
     message.arrivedPerSecond = object.arrivedPerSecond ?? undefined;
     message.risks = object.risks?.map((e) => Risk.fromPartial(e)) || [];
+    message.events = object.events?.map((e) => RelatedEvent.fromPartial(e)) || [];
+    message.batches = object.batches?.map((e) => AttemptBatch.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRelatedEvent(): RelatedEvent {
+  return { name: "", id: "", at: undefined, action: "", signal: undefined, state: "" };
+}
+
+export const RelatedEvent: MessageFns<RelatedEvent> = {
+  encode(message: RelatedEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.at !== undefined) {
+      Timestamp.encode(toTimestamp(message.at), writer.uint32(26).fork()).join();
+    }
+    if (message.action !== "") {
+      writer.uint32(34).string(message.action);
+    }
+    if (message.signal !== undefined) {
+      writer.uint32(42).string(message.signal);
+    }
+    if (message.state !== "") {
+      writer.uint32(50).string(message.state);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelatedEvent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelatedEvent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.at = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.action = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.signal = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelatedEvent>, I>>(base?: I): RelatedEvent {
+    return RelatedEvent.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelatedEvent>, I>>(object: I): RelatedEvent {
+    const message = createBaseRelatedEvent();
+    message.name = object.name ?? "";
+    message.id = object.id ?? "";
+    message.at = object.at ?? undefined;
+    message.action = object.action ?? "";
+    message.signal = object.signal ?? undefined;
+    message.state = object.state ?? "";
+    return message;
+  },
+};
+
+function createBaseAttemptBatch(): AttemptBatch {
+  return { attempt: 0, size: 0, failedCount: 0, others: [] };
+}
+
+export const AttemptBatch: MessageFns<AttemptBatch> = {
+  encode(message: AttemptBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.attempt !== 0) {
+      writer.uint32(8).int32(message.attempt);
+    }
+    if (message.size !== 0) {
+      writer.uint32(16).int32(message.size);
+    }
+    if (message.failedCount !== 0) {
+      writer.uint32(24).int32(message.failedCount);
+    }
+    for (const v of message.others ?? []) {
+      OtherItem.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AttemptBatch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAttemptBatch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.attempt = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.size = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failedCount = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.others.push(OtherItem.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AttemptBatch>, I>>(base?: I): AttemptBatch {
+    return AttemptBatch.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AttemptBatch>, I>>(object: I): AttemptBatch {
+    const message = createBaseAttemptBatch();
+    message.attempt = object.attempt ?? 0;
+    message.size = object.size ?? 0;
+    message.failedCount = object.failedCount ?? 0;
+    message.others = object.others?.map((e) => OtherItem.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseOtherItem(): OtherItem {
+  return { jobId: "", state: "" };
+}
+
+export const OtherItem: MessageFns<OtherItem> = {
+  encode(message: OtherItem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.jobId !== "") {
+      writer.uint32(10).string(message.jobId);
+    }
+    if (message.state !== "") {
+      writer.uint32(18).string(message.state);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OtherItem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOtherItem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<OtherItem>, I>>(base?: I): OtherItem {
+    return OtherItem.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<OtherItem>, I>>(object: I): OtherItem {
+    const message = createBaseOtherItem();
+    message.jobId = object.jobId ?? "";
+    message.state = object.state ?? "";
     return message;
   },
 };

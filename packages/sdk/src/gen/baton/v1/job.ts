@@ -345,6 +345,28 @@ export interface Hold {
     | undefined;
   /** The command that ends it, at the end of the message too. Empty: there is none. */
   command: string;
+  /** Of turn_awaited and key_blocked. Absent if it belongs to a task that the caller may not see. */
+  blocker:
+    | HoldBlocker
+    | undefined;
+  /** Of slots_busy. */
+  slots: HoldSlots | undefined;
+}
+
+/** What comes first in an ordered key: a job, or a quarantined app event. */
+export interface HoldBlocker {
+  jobId?: string | undefined;
+  event?: string | undefined;
+  eventId?: string | undefined;
+}
+
+export interface HoldSlots {
+  /** Slots that the job takes. */
+  needed: number;
+  /** Free slots of the worker that has the most. */
+  freeMax: number;
+  /** Workers that can run the job. */
+  workerCount: number;
 }
 
 export interface JobError {
@@ -467,7 +489,7 @@ export interface KnownError {
 export interface SearchRequest {
   /** Terms that must all match, such as `4711` or `input.orderId=4711`. */
   query: string;
-  /** job or run. "": both. */
+  /** job, run or event. "": jobs and runs. */
   kind: string;
   /** The time budget, at most 3,000. Default: 200 once there are hits, otherwise 3,000. */
   searchMs?:
@@ -491,10 +513,10 @@ export interface SearchResponse {
 }
 
 export interface SearchHit {
-  /** job or run. */
+  /** job or run; event only if that kind was asked for. */
   kind: string;
   id: string;
-  /** Its task or workflow. Empty for an item of `each`. */
+  /** Its task, workflow or event name. Empty for an item of `each`. */
   name: string;
   state: string;
   createdAt:
@@ -520,7 +542,11 @@ export interface SearchHit {
     | string
     | undefined;
   /** Of an unfinished run. */
-  activity?: string | undefined;
+  activity?:
+    | string
+    | undefined;
+  /** Of an app event: the id that it was emitted with. */
+  eventId?: string | undefined;
 }
 
 export interface ListJobsRequest {
@@ -2886,7 +2912,16 @@ export const JobStep: MessageFns<JobStep> = {
 };
 
 function createBaseHold(): Hold {
-  return { kind: "", message: "", since: undefined, by: "", until: undefined, command: "" };
+  return {
+    kind: "",
+    message: "",
+    since: undefined,
+    by: "",
+    until: undefined,
+    command: "",
+    blocker: undefined,
+    slots: undefined,
+  };
 }
 
 export const Hold: MessageFns<Hold> = {
@@ -2908,6 +2943,12 @@ export const Hold: MessageFns<Hold> = {
     }
     if (message.command !== "") {
       writer.uint32(50).string(message.command);
+    }
+    if (message.blocker !== undefined) {
+      HoldBlocker.encode(message.blocker, writer.uint32(58).fork()).join();
+    }
+    if (message.slots !== undefined) {
+      HoldSlots.encode(message.slots, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -2973,6 +3014,22 @@ export const Hold: MessageFns<Hold> = {
             message.command = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.blocker = HoldBlocker.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.slots = HoldSlots.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2996,6 +3053,170 @@ export const Hold: MessageFns<Hold> = {
     message.by = object.by ?? "";
     message.until = object.until ?? undefined;
     message.command = object.command ?? "";
+    message.blocker = (object.blocker !== undefined && object.blocker !== null)
+      ? HoldBlocker.fromPartial(object.blocker)
+      : undefined;
+    message.slots = (object.slots !== undefined && object.slots !== null)
+      ? HoldSlots.fromPartial(object.slots)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseHoldBlocker(): HoldBlocker {
+  return { jobId: undefined, event: undefined, eventId: undefined };
+}
+
+export const HoldBlocker: MessageFns<HoldBlocker> = {
+  encode(message: HoldBlocker, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.jobId !== undefined) {
+      writer.uint32(10).string(message.jobId);
+    }
+    if (message.event !== undefined) {
+      writer.uint32(18).string(message.event);
+    }
+    if (message.eventId !== undefined) {
+      writer.uint32(26).string(message.eventId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HoldBlocker {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHoldBlocker();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.event = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.eventId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<HoldBlocker>, I>>(base?: I): HoldBlocker {
+    return HoldBlocker.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HoldBlocker>, I>>(object: I): HoldBlocker {
+    const message = createBaseHoldBlocker();
+    message.jobId = object.jobId ?? undefined;
+    message.event = object.event ?? undefined;
+    message.eventId = object.eventId ?? undefined;
+    return message;
+  },
+};
+
+function createBaseHoldSlots(): HoldSlots {
+  return { needed: 0, freeMax: 0, workerCount: 0 };
+}
+
+export const HoldSlots: MessageFns<HoldSlots> = {
+  encode(message: HoldSlots, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.needed !== 0) {
+      writer.uint32(8).int32(message.needed);
+    }
+    if (message.freeMax !== 0) {
+      writer.uint32(16).int32(message.freeMax);
+    }
+    if (message.workerCount !== 0) {
+      writer.uint32(24).int32(message.workerCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HoldSlots {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHoldSlots();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.needed = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.freeMax = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.workerCount = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<HoldSlots>, I>>(base?: I): HoldSlots {
+    return HoldSlots.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HoldSlots>, I>>(object: I): HoldSlots {
+    const message = createBaseHoldSlots();
+    message.needed = object.needed ?? 0;
+    message.freeMax = object.freeMax ?? 0;
+    message.workerCount = object.workerCount ?? 0;
     return message;
   },
 };
@@ -4312,6 +4533,7 @@ function createBaseSearchHit(): SearchHit {
     excerpt: "",
     step: undefined,
     activity: undefined,
+    eventId: undefined,
   };
 }
 
@@ -4349,6 +4571,9 @@ export const SearchHit: MessageFns<SearchHit> = {
     }
     if (message.activity !== undefined) {
       writer.uint32(90).string(message.activity);
+    }
+    if (message.eventId !== undefined) {
+      writer.uint32(98).string(message.eventId);
     }
     return writer;
   },
@@ -4454,6 +4679,14 @@ export const SearchHit: MessageFns<SearchHit> = {
             message.activity = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.eventId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4482,6 +4715,7 @@ export const SearchHit: MessageFns<SearchHit> = {
     message.excerpt = object.excerpt ?? "";
     message.step = object.step ?? undefined;
     message.activity = object.activity ?? undefined;
+    message.eventId = object.eventId ?? undefined;
     return message;
   },
 };

@@ -172,6 +172,12 @@ export interface DeclarationRefusal {
   index?: number | undefined;
   code: string;
   message: string;
+  /** The field of the declaration that the message is about, such as cancelOn[0].key. */
+  field?:
+    | string
+    | undefined;
+  /** Of `unavailable`: it is no outage, but needs the end of a rolling upgrade. */
+  isUpgrading?: boolean | undefined;
 }
 
 export interface TaskSources {
@@ -1803,7 +1809,7 @@ export const Registration: MessageFns<Registration> = {
 };
 
 function createBaseDeclarationRefusal(): DeclarationRefusal {
-  return { kind: "", name: "", index: undefined, code: "", message: "" };
+  return { kind: "", name: "", index: undefined, code: "", message: "", field: undefined, isUpgrading: undefined };
 }
 
 export const DeclarationRefusal: MessageFns<DeclarationRefusal> = {
@@ -1822,6 +1828,12 @@ export const DeclarationRefusal: MessageFns<DeclarationRefusal> = {
     }
     if (message.message !== "") {
       writer.uint32(42).string(message.message);
+    }
+    if (message.field !== undefined) {
+      writer.uint32(50).string(message.field);
+    }
+    if (message.isUpgrading !== undefined) {
+      writer.uint32(56).bool(message.isUpgrading);
     }
     return writer;
   },
@@ -1879,6 +1891,22 @@ export const DeclarationRefusal: MessageFns<DeclarationRefusal> = {
             message.message = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.field = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isUpgrading = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1901,6 +1929,8 @@ export const DeclarationRefusal: MessageFns<DeclarationRefusal> = {
     message.index = object.index ?? undefined;
     message.code = object.code ?? "";
     message.message = object.message ?? "";
+    message.field = object.field ?? undefined;
+    message.isUpgrading = object.isUpgrading ?? undefined;
     return message;
   },
 };

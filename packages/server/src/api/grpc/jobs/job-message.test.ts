@@ -39,7 +39,16 @@ const aFullView: Required<JobView> = {
   runId: "run",
   step: { name: "resize", branch: 3 },
   holds: [
-    { kind: "queue_paused", message: "paused", since: AT, by: "ada", until: AT, command: "resume" },
+    {
+      kind: "queue_paused",
+      message: "paused",
+      since: AT,
+      by: "ada",
+      until: AT,
+      command: "resume",
+      blocker: { jobId: "first", event: "left", eventId: "e" },
+      slots: { needed: 2, freeMax: 1, workerCount: 3 },
+    },
   ],
 };
 

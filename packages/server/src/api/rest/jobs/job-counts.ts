@@ -7,7 +7,7 @@ import { viewOf } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../instant.ts";
 import { refusals } from "../refusals.ts";
 import { routesOf } from "../route.ts";
-import { filterOfQuery, filterQuery } from "./job-filter.ts";
+import { filterOfQuery, listQuery } from "./job-filter.ts";
 
 const HISTORY_AGE = "24h";
 
@@ -44,7 +44,7 @@ export function jobCountRoutes(app: HttpApp): void {
     operationId: "countJobs",
     summary: "Counts jobs by state",
     query: {
-      ...filterQuery,
+      ...listQuery,
       quick: Type.Optional(
         Type.Boolean({
           description:

@@ -31,7 +31,18 @@ export const filterQuery = {
   finishedAfter: Type.Optional(Type.String({ description: FINISHED })),
   finishedBefore: Type.Optional(Type.String({ description: FINISHED })),
 };
-const FilterQuery = Type.Object(filterQuery);
+
+/** The same for lists and counts. */
+export const listQuery = {
+  ...filterQuery,
+  hideEndedFunctions: Type.Optional(
+    Type.Boolean({
+      description:
+        "Leaves out the succeeded and cancelled jobs that ran durable functions, unless a task or id is given.",
+    }),
+  ),
+};
+const FilterQuery = Type.Object(listQuery);
 
 /** A filter whose times may be ages. */
 export const FilterBody = Type.Object(
@@ -62,6 +73,8 @@ export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
     errorCode: query.errorCode,
     finishedAfter: parseOptionalInstantOrAge("finishedAfter", query.finishedAfter),
     finishedBefore: parseOptionalInstantOrAge("finishedBefore", query.finishedBefore),
+    ...(query.hideEndedFunctions &&
+      (query.task ?? query.jobId ?? query.idPrefix) === undefined && { hideEndedFunctions: true }),
   };
 }
 

@@ -24,7 +24,7 @@ import { listOf, textOf, viewJson, viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
 import { linkNext, paging, routesOf } from "../route.ts";
 import { JobBody, jobBodyText } from "./job-body.ts";
-import { filterOfQuery, filterQuery } from "./job-filter.ts";
+import { filterOfQuery, listQuery } from "./job-filter.ts";
 import { withJsonInput } from "./job-json.ts";
 
 export const JobParams = Type.Object({
@@ -37,7 +37,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
     summary: "Lists jobs, newest first",
     description: "Payloads are omitted unless requested. The Link header points to the next page.",
     query: {
-      ...filterQuery,
+      ...listQuery,
       ...paging(),
       includePayloads: Type.Optional(Type.Boolean()),
       searchMs: Type.Optional(

@@ -75,6 +75,12 @@ function getCommand(): Command {
         await writeLine(`\n${printable(JSON.stringify(event.payload))}`);
       if (event.deliveries.length > 0)
         await writeLine(`\n${tableText(DELIVERY_COLUMNS, event.deliveries)}`);
+      for (const { limit, key } of event.blockedKeys)
+        await writeLine(
+          printable(
+            `It blocks ${key ? `the key ${JSON.stringify(key)}` : "a key"} of the limit "${limit}".`,
+          ),
+        );
     });
 }
 

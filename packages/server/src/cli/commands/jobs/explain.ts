@@ -3,6 +3,8 @@ import type { Command } from "commander";
 
 import { isUuid } from "../../../base/job-id.ts";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
+import { CliError } from "../../failure.ts";
+import { fullId, isShortId } from "../../input/short-ids.ts";
 import { explanationText } from "../../output/explanation-text.ts";
 import { HOLDS_PAGE, manualLine } from "../../output/manual-link.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
@@ -23,12 +25,28 @@ export function createCommand(): Command {
 }
 
 async function explain(client: Client, name: string): Promise<Explanation> {
-  if (!isUuid(name)) return client.explain("queue", name);
+  if (!isUuid(name)) return explainNamed(client, name);
   try {
     return await client.explain("job", name);
   } catch (error) {
     if (!(error instanceof BatonError) || error.code !== "job_not_found") throw error;
     // Ids of runs look the same.
     return client.explain("run", name);
+  }
+}
+
+/** A queue can have a name like a short id. It comes first, and so does its error if nothing has that id. */
+async function explainNamed(client: Client, name: string): Promise<Explanation> {
+  try {
+    return await client.explain("queue", name);
+  } catch (error) {
+    const isNoQueue =
+      error instanceof BatonError && ["queue_not_found", "permission_denied"].includes(error.code);
+    if (!isNoQueue || !isShortId(name)) throw error;
+    const id = await fullId(client, "job|run", name).catch((cause: unknown) => {
+      if (!(cause instanceof CliError) || cause.code !== "job_not_found") throw cause;
+      throw new CliError(error.code, `${error.message} ${cause.message}`, error.details);
+    });
+    return explain(client, id);
   }
 }

@@ -4,19 +4,20 @@ import type { Command } from "commander";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { jobJson, jobText } from "../../output/job-text.ts";
 import { writeLine, writeView } from "../../output/output.ts";
+import { writeRelations } from "../../output/relations.ts";
 
 /** `baton status` */
 export function createCommand(): Command {
   return clientCommand("status", "Shows a job with all its attempts, and why it does not run.")
     .argument("[job]", "id of the job (default: the latest one)")
-    .action(async (id: string | undefined, flags: ClientFlags) => {
-      const job = await useClient(flags, async (client) =>
-        client.getJob(id ?? (await latestJobId(client))),
-      );
-      await (flags.json
-        ? writeView({ ...jobJson(job), attempts: job.attempts })
-        : writeLine(jobText(job)));
-    });
+    .action((id: string | undefined, flags: ClientFlags) =>
+      useClient(flags, async (client) => {
+        const job = await client.getJob(id ?? (await latestJobId(client)));
+        if (flags.json) return writeView({ ...jobJson(job), attempts: job.attempts });
+        await writeLine(jobText(job));
+        await writeRelations(client, "job", job.id);
+      }),
+    );
 }
 
 async function latestJobId(client: Client): Promise<string> {

@@ -19,6 +19,7 @@ import { workerPrune } from "../../store/worker.ts";
 import { forgetUnusedKeys } from "../../transactions/wake-keys.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "./pruner.ts";
 import { manifestPrune } from "../../store/manifests/manifest.ts";
+import { batchHistoryPrune } from "../../store/batches/batch-history.ts";
 
 /** Also creates the coming partitions of all modules. */
 export const pruneJobs: Prune = (db, retention) => {
@@ -34,6 +35,7 @@ export const pruneJobs: Prune = (db, retention) => {
       await partitionDrop(db, "job_dead", retention.deadDays);
     },
     ...dropPartitions(db, days, "attempt", "log_line"),
+    batch_history: () => untilDone((limit) => batchHistoryPrune(db, days, limit)),
     idempotency: () => untilDone((limit) => idempotencyPrune(db, limit)),
     debounce: () => untilDone((limit) => debouncePrune(db, limit)),
     receipt: () => untilDone((limit) => receiptPrune(db, limit)),

@@ -13,6 +13,7 @@ import {
   definitionHash,
   keyOf,
   partOf,
+  refusalOf,
   PARTS,
   senderOf,
   type Declaration,
@@ -124,7 +125,7 @@ export async function checkManifest(
     outline: outlineOf(items),
     definitions: items.map(({ definition }) => definition ?? null),
     refusals: items.flatMap(({ declaration: { kind, name, target }, index, error }) =>
-      error ? { kind, name, target, index, code: error.code, message: error.message } : [],
+      error ? { kind, name, target, index, ...refusalOf(error) } : [],
     ),
   };
 }

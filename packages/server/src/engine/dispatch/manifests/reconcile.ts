@@ -1,5 +1,4 @@
 /** Writes what the elections of a namespace ask for. */
-import { storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Scope } from "../../../base/scope.ts";
@@ -10,6 +9,7 @@ import {
   callerOf,
   keyOf,
   PARTS,
+  refusalOf,
   workflowOfTarget,
   type InForce,
   type Manifest,
@@ -149,13 +149,13 @@ async function writeEach(
     if (!(error instanceof AppError) && isDatabaseTrouble(error)) throw error;
     if (changes.length === 1) {
       if (!(error instanceof AppError)) parts.onError(error);
-      const { code, message } =
+      const refusal =
         error instanceof AppError
-          ? error
+          ? refusalOf(error)
           : { code: "internal", message: "The server could not store it. See its log." };
       const { part, target, wanted } = first;
       const name = wanted.find(({ kind }) => kind === part)?.name ?? target;
-      return [{ problems: [{ kind: part, name, target, code, message: storableText(message) }] }];
+      return [{ problems: [{ kind: part, name, target, ...refusal }] }];
     }
   }
   const written: Written[] = [];

@@ -5,6 +5,8 @@ import { show } from "../../../base/names.ts";
 import type { Caller, Permission } from "../../../base/scope.ts";
 import { workflowOf } from "../job-target.ts";
 import { FUNCTION_TASK_PREFIX } from "../job.ts";
+import { storableText } from "../../../base/cut-text.ts";
+import type { AppError } from "../../../base/errors.ts";
 
 /** In the order in which they are written: an event or a tick can start its target at once. */
 export const PARTS = ["task", "workflow", "subscription", "schedule"] as const;
@@ -86,6 +88,21 @@ export interface Problem extends Named {
   readonly code?: string | undefined;
   /** Among the declarations of its kind in the manifest. */
   readonly index?: number | undefined;
+  /** The field of the declaration that the message is about. */
+  readonly field?: string | undefined;
+  readonly isUpgrading?: boolean | undefined;
+}
+
+/** What a worker learns of an error. */
+export function refusalOf({ code, message, details }: AppError): Omit<Problem, keyof Named> {
+  const first: unknown = Array.isArray(details["problems"]) ? details["problems"][0] : details;
+  const field: unknown = Reflect.get(Object(first), "field");
+  return {
+    code,
+    message: storableText(message),
+    ...(typeof field === "string" && { field: storableText(field) }),
+    ...(details["isUpgrading"] === true && { isUpgrading: true }),
+  };
 }
 
 /** What was last written for one part of a target. */

@@ -29,4 +29,7 @@ export const Filter = Type.Object(
     description: "All given conditions must match. An empty object matches every job.",
   },
 );
-export type JobFilter = View<typeof Filter>;
+export type JobFilter = View<typeof Filter> & {
+  /** Only for lists and counts. It hides no job that a bulk change could touch, so that changes what its user has seen. */
+  readonly hideEndedFunctions?: boolean | undefined;
+};

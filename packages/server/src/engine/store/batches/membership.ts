@@ -17,6 +17,9 @@ export function leasedIn(text: Statement): Statement {
   return sql`'[' || (job.attempt + 1) || ',' || ${text}`;
 }
 
+/** Of a row that was just leased. It is the only text before the other fields, so no JSON is parsed. */
+export const leasedBatchId: Statement = sql`split_part(job.batch, '"', 2)`;
+
 /** The `Membership` of a running row, or null. */
 export const runningBatch: Statement = sql`(
   case when (job.batch::jsonb->>0)::integer = job.attempt

@@ -3,12 +3,15 @@ import { jobIdsFrom, jobIdTimeMs } from "../../../base/job-id.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isFingerprint } from "../../domain/error-fingerprint.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
-import { isInErrorGroup } from "./error-fingerprint.ts";
+import { FUNCTION_LANES, isInErrorGroup } from "./error-fingerprint.ts";
 
 /** @param isLive whether the row is of the table of live jobs */
 export function rarerConditions(filter: JobFilter, isLive: boolean): Statement {
-  return sql`${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}`;
+  return sql`${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}
+    ${filter.hideEndedFunctions && !isLive ? NO_ENDED_FUNCTION : sql``}`;
 }
+
+const NO_ENDED_FUNCTION = sql`and (job.run_id is null or job.state = 'dead' or job.lane_id not in ${FUNCTION_LANES})`;
 
 /** Clocks of the servers that make ids may differ from the database's by so much. */
 const CLOCK_DIFFERENCE_MS_MAX = 24 * 60 * 60 * 1_000;

@@ -237,8 +237,9 @@ interface AssignedJob {
   readonly batch?: Membership;
 }
 
-/** Leases ready jobs that this transaction has locked. @returns them, in any order */
+/** Leases ready jobs that this transaction has locked. All or none have a batch. @returns them, in any order */
 export function lockedLease(tx: Db, jobs: readonly AssignedJob[]): Promise<readonly LeaseRow[]> {
+  const areItems = jobs[0]?.batch !== undefined;
   return tx.query(
     sql`
     with assigned as (
@@ -248,11 +249,11 @@ export function lockedLease(tx: Db, jobs: readonly AssignedJob[]): Promise<reado
     ),
     ${leaseTransition({
       workerId: sql`assigned.worker_id`,
-      batch: sql`assigned.batch`,
+      batch: areItems ? sql`assigned.batch` : undefined,
       rows: sql`from assigned where job.id = any(array(select id from assigned)) and job.id = assigned.id`,
     })}
     select leased.* from leased`,
-    "locked_lease",
+    areItems ? "locked_items_lease" : "locked_lease",
   );
 }
 

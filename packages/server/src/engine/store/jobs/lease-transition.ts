@@ -6,7 +6,8 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../domain/batches/membership.ts";
 import type { Permits } from "../../domain/job-limit.ts";
-import { leasedIn, runningBatch } from "../batches/membership.ts";
+import { insertBatchHistory } from "../batches/batch-history.ts";
+import { leasedBatchId, leasedIn, runningBatch } from "../batches/membership.ts";
 import { insertJobEvents } from "../event.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { insertBatches } from "./lease-batch.ts";
@@ -34,8 +35,9 @@ export function leaseTransition({ workerId, rows, batch }: Selection): Statement
              start_by = null, leased_start_by = job.start_by, run_at = null, waits_for = null,
              batch = ${batch === undefined ? sql`null` : leasedIn(batch)}
       ${rows}
-      returning ${jobColumns}, job.input, job.queue_position, job.worker_id
+      returning ${jobColumns}, job.input, job.queue_position, job.worker_id ${batch ? sql`, ${leasedBatchId} as batch_id` : sql``}
     ),
+    ${batch ? sql`recorded as (${insertBatchHistory(sql`leased`)}),` : sql``}
     held as (${insertBatches(sql`leased`)}
     ),
     told as (${insertJobEvents(sql`leased`, "running")}

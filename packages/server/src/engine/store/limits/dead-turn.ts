@@ -118,7 +118,7 @@ function blockerJson(id: Statement, condition: Statement): Statement {
 /** Behind all blocked keys together. */
 const WAITING_COUNTED_MAX = 100_000;
 
-/** The dead jobs that block, each with one of its keys. */
+/** The dead jobs that block, each with one of its keys. Those of one job or run come with all. */
 export function blockedKeys(
   db: Db,
   query: RiskQuery,
@@ -132,7 +132,7 @@ export function blockedKeys(
     sql`(select ${column} from baton.job_dead where id = turn.job_id limit 1)`;
   return db.query(sql`
     with blocking as materialized (
-      select distinct on (job_id) job_id, key, namespace_id, name
+      select distinct on (${query.workId === undefined ? sql`job_id` : sql`job_id, key`}) job_id, key, namespace_id, name
         from (select job_id, key, namespace_id, name
                 from baton.job_turn as turn
                 join baton.job_limit on job_limit.id = split_part(key, ':', 1)::integer

@@ -1,0 +1,109 @@
+"""Why a job or run waits, and what it is related to. docs/troubleshooting.md has the kinds."""
+
+from datetime import datetime
+from typing import NamedTuple
+
+from .views import JobState
+
+
+class Blocker(NamedTuple):
+    """What comes first in an ordered key: a job, or a quarantined app event."""
+
+    job_id: str | None
+    event: str | None
+    event_id: str | None
+
+
+class BusySlots(NamedTuple):
+    """`free_max` is of the worker that has the most free slots."""
+
+    needed: int
+    free_max: int
+    worker_count: int
+
+
+class WaitReason(NamedTuple):
+    """A `Hold` with its facts. That one stays a pair, which programs unpack."""
+
+    kind: str
+    message: str
+    command: str | None
+    blocker: Blocker | None
+    slots: BusySlots | None
+
+
+class Repair(NamedTuple):
+    """A command for a shell, and when it is safe."""
+
+    summary: str
+    command: str
+
+
+class RiskSubject(NamedTuple):
+    """What a risk is about, such as a blocked key or an unresolved step."""
+
+    name: str
+    message: str | None
+    job_id: str | None
+    run_id: str | None
+    step: str | None
+    code_version: str | None
+    limit: str | None
+    key: str | None
+    blocked_count: int | None
+    repairs: list[Repair]
+
+
+class Risk(NamedTuple):
+    """Something that needs a person."""
+
+    kind: str
+    cause: str
+    remedy: str
+    subjects: list[RiskSubject]
+
+
+class RelatedEvent(NamedTuple):
+    """An app event that starts, cancels or signals. `state` is that of its delivery."""
+
+    name: str
+    id: str
+    at: datetime
+    action: str
+    signal: str | None
+    state: str
+
+
+class OtherItem(NamedTuple):
+    """Another job of a batch, with its present state."""
+
+    job_id: str
+    state: JobState
+
+
+class AttemptBatch(NamedTuple):
+    """The batch of one attempt, with up to 10 other items, dead ones first."""
+
+    attempt: int
+    size: int
+    failed_count: int
+    others: list[OtherItem]
+
+
+class Explanation(NamedTuple):
+    """What `baton explain` shows. `events` needs `app_events:read` for all tasks."""
+
+    summary: str
+    holds: list[WaitReason]
+    risks: list[Risk]
+    events: list[RelatedEvent]
+    batches: list[AttemptBatch]
+
+
+class AwaitedJob(NamedTuple):
+    """A job that a handler waits for."""
+
+    id: str
+    task: str
+    queue: str
+    holds: list[WaitReason]
