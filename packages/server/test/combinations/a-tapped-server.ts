@@ -48,11 +48,12 @@ export async function aTappedServer(
   await createOutbox(pool).install();
   const server = await startServer({
     config: readConfig({
-      DATABASE_URL: databaseUrl({
+      // The proxy cannot read the one-byte answer to a request for TLS.
+      DATABASE_URL: `${databaseUrl({
         ...direct,
         host: "127.0.0.1",
         port: (proxy.address() as AddressInfo).port,
-      }),
+      })}&sslmode=disable`,
       BATON_HTTP_PORT: "0",
       BATON_GRPC_PORT: "0",
       BATON_OUTBOX: "on",
