@@ -177,10 +177,8 @@ describe("subscribers", () => {
         run: ({ cents }: { cents: number }) => booked.push(cents),
       });
       await baton.worker({ tasks: [book] });
-      const [deposit, withdrawal] = await Promise.all([
-        emit(repair, { account: "A", cents: 500 }, "deposit"),
-        emit(repair, { account: "A", cents: -200, memo: "" }),
-      ]);
+      const deposit = await emit(repair, { account: "A", cents: 500 }, "deposit");
+      const withdrawal = await emit(repair, { account: "A", cents: -200, memo: "" });
       assert.equal((await appEvents.retry(repair, "deposit")).quarantinedCount, 1);
       await emit(repair, { account: "B", cents: 1, memo: "" });
       await until(() => booked.includes(1));
