@@ -572,6 +572,7 @@ CREATE INDEX app_delivery_event ON baton.app_delivery USING btree (event_number,
 CREATE INDEX app_delivery_key ON baton.app_delivery USING btree (subscription_id, key, event_number) WHERE (key IS NOT NULL);
 CREATE INDEX app_delivery_open ON baton.app_delivery USING btree (state, event_number) WHERE (state = ANY (ARRAY['pending'::text, 'quarantined'::text]));
 CREATE INDEX app_delivery_pending ON baton.app_delivery USING btree (run_id, number) WHERE (state = 'pending'::text);
+CREATE INDEX app_delivery_work ON baton.app_delivery USING btree (COALESCE(job_id, run_id), number) WHERE (COALESCE(job_id, run_id) IS NOT NULL);
 
 create table baton.app_event (
   number bigint generated always as identity not null,
@@ -636,6 +637,16 @@ create table baton.audit (
   constraint audit_pkey PRIMARY KEY (chain, number, at)
 ) partition by range (at);
 CREATE INDEX audit_at ON baton.audit USING btree (at);
+
+create table baton.batch_history (
+  leased_at timestamp with time zone default baton.clock() not null,
+  id text not null,
+  job_ids uuid[] not null,
+  attempts integer[] not null,
+  constraint batch_history_pkey PRIMARY KEY (leased_at, id)
+);
+alter table baton.batch_history alter column job_ids set statistics 0;
+alter table baton.batch_history alter column attempts set statistics 0;
 
 create table baton.batch_permit (
   key text collate "C" not null,
@@ -1613,6 +1624,8 @@ create table baton.run_tree (
 create table baton.run_unresolved (
   run_id uuid not null,
   step_count integer not null,
+  namespace_id integer,
+  since timestamp with time zone default baton.clock(),
   constraint run_unresolved_pkey PRIMARY KEY (run_id)
 );
 

@@ -8,14 +8,18 @@ import { SETTING_GROUP } from "../../packages/server/src/cli/input/setting-optio
 import { createProgram } from "../../packages/server/src/cli/program.ts";
 
 const program = await createProgram([]);
+const SHARED_OPTIONS = withClientOptions(new Command()).options;
+/** Fewer rows are quicker to read again than to look up. */
+const REPEATED_ROWS_MIN = 4;
+
+/** The command under which each row of options was first printed. */
+type Printed = Map<string, string>;
 
 /** The options that many commands share, then a section for each command: what it does, its arguments and its options. */
 export function commandReference(): string {
-  const shared = [
-    "### Shared options",
-    optionRows("option", withClientOptions(new Command()).options),
-  ];
-  const sections = program.commands.flatMap((command) => sectionsOf(command, "baton"));
+  const shared = ["### Shared options", optionRows("option", SHARED_OPTIONS)];
+  const printed: Printed = new Map();
+  const sections = program.commands.flatMap((command) => sectionsOf(command, "baton", printed));
   return [...shared, ...sections].join("\n\n");
 }
 
@@ -34,14 +38,14 @@ export function exitCodeTable(): string {
   return ["| code | meaning |", "|---:|---|", ...rows].join("\n");
 }
 
-function sectionsOf(command: Command, parent: string): readonly string[] {
+function sectionsOf(command: Command, parent: string, printed: Printed): readonly string[] {
   const name = `${parent} ${command.name()}`;
   if (name === "baton jobs") {
     const links = command.commands.map((child) => `[\`${child.name()}\`](#baton-${child.name()})`);
     return [`### ${name}`, `${command.description()} See ${links.join(", ")}.`];
   }
   if (command.commands.length > 0) {
-    const children = command.commands.flatMap((child) => sectionsOf(child, name));
+    const children = command.commands.flatMap((child) => sectionsOf(child, name, printed));
     return [`### ${name}\n\n${command.description()}`, ...children];
   }
   const level = parent === "baton" ? "###" : "####";
@@ -53,7 +57,7 @@ function sectionsOf(command: Command, parent: string): readonly string[] {
       command.description(),
       `\`${name} ${command.usage()}\``,
       ...argumentTable(command.registeredArguments),
-      ...[...groups].map(([group, members]) => optionTable(group, members)),
+      ...[...groups].map(([group, members]) => optionTable(group, members, { name, printed })),
     ].join("\n\n"),
   ];
 }
@@ -67,21 +71,42 @@ function argumentTable(list: readonly Argument[]): readonly string[] {
   return [["| argument | meaning |", "|---|---|", ...rows].join("\n")];
 }
 
-function optionTable(group: string, options: readonly Option[]): string {
-  if (group === SETTING_GROUP) {
-    const names = options.map((option) => `\`${option.long}\``).join(", ");
-    return `Settings, see [Configuration](configuration.md#settings): ${names}.`;
-  }
+function optionTable(
+  group: string,
+  options: readonly Option[],
+  { name, printed }: { readonly name: string; readonly printed: Printed },
+): string {
+  if (group === SETTING_GROUP)
+    return `Settings, see [Configuration](configuration.md#settings): ${namesOf(options)}.`;
   if (group === SHARED_GROUP) {
-    const names = options.map((option) => `\`${option.long}\``).join(", ");
-    return `[Shared options](#shared-options): ${names}.`;
+    const isAll = namesOf(options) === namesOf(SHARED_OPTIONS);
+    return `[Shared options](#shared-options)${isAll ? "" : `: ${namesOf(options)}`}.`;
   }
-  return optionRows(group === "" ? "option" : group.replace(/:$/, ""), options);
+  const repeated = [...Map.groupBy(options, (option) => printed.get(rowOf(option)) ?? "")].filter(
+    ([first, some]) => first !== "" && some.length >= REPEATED_ROWS_MIN,
+  );
+  const own = options.filter((option) => !repeated.some(([, some]) => some.includes(option)));
+  for (const row of own.map(rowOf)) printed.set(row, printed.get(row) ?? name);
+  const head = group.replace(/:$/, "");
+  return [
+    ...(own.length > 0 ? [optionRows(head || "option", own)] : []),
+    ...repeated.map(
+      ([first, some]) =>
+        `${head || "Options"}, as for [\`${first}\`](#${first.replaceAll(" ", "-")}): ${namesOf(some)}.`,
+    ),
+  ].join("\n\n");
+}
+
+function namesOf(options: readonly Option[]): string {
+  return options.map((option) => `\`${option.long}\``).join(", ");
 }
 
 function optionRows(head: string, options: readonly Option[]): string {
-  const rows = options.map((option) => `| \`${option.flags}\` | ${cell(meaningOf(option))} |`);
-  return [`| ${cell(head)} | meaning |`, "|---|---|", ...rows].join("\n");
+  return [`| ${cell(head)} | meaning |`, "|---|---|", ...options.map(rowOf)].join("\n");
+}
+
+function rowOf(option: Option): string {
+  return `| \`${option.flags}\` | ${cell(meaningOf(option))} |`;
 }
 
 function meaningOf(option: Option): string {
