@@ -27,6 +27,12 @@ for (const [url, expected] of Object.entries({
     "b:2 app p shop false",
   ],
   "postgresql+psycopg2://app:p@/shop?host=/run/pg&port=1": ["/run/pg:1 app p shop false"],
+  "postgresql+psycopg://app:p q%2F@a:1/shop": ["a:1 app p q/ shop true"],
+  "postgresql://app:p@a:1/shop?ssl=disable": ["a:1 app p shop false"],
+  "postgresql://app:p@:1/shop?host=/run/pg": ["/run/pg:1 app p shop false"],
+  "postgresql://app:p@/shop?host=a,b&port=1,2": ["a:1 app p shop true", "b:2 app p shop true"],
+  "postgresql://app:p@/shop?host=a:1&host=b:2": ["a:1 app p shop true", "b:2 app p shop true"],
+  "postgresql://app:p@a:1/shop?sslaccept=accept_invalid_certs": ["a:1 app p shop true"],
   "postgis://app:p@[::1]:1/shop": ["::1:1 app p shop true"],
   "host=::1 port=1 user=app password='p #' dbname=shop": ["::1:1 app p # shop true"],
 })) {
@@ -42,3 +48,9 @@ for (const [url, expected] of Object.entries({
     );
   });
 }
+
+it("ignores a missing client certificate where no TLS is asked for", () => {
+  const url = "postgres://app@a/shop";
+
+  assert.deepEqual(hostsOf(url, { PGSSLCERT: "/missing", PGSSLKEY: "/missing" }), hostsOf(url, {}));
+});

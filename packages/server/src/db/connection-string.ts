@@ -26,6 +26,7 @@ export interface Host {
 const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^@/?#]*@)?)([^@/?#]*)(.*)$/s;
 const CREDENTIALS = /^postgres(?:ql)?:\/\/[^/]*@|[?&]password=[^&]*/g;
 const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
+const DRIVER_TLS = /^ssl(|mode|rootcert|cert|key|negotiation)$/;
 const ROLE_OPTION = /(?:^|\s)(?:-c\s*|--)role=((?:\\.|\S)+)/;
 /** Where libpq's builds look for a server when no host is named. */
 const SOCKET_DIRECTORIES = ["/var/run/postgresql", "/tmp"];
@@ -101,8 +102,8 @@ function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
   const root = setting("sslrootcert") ?? defaultRoot(environment);
   const asked = setting("sslmode") ?? (root === "system" ? "verify-full" : undefined);
   const mode = SSL_MODES.find((known) => known === asked);
-  // For the driver, any parameter about TLS demands it. The default below would weaken that.
-  if (mode === undefined && (asked || given.keys().some((name) => name.startsWith("ssl"))))
+  // For the driver, each of its parameters about TLS demands it. The default below would weaken that.
+  if (mode === undefined && (asked || given.keys().some((name) => DRIVER_TLS.test(name))))
     return { ways: [url] };
   if (root === "system" && mode !== "verify-full") {
     throw new AppError(
@@ -110,13 +111,16 @@ function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
       `DATABASE_URL cannot have sslmode=${mode} with sslrootcert=system. Use sslmode=verify-full.`,
     );
   }
+  // libpq ignores a missing file. Where TLS is asked for, the error helps more.
+  const file = (name: string): string | undefined =>
+    mode !== undefined || existsSync(setting(name) ?? "") ? setting(name) : undefined;
   const encrypted = (sslmode: string, sslrootcert: string | undefined): string =>
     way({
       uselibpqcompat: "true",
       sslmode,
       sslrootcert,
-      sslcert: setting("sslcert"),
-      sslkey: setting("sslkey"),
+      sslcert: file("sslcert"),
+      sslkey: file("sslkey"),
     });
   // With a CA, `require` verifies the chain.
   const required = encrypted("require", root !== undefined && existsSync(root) ? root : undefined);

@@ -46,7 +46,9 @@ def read_login(options: Mapping[str, Any]) -> dict[str, Any]:
     if url is None:
         return dict(options)
     render = getattr(url, "render_as_string", None)
-    return {**options, "database_url": render(hide_password=False) if render else str(url)}
+    # With a bare space, the server's driver takes the whole URL for unencoded.
+    text = render(hide_password=False).replace(" ", "%20") if render else str(url)
+    return {**options, "database_url": text}
 
 
 def server_request(options: Mapping[str, Any]) -> dict[str, Any]:

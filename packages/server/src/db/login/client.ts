@@ -37,15 +37,19 @@ export class LoginClient extends pg.Client {
 }
 
 /** The driver reads only the file of PGPASSFILE. @see https://www.postgresql.org/docs/current/libpq-pgpass.html */
-async function lookUp(file: string, client: pg.Client): Promise<string | undefined> {
+async function lookUp(file: string, client: pg.Client): Promise<string> {
   const hosts = client.host.startsWith("/") ? [client.host, "localhost"] : [client.host];
   const wanted = [hosts, [String(client.port)], [client.database], [client.user]];
   const lines = (await readFile(file, "utf8")).replace(/^\uFEFF/, "").split(/\r?\n/);
-  return lines
+  const password = lines
     .map((line) =>
       Array.from(`${line}:`.matchAll(/((?:\\.|[^\\:])*):/g), ([, field = ""]) =>
         field.replaceAll(/\\(.)/g, "$1"),
       ),
     )
     .find((fields) => wanted.every((own, at) => ["*", ...own].includes(fields[at])))?.[4];
+  if (password) return password;
+  throw new Error(
+    `The passfile ${file} has no password for ${wanted.map(([one]) => one).join(":")}`,
+  );
 }

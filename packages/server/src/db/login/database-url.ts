@@ -9,13 +9,17 @@ export const DATABASE_URL_RULE =
 
 /** Of SQLAlchemy and of dj-database-url. */
 const OTHER_URL =
-  /^(?:postgres(?:ql)?\+\w+|postgis|pgsql):\/\/([^/]*@)?([^/?]*)\/?([^?]*)\??(.*)$/s;
+  /^(?:postgres(?:ql)?(?:\+\w+)?|postgis|pgsql):\/\/([^/]*@)?([^/?]*)\/?([^?]*)\??(.*)$/s;
+/** What the driver cannot read: hosts in the query, a port without a host, and asyncpg's `ssl`. Other URLs keep its meaning. */
+const BEYOND_DRIVER =
+  /[?&]host=[\w.-]+(?:,|%2C|(?::|%3A)\d+(?:&|$))|^\w+:\/\/(?:[^/]*@)?:\d+\/|^(?!.*[?&]ssl\w).*[?&]ssl=(?:disable|allow|prefer|require|verify-)/;
 const PAIR = /\s*(\w+)\s*=\s*(?:'((?:\\.|[^\\'])*)'|(?!')((?:\\.|[^\s\\])*))/gsy;
 
 /** @returns undefined unless it keeps {@link DATABASE_URL_RULE} */
 export function readDatabaseUrl(text: string): string | undefined {
-  if (/^postgres(ql)?:\/\//.test(text)) return text;
-  const url = OTHER_URL.exec(text);
+  if (/^postgres(ql)?:\/\//.test(text) && !BEYOND_DRIVER.test(text)) return text;
+  // SQLAlchemy leaves spaces as they are, and the driver then takes the whole URL for unencoded.
+  const url = OTHER_URL.exec(text.replaceAll(" ", "%20"));
   if (url !== null) {
     const [, login = "", hosts = "", database = "", query] = url;
     return urlOf(new URLSearchParams(query), { login, hosts, database });
@@ -44,7 +48,7 @@ function urlOf(
   // The driver decodes a path with decodeURI.
   const database = encodeURI(take("dbname")) || given.database;
   // That is asyncpg's name.
-  const ssl = take("ssl");
+  const ssl = take("ssl").toLowerCase();
   if (ssl) parameters.set("sslmode", { true: "verify-full", false: "disable" }[ssl] ?? ssl);
   const query = Array.from(parameters, ([name, value]) => `${name}=${encodeURIComponent(value)}`);
   const port = hosts === given.hosts || /:\d+$/.test(hosts) ? "" : /:\d+$/.exec(given.hosts)?.[0];

@@ -39,6 +39,9 @@ describe("a login", () => {
 
   it("reads a password file anew", async (t) => {
     const { url, user, file, rotate, open } = await aUser(t);
+    writeFileSync(file, "");
+    await assert.rejects(open(`${url}&passfile=${file}`).query(sql`select`), /has no password for/);
+
     for (const password of ["one", "t:w\\o"]) {
       await rotate(password);
       writeFileSync(
