@@ -14,6 +14,7 @@ import type { SecretKeys } from "../../engine/transactions/secrets.ts";
 import { changesOf, KEYS, keysLacked, settingsInForce } from "../domain/agreement.ts";
 import {
   keyIdsInUse,
+  settingDoubt,
   settingList,
   settingLock,
   settingPut,
@@ -97,6 +98,7 @@ export class SharedSettings {
   /** For a pass that deletes. It is read anew, because another server may just have raised it. */
   async retention(): Promise<SharedConfig["retention"]> {
     const { db, serverName } = this.#options;
+    await settingDoubt(db);
     await settingSettle(db, serverName);
     return readShared(settingsInForce(this.#stated, await settingList(db))).retention;
   }

@@ -66,6 +66,17 @@ export async function settingPut(
      where setting.value is distinct from excluded.value`);
 }
 
+/** An earlier release stores no retention, also when it starts after the migration, as in a rollback. */
+export async function settingDoubt(db: Db): Promise<void> {
+  await db.query(sql`
+    insert into baton.setting (name)
+    select unnest(array['BATON_RETENTION_FINISHED_DAYS', 'BATON_RETENTION_DEAD_DAYS', 'BATON_AUDIT_DAYS'])
+      from (select max(renewed_at) as seen_at from baton.server where not has_at_most_once) as earlier
+     where seen_at is not null
+       and not exists (select from baton.server where renewed_at > greatest(started_at, seen_at) + interval '12 hours')
+        on conflict (name) do nothing`);
+}
+
 /**
  * Ends the doubt about a retention after an upgrade. A server that has run for half a day without one is no one-off script, and under
  * the earlier release it has applied the default too, unless the history shows otherwise.
