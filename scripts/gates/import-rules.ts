@@ -91,7 +91,13 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     files: ["cli"],
     only: [
       ...["cli", "main.ts", "base", "config", "telemetry/tracing.ts", "api/ports.ts"],
-      ...["plugins/start-plugins.ts", "startup/server-plugins.ts", "torture", "manual", "embed"],
+      ...[
+        "plugins/start-plugins.ts",
+        "startup/{server-plugins,share-settings}.ts",
+        "torture",
+        "manual",
+        "embed",
+      ],
       ...[
         "db/{check-database,db,errors,migrate,plain-pool}.ts",
         "db/{application,embedded,login}",

@@ -27,6 +27,24 @@ describe("with a limit of 20 connections", () => {
       }
     });
 
+  it("a replica's own settings count beside a server without any", async (t) => {
+    const { replica, connection } = await aSmallDatabase(aStage(t), "role");
+    const rowsOf = async (text: string) =>
+      (await onServer(connection, (db) => db.query<object>(text))).rows;
+    await replica("a");
+
+    await (await replica("b", { BATON_RETENTION_FINISHED_DAYS: "365" })).stop();
+    await replica("c", { BATON_SECRETS_KEY: "a".repeat(64) });
+
+    assert.deepEqual(await rowsOf("select value from baton.setting where name ~ 'FINISHED'"), [
+      { value: "365" },
+    ]);
+    assert.deepEqual(await rowsOf("select distinct name from baton.server order by name"), [
+      { name: "a" },
+      { name: "c" },
+    ]);
+  });
+
   it("a replica that reaches no other runs its own server", async (t) => {
     const { replica, connection } = await aSmallDatabase(aStage(t), "role");
     await replica("a");
@@ -44,9 +62,9 @@ async function aSmallDatabase(stage: Stage, limited: string) {
   stage.after(() => postgres.stop());
   const { name, asAdmin, connection, url } = await anOwner(postgres.connection);
   if (limited !== "cluster") await asAdmin(`alter ${limited} ${name} connection limit 20`);
-  const replica = async (host: string) => {
+  const replica = async (host: string, own = {}) => {
     // Settings of its own give it a process of its own, as another host would.
-    const settings = { BATON_SERVER_NAME: host, BATON_LOG_LEVEL: "error" };
+    const settings = { BATON_SERVER_NAME: host, BATON_LOG_LEVEL: "error", ...own };
     const baton = await embedBaton({
       databaseUrl: url,
       tasks: [echo],

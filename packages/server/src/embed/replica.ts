@@ -58,6 +58,8 @@ export interface ReplicaOptions {
   readonly config: Pick<Config, "databaseConnections" | "databasePassword" | "outbox">;
   /** Loads the code of a server. */
   readonly preload: () => Promise<unknown>;
+  /** Stores this replica's settings for the running servers. @returns whether one of them has its secrets keys */
+  readonly shareSettings: () => Promise<boolean>;
   /** @default the address from which it reaches the database, and a free port */
   readonly peerAddress: Pick<Peer, "host" | "port"> | undefined;
   readonly sockets: Sockets;
@@ -77,6 +79,7 @@ export class Replica implements Seat {
   #room: Room = { serverCount: 0, connectionsMax: 0 };
   #peer: Peer | undefined;
   #hadOutbox = false;
+  #hasShared = false;
   readonly #failure = Promise.withResolvers<AppError>();
 
   constructor(options: ReplicaOptions) {
@@ -188,7 +191,7 @@ export class Replica implements Seat {
     let isAlone = false;
     for (let deadlineMs = performance.now() + START_WAIT_MS_MAX; performance.now() < deadlineMs;) {
       signal.throwIfAborted();
-      const session = await this.#sessionWhenFree();
+      const session = await this.#whenFree(() => this.session());
       this.outboxProof ??= await outboxProofOf((statement) => session.query(statement));
       this.#room = roomWithin(
         await connectionLimit(session),
@@ -201,13 +204,19 @@ export class Replica implements Seat {
         if (!hasRoom)
           logger.warn(
             { peers: [...failures.values()] },
-            "connections are scarce, but this replica reaches no other and runs its own server; set peerAddress, or raise the connection limit",
+            "connections are scarce, but this replica reaches no other with its secrets key and runs its own server; set peerAddress and the same BATON_SECRETS_KEY, or raise the connection limit",
           );
         return undefined;
       }
       // When the only server stops, its successor must start within the lease of running jobs.
       if (serverCount === 1 && !hasRoom) await preload();
       const peers = await peerList(session, hasRoom || isAlone ? 0 : RELEASE);
+      if (peers.length > 0 && !this.#hasShared) {
+        await this.#disconnect();
+        isAlone = !(await this.#whenFree(this.#options.shareSettings));
+        this.#hasShared = true;
+        continue;
+      }
       // One failure is no proof: that server may just have stopped.
       isAlone = peers.length > 0 && peers.every(({ publicKey }) => failures.has(publicKey));
       for (const peer of peers) {
@@ -238,7 +247,7 @@ export class Replica implements Seat {
   /** To the engine, a database without an outbox is normal. */
   async #watchOutbox(session: pg.Client): Promise<void> {
     if (await hasOutbox(session)) this.#hadOutbox = true;
-    else if (this.#hadOutbox && this.#options.config.outbox.isOn === true) {
+    else if (this.#hadOutbox && this.#options.config.outbox.isOn !== false) {
       const message =
         "The schema baton_outbox was dropped, with its entries. Baton installs it again.";
       this.#failure.resolve(new AppError("unavailable", message, { restore: "reset" }));
@@ -251,11 +260,11 @@ export class Replica implements Seat {
   }
 
   /** Replicas that search together can use up the last connections for a moment. */
-  async #sessionWhenFree(): Promise<pg.Client> {
+  async #whenFree<Result>(connect: () => Promise<Result>): Promise<Result> {
     const deadlineMs = performance.now() + PATIENCE_MS;
     for (;;) {
       try {
-        return await this.session();
+        return await connect();
       } catch (error) {
         if (!isFull(error) || performance.now() > deadlineMs) throw error;
         await sleep(SEARCH_PAUSE_MS, undefined, { signal: this.#options.stopping.signal });

@@ -103,7 +103,9 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
 
   const { databaseUrl } = config;
   if (databaseUrl === undefined) return serve(host);
-  const replica = new Replica({ ...host, databaseUrl, preload: importServer });
+  const shareSettings = async (): Promise<boolean> =>
+    (await import("../../startup/share-settings.ts")).shareSettings(config, logger);
+  const replica = new Replica({ ...host, databaseUrl, shareSettings, preload: importServer });
   await replica.awaitSeat(() => onReady(databaseUrl, replica.outboxProof));
   const ended = new AbortController();
   void replica.keepSeat(ended.signal);
