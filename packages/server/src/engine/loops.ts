@@ -257,7 +257,8 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
       void leaser
         .pollHolds()
         .then(() => pollJobsOnce(core, dispatch))
-        .catch(onError);
+        // A stop does not wait for this pass, and closes its pool.
+        .catch((error: unknown) => stopping.signal.aborted || onError(error));
     },
     signal: stopping.signal,
     onError,
