@@ -177,7 +177,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await baton.client.runs.approve(id, "go");
     await page.reload();
 
-    await page.getByText("The run is pinned.").waitFor();
+    await page.getByText(/The run is pinned\./).waitFor();
     await page.getByRole("link", { name: "pinned to code 4f2a9c1" }).click();
     await page.getByText("1 run in all").waitFor();
     await baton.client.runs.cancel(id, { force: true });
