@@ -101,6 +101,7 @@ describe("embedBaton", () => {
     const refusal = await without.enqueue(greet, "Ada", { tx: admin }).then(() => "", String);
     await admin.query(`${/create schema.*;/.exec(refusal)?.[0]} commit`);
     await without.stop();
+    await (await embedBaton({ ...options, settings: { BATON_OUTBOX: "off" } })).stop();
     await using baton = await embedBaton(options);
     await admin.query("begin");
     const job = await baton.enqueue(greet, "Ada", { tx: admin });

@@ -74,7 +74,8 @@ for (const language of ["TypeScript", "Python"]) {
         const stopping = new AbortController();
         const pool = aPool(stage, { ...server, database: name });
         const relay = createOutbox(pool).relay({ address: shop.address, signal: stopping.signal });
-        stage.after(() => Promise.all([relay, stopping.abort()]));
+        stage.after(() => relay);
+        stage.after(() => stopping.abort());
         await until(async () => !(await shop.checks()).includes("outbox"));
 
         assert.doesNotMatch(await shop.run(url), /cannot take/);
@@ -154,9 +155,10 @@ async function aProgram(stage: Stage, language: string, environment: object, cwd
   let log = "";
   child.stderr.on("data", (data) => (log += data));
   const closed = once(child, "close");
-  stage.after(() => Promise.all([closed, child.stdin.end()]));
+  stage.after(() => closed);
+  stage.after(() => child.stdin.end());
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const answer = async () => String((await lines.next()).value ?? assert.fail(log));
+  const answer = async () => (await lines.next()).value ?? assert.fail(log);
   const address = await answer();
   const client = createClient({ address });
   stage.after(() => client.close());

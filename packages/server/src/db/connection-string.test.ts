@@ -42,7 +42,7 @@ for (const [url, expected] of Object.entries({
     assert.deepEqual(
       clients.map(
         (one) =>
-          `${one.host}:${one.port} ${one.user} ${one.password} ${one.database} ${one.ssl !== false}`,
+          `${one.host}:${one.port} ${one.user} ${one.password} ${one.database} ${one.ssl ? "true" : "false"}`,
       ),
       expected,
     );

@@ -142,7 +142,11 @@ export async function endSessions(db: Db, broken: Set<Session>): Promise<void> {
     )`;
   const asLogin = async (statement: Statement): Promise<readonly object[]> => {
     await db.query(new Statement([`begin; ${AS_LOGIN}`], []));
-    return db.query(statement).finally(() => db.query(sql`rollback`));
+    try {
+      return await db.query(statement);
+    } finally {
+      await db.query(sql`rollback`);
+    }
   };
   await asLogin(sql`${found} select pg_terminate_backend(pid) from session`).catch(
     async (error: unknown) => {

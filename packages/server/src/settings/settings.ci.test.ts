@@ -77,9 +77,8 @@ describe("the settings of an installation", () => {
     const db = await aDatabase(t);
     await start(db, "shop", { BATON_OUTBOX: "off" });
 
-    const { settings } = await start(db, "script", {}, { BATON_OUTBOX: "on" });
+    await start(db, "script", {}, { BATON_OUTBOX: "on" });
 
-    assert.equal(settings.textOf("BATON_OUTBOX"), "off");
     assert.deepEqual(await db.query(sql`select is_on from baton.outbox_setting`), [
       { is_on: false },
     ]);

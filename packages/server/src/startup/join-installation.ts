@@ -29,7 +29,8 @@ export async function joinInstallation(
   const settings = await atStart({ db }, () =>
     SharedSettings.open({ ...config, db, logger, secretKeys, proposed }),
   );
-  const takesOwn = sockets !== undefined && settings.textOf("BATON_OUTBOX") !== "off";
+  // Whatever is stored: one script that has a relay must not stop the jobs of an application that has none.
+  const takesOwn = sockets !== undefined && config.outbox.isOn !== false;
   if (takesOwn) {
     await installOutbox(db).catch((error: unknown) => {
       if (!isWithheld(error)) throw error;

@@ -154,7 +154,11 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
   }
 }
 
-function proofOf(databaseUrl: string): Promise<string> {
+async function proofOf(databaseUrl: string): Promise<string> {
   const pool = openPlainPool(databaseUrl);
-  return outboxProofOf((statement) => pool.query(statement)).finally(() => pool.close());
+  try {
+    return await outboxProofOf((statement) => pool.query(statement));
+  } finally {
+    await pool.close();
+  }
 }

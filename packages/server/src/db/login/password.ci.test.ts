@@ -23,11 +23,15 @@ describe("a login", () => {
       async () => (await open(url, currentPassword).query(sql`select`)).length,
       async () => {
         const client = await open(url, currentPassword).connect("test");
-        return (await client.query("select").finally(() => client.end())).rowCount;
+        const { rowCount } = await client.query("select");
+        await client.end();
+        return rowCount;
       },
       async () => {
         const pool = openPlainPool(url, currentPassword);
-        return (await pool.query("select").finally(() => pool.close())).rowCount;
+        const { rowCount } = await pool.query("select");
+        await pool.close();
+        return rowCount;
       },
     ];
 

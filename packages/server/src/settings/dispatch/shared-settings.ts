@@ -68,10 +68,6 @@ export class SharedSettings {
     return this.#config;
   }
 
-  textOf(name: string): string | undefined {
-    return this.#texts[name] || undefined;
-  }
-
   /** For a reload, which the next refresh stores. Removing a setting from a running server states its default. */
   restate(name: string, value: string | undefined): void {
     if ((value ?? "") === (this.#stated[name] ?? "")) return;
