@@ -65,7 +65,7 @@ export function readRequest(json: string, environment: NodeJS.ProcessEnv): Embed
   );
   // They complete the URL, and so can name another database or role.
   const ofDriver = Object.entries(config.databaseUrl === undefined ? {} : environment)
-    .filter(([name, value]) => value && /^PG(?!APPNAME$|PASSWORD$)[A-Z]+$/.test(name))
+    .filter(([key, value]) => value && /^PG(?!APPNAME$|PASSWORD$)[A-Z]+$/.test(key))
     .toSorted(([a], [b]) => a.localeCompare(b));
   return {
     config: {
