@@ -40,7 +40,7 @@ tests:
         values: 0x20
       - series: baton_queue_is_paused{namespace="default",queue="mail"}
         values: 0x20
-      - series: baton_work_at_risk{kind="worker_missing"}
+      - series: baton_risks{kind="worker_missing"}
         values: 0x10 1x9
     alert_rule_test:
       - { eval_time: 10m, alertname: BatonQueueWithoutProgress, exp_alerts: [] }
@@ -126,6 +126,10 @@ tests:
     input_series:
       - series: baton_work_at_risk{instance="one",kind="undelivered"}
         values: 2x10
+      - series: baton_risks{instance="one",kind="undelivered"}
+        values: 2x10
+      - series: baton_risks{instance="one",kind="jobs_dead"}
+        values: 1x10
       - series: baton_work_at_risk{instance="one",kind="channel_deleted"}
         values: 1x10
     alert_rule_test:

@@ -16,7 +16,7 @@ groups:
           max by (namespace, queue) (baton_queue_jobs{state="queued"}) > 0
             and max by (namespace, queue) (baton_queue_jobs{state="running"}) == 0
             and max by (namespace, queue) (baton_queue_is_paused) == 0
-            unless on () max(baton_work_at_risk{kind=~"worker_missing|queue_behind|code_version_missing|template_mismatch|check_failed"}) == 0
+            unless on () max(baton_risks{kind=~"worker_missing|queue_behind|code_version_missing|template_mismatch|check_failed"}) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -28,7 +28,7 @@ groups:
           max by (namespace, queue) (baton_queue_oldest_age_seconds) > 300
             and max by (namespace, queue) (deriv(baton_queue_oldest_age_seconds[10m])) > 0
             and max by (namespace, queue) (baton_queue_is_paused) == 0
-            unless on () max(baton_work_at_risk{kind=~"worker_missing|queue_behind|code_version_missing|template_mismatch|check_failed"}) == 0
+            unless on () max(baton_risks{kind=~"worker_missing|queue_behind|code_version_missing|template_mismatch|check_failed"}) == 0
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -84,11 +84,12 @@ groups:
           runbook: docs/monitoring.md#batonitemssetaside
 
       - alert: BatonWorkAtRisk
-        # Without the kinds that sound deployments cause, and those that have an alert above.
+        # Without the kinds that sound deployments cause, and those that have an alert above. Earlier servers lack baton_risks.
         expr: |
-          max by (kind) (baton_work_at_risk{
+          max by (kind) (baton_risks{
             kind!~"attempt_lost|channel_deleted|subscription_gap",
-            kind!~"jobs_dead|queue_behind|step_unresolved|code_version_missing|loop_stalled|item_set_aside|item_given_up"}) > 0
+            kind!~"jobs_dead|queue_behind|step_unresolved|code_version_missing|loop_stalled|item_set_aside|item_given_up"}
+            or baton_work_at_risk{kind!~"attempt_lost|channel_deleted|subscription_gap"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

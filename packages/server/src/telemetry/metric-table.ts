@@ -17,7 +17,7 @@ import { FINAL_STATES, type FinalState } from "../engine/domain/job.ts";
 import type { ClusterReading, QueueReading } from "./cluster-figures.ts";
 import type { DatabaseMeasure } from "./database-measure.ts";
 import type { ProcessMeasure } from "./process-measure.ts";
-import { kindSamples, riskSamples, setAsideSamples } from "./risk-samples.ts";
+import { kindSamples, riskSamples, setAsideSamples, workAtRiskSamples } from "./risk-samples.ts";
 
 /** The parts of a server that count. */
 export interface MetricSources {
@@ -318,11 +318,12 @@ export const METRICS: readonly Metric[] = [
       loops.figures().map(({ name, lagMs }) => ({ labels: [name], value: lagMs / 1_000 })),
   ),
   cluster(
-    "work_at_risk",
+    "risks",
     ["kind"],
     "Runs, tasks or other subjects whose work may be lost, doubled or stuck. Counting is bounded, for most kinds at 1,000.",
     ({ risks }) => riskSamples(risks),
   ),
+  cluster("work_at_risk", ["kind"], "A fixed subset of `risks`, for earlier alert rules. It gains no kinds.", ({ risks }) => workAtRiskSamples(risks)),
   cluster(
     "set_aside_items",
     ["loop", "state"],

@@ -7,13 +7,13 @@ import type { Operations } from "../../src/app/operations.ts";
 import { DEFAULT_SCOPE, LOCAL_ADMINISTRATOR, type Caller } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { RiskReader } from "../../src/engine/dispatch/risks/risk-reader.ts";
+import { RiskReader, type RiskSource } from "../../src/engine/dispatch/risks/risk-reader.ts";
 import type { Found } from "../../src/engine/domain/risk-list.ts";
 import { RISK_KINDS, RISKS } from "../../src/engine/domain/risks.ts";
 import { incidentClear, incidentNote } from "../../src/engine/store/risk.ts";
 import { tellRisksOnce } from "../../src/notifications/dispatch/tell-risks.ts";
 import { groupOfRisks } from "../../src/notifications/store/group.ts";
-import { riskSamples } from "../../src/telemetry/risk-samples.ts";
+import { riskSamples, workAtRiskSamples } from "../../src/telemetry/risk-samples.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -167,6 +167,34 @@ describe("the list of risks", () => {
       ["check_failed", "jobs_dead", "runs_paused"].map((kind) => gauges.get(kind)),
       [2, undefined, 0],
     );
+  });
+
+  it("does not fail doctor for a lock that ends", async (t) => {
+    const lock = sql`select pg_advisory_xact_lock(28)`;
+    const { sources } = engine.counting.risks;
+    const timedOut = Promise.withResolvers<void>();
+    const source: RiskSource = {
+      kinds: ["value_lost"],
+      find: (own) => own.query<Found>(lock).then(() => []).finally(timedOut.resolve),
+    };
+    t.after(() => sources.splice(sources.indexOf(source), 1));
+
+    const { diagnosis } = await db.transaction(async (tx) => {
+      await tx.query(lock);
+      sources.unshift(source);
+      const asked = { diagnosis: engine.operations.diagnose() };
+      await timedOut.promise;
+      return asked;
+    });
+
+    assert.ok((await diagnosis).risks.every(({ kind }) => kind !== "check_failed"));
+  });
+
+  it("raises no alert of earlier rules for routine events", () => {
+    const routine = ["jobs_dead", "worker_missing", "queue_behind", "schedule_failing", "retention_unknown", "check_failed"] as const;
+    const found = [...routine, "key_blocked" as const].map((kind) => ({ kind, namespace, name: "jobs_dead" }));
+
+    assert.deepEqual(workAtRiskSamples(found).filter(({ value }) => value > 0), [{ labels: ["key_blocked"], value: 1 }]);
   });
 
   it("is told to channels when a kind appears, gets another subject, and is known to be over", async (t) => {

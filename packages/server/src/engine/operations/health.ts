@@ -48,7 +48,7 @@ export const HEALTH = {
       connectionCount,
     }: EngineContext): Promise<DiagnosisView> =>
       read(reads, async () => {
-        const found = await risks.find();
+        const found = await risks.find(undefined, { shouldRetry: true });
         const findings = [
           ...(await checkDatabase(reads, {
             databaseConnections,

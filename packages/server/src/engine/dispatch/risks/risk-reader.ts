@@ -23,6 +23,8 @@ export interface RiskSource {
 interface FindOptions {
   readonly of?: { readonly kind: "job" | "run"; readonly id: string };
   readonly hasNotices?: true;
+  /** Asks a source again that has timed out, while time is left. Otherwise a short lock would fail `doctor` in a pipeline. */
+  readonly shouldRetry?: true;
 }
 
 /** Leaves a connection of the pool to other reads. */
@@ -44,7 +46,7 @@ export class RiskReader {
    *
    * @param scope absent: everything of all namespaces
    */
-  async find(scope?: Scope, { of, hasNotices }: FindOptions = {}): Promise<readonly Found[]> {
+  async find(scope?: Scope, { of, hasNotices, shouldRetry }: FindOptions = {}): Promise<readonly Found[]> {
     const caller = scope?.caller ?? LOCAL_ADMINISTRATOR;
     const query = {
       namespaceId: scope?.namespaceId,
@@ -58,7 +60,7 @@ export class RiskReader {
     const sources = this.sources.filter(
       (one) => wantedOf(one).length > 0 && (of === undefined || one.explains?.includes(of.kind)),
     );
-    const answers = await this.#ask(sources, query);
+    const answers = await this.#ask(sources, query, shouldRetry);
     return sources.flatMap((source): readonly Found[] => {
       const answer = answers.get(source) ?? `No answer within ${LIST_MS_MAX} ms.`;
       if (typeof answer !== "string") return answer.filter((one) => maySee(caller, one));
@@ -75,18 +77,26 @@ export class RiskReader {
   async #ask(
     sources: readonly RiskSource[],
     query: RiskQuery,
+    shouldRetry = false,
   ): Promise<ReadonlyMap<RiskSource, readonly Found[] | string>> {
     const answers = new Map<RiskSource, readonly Found[] | string>();
     const waiting = [...sources];
+    let isOver = false;
     const work = async (): Promise<void> => {
-      for (let source = waiting.shift(); source; source = waiting.shift())
-        answers.set(source, await this.#askOne(source, query).catch(reasonOf));
+      for (let source = waiting.shift(); source; source = waiting.shift()) {
+        const startMs = performance.now();
+        const answer = await this.#askOne(source, query).catch(reasonOf);
+        if (isOver) return;
+        answers.set(source, answer);
+        const hasTimedOut = typeof answer === "string" && performance.now() - startMs >= TIMEOUTS.lockMs;
+        if (shouldRetry && hasTimedOut) waiting.push(source);
+      }
     };
     const late = Promise.withResolvers<void>();
     const timer = setTimeout(late.resolve, LIST_MS_MAX);
     await Promise.race([Promise.all(Array.from({ length: CONCURRENT_MAX }, work)), late.promise]);
     clearTimeout(timer);
-    waiting.length = 0;
+    isOver = true;
     // Those that have failed come last next time, so that several slow ones cannot use up the time of the others again.
     const hasFailed = (one: RiskSource): number => Number(typeof answers.get(one) === "string");
     this.sources.sort((a, b) => hasFailed(a) - hasFailed(b));
