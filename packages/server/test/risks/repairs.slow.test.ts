@@ -115,6 +115,17 @@ describe("baton explain", () => {
       await until(async () => !(await explain()).includes(words));
     });
 
+  it("does not tell the job behind one in doubt to repeat it", async (t) => {
+    const { client, deploy, run } = await aPlace(baton, t);
+    const limits = [{ key: "${input}", ordered: true }];
+    await deploy({ tasks: [task({ name: "pay", idempotent: false, limits, run: (_input: unknown) => Promise.reject(new Error("reset")) })] });
+    await assert.rejects((await client.enqueue("pay", "k")).result());
+
+    const { holds } = await client.explain("job", (await client.enqueue("pay", "k")).id);
+
+    assert.match(await run(holds[0]?.command), /First check that it had none/);
+  });
+
   it("raises a limit without losing the rest of it", async (t) => {
     const { client, deploy, run } = await aPlace(baton, t);
     const end = Promise.withResolvers<null>();

@@ -50,11 +50,11 @@ describe("the list of risks", () => {
   const kinds = async (caller: Partial<Caller> = {}) =>
     (await (await as(caller)).riskList(SHARED)).map(({ kind }) => kind);
 
-  async function aBlockedKey() {
+  async function aBlockedKey(code = "declined") {
     const tasks = [{ name: "pay", limits: [{ name: "order", key: "${input}", ordered: true }] }];
     const worker = await aPlayedWorker(engine, { namespace, tasks });
     await operations.submit([{ task: "pay", input: '"secret"' }]);
-    const error = { code: "declined", message: "secret" };
+    const error = { code, message: "secret" };
     await worker.connection.outcomes([
       { ...refOf(await worker.job()), kind: "failed", error, durationMs: 1 },
     ]);
@@ -125,6 +125,15 @@ describe("the list of risks", () => {
 
     assert.deepEqual(await kinds(), ["key_blocked"]);
   });
+
+  for (const code of ["in_doubt", "invalid_result", "outcome_missing"])
+    it(`offers no redrive without a check after ${code}`, async () => {
+      await aBlockedKey(code);
+
+      const repairs = (await operations.riskList()).flatMap(({ subjects }) => subjects.flatMap((one) => one.repairs));
+
+      assert.deepEqual(repairs.map(({ summary }) => summary), ["Only if you have checked that it had no effect, run it again", "Go on without it"]);
+    });
 
   it("groups a flood into one entry, which hides nothing of another namespace", async () => {
     await db.query(

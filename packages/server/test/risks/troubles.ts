@@ -155,6 +155,16 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
   ],
   code_version_missing: [MISSING_VERSION],
   jobs_dead: [deadJobs(1), deadJobs(3)],
+  jobs_in_doubt: [
+    trouble([], async (place) => {
+      const repair = await aBrokenTask(place, { idempotent: false });
+      const { id: jobId } = await place.client.enqueue("pay", 1);
+      await until(async () => (await place.client.getJob(jobId)).state === "dead");
+      await place.query("update baton.job_dead set finished_at = now() - interval '3 days' where id = $1", jobId);
+      repair();
+      return { jobId, fix: () => place.client.redrive(jobId) };
+    }),
+  ],
   key_blocked: [
     BLOCKED_KEY,
     trouble(["runs retry", "dlq skip"], async (place) => {
@@ -339,13 +349,13 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       return { runId: run.id, fix: () => run.cancel() };
     }),
   ],
-  schedule_failing: [
+  schedule_failing: [false, true].map((isPaused) =>
     trouble([], async (place) => {
       const fix = await aBrokenTask(place);
       await place.client.schedules.put({ name: "s", task: "pay", every: "1s" });
-      return { schedule: "s", fix };
+      return { schedule: "s", fix: isPaused ? () => place.client.holds.pause("schedule", "s") : fix };
     }),
-  ],
+  ),
   approval_awaited: [
     trouble([], async ({ client }) => {
       await client.workflows.put({ name: "w", steps: { ask: { approval: {} } } });

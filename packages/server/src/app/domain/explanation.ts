@@ -21,6 +21,7 @@ import {
   type LaneFacts,
   type LimitFacts,
 } from "../../engine/domain/holds.ts";
+import { mayHaveWorked } from "../../engine/domain/outcomes/at-most-once.ts";
 import type { Pause } from "../../engine/domain/pause.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
 import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
@@ -152,6 +153,7 @@ function endText({ id, state, worker, attempt, error, runId }: JobView, namespac
     runId === undefined
       ? `Run it again: ${commandText({ name: "dlq redrive", operands: [id] }, namespace)}`
       : `See its run: ${commandText({ name: "explain", operands: [runId] }, namespace)}`;
+  const death = mayHaveWorked(error?.code) ? "its result is lost, so it may have had its effect. First check that it had none." : "it used all its attempts, or failed permanently.";
   switch (state) {
     case "running":
       return `The job runs${worker === undefined ? "" : ` on the worker "${worker}"`}${attempt > 1 ? `, in attempt ${attempt}` : ""}.`;
@@ -160,7 +162,7 @@ function endText({ id, state, worker, attempt, error, runId }: JobView, namespac
     case "cancelled":
       return "The job was cancelled.";
     case "dead":
-      return `The job is dead: ${DEATHS.get(error?.code ?? "") ?? "it used all its attempts, or failed permanently."} ${next}`;
+      return `The job is dead: ${DEATHS.get(error?.code ?? "") ?? death} ${next}`;
     case "waiting":
     case "queued":
     case "scheduled":

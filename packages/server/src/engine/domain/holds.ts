@@ -9,6 +9,7 @@ import { cutText } from "../../base/cut-text.ts";
 import { instant, optional, resource, type View } from "../../base/schema.ts";
 import type { JobError, JobState } from "./job.ts";
 import { blockerRepairs, type Blocker } from "./orders/blocker.ts";
+import { mayHaveWorked } from "./outcomes/at-most-once.ts";
 import { resumeCommand, type Pausable, type Pause } from "./pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
 import type { JobLimit } from "./views/limit-view.ts";
@@ -300,6 +301,9 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
     blocker: event ? { event: event.name, eventId: event.id } : { jobId },
   });
   if (event) return blocked(`Fix the cause, and run "${again}". Or, to`);
+  // The command of a hold is shown without its condition.
+  if (first !== last && mayHaveWorked(blocker.errorCode))
+    return blocked(`It may have had its effect. Only if it had none, run "${again}". Or, to`, explain(jobId));
   if (first !== last) return blocked(`Run it again with "${again}". Or, to`);
   if (!runId) return blocked("That job was deleted. To");
   if (runState !== "running") return blocked(`Its run ${runId} will not repeat it. To`);

@@ -244,6 +244,11 @@ const RULES = {
       "Fix the cause, and redrive them or retry their runs. Or mark the error as known, in the dashboard.",
     ...OF_TASKS,
   },
+  jobs_in_doubt: {
+    what: "Jobs that run at most once may have had their effects",
+    remedy: "Redrive each that had no effect, by its id. Then mark the error as known, in the dashboard.",
+    ...OF_TASKS,
+  },
   schedule_failing: {
     what: "Schedules are failing",
     remedy: "Fix the cause. The next tick that succeeds ends this.",

@@ -2,7 +2,7 @@ import { sql, type Db } from "../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
 import { isAsked, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
 
-/** Schedules whose latest job or run has failed, since their last success. */
+/** Schedules whose latest job or run has failed, since their last success. A paused one has no tick that could end this. */
 export function schedulesFailing(
   db: Db,
   query: RiskQuery,
@@ -11,6 +11,6 @@ export function schedulesFailing(
     select ${namespaceName}, name as schedule, failure_count as "failureCount", coalesce(succeeded_at, created_at) as since
       from baton.schedule
       join baton.schedule_due on schedule_id = id
-     where failure_count > 0 and ${isAsked(query)}
+     where failure_count > 0 and paused_at is null and ${isAsked(query)}
      limit ${FOUND_MAX}`);
 }

@@ -18,7 +18,7 @@ import type { RiskSource } from "./risk-reader.ts";
 
 export function engineRisks(lanes: Lanes, loopReports: LoopReports): readonly RiskSource[] {
   return [
-    ...[DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes), MISMATCHES, POLLED, PAUSES],
+    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes), MISMATCHES, POLLED, PAUSES],
     ...[
       INCIDENTS,
       DECLARATIONS,

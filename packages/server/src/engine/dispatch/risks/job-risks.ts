@@ -1,7 +1,8 @@
 /** Jobs that are dead, or that will not start by themselves. */
 import type { Db } from "../../../db/db.ts";
 import { blockerRepairs } from "../../domain/orders/blocker.ts";
-import { FOUND_MAX, GROUPS_MAX, type Found, type Repair } from "../../domain/risk-list.ts";
+import { mayHaveWorked } from "../../domain/outcomes/at-most-once.ts";
+import { FOUND_MAX, GROUPS_MAX, type Found, type Repair, type RiskQuery } from "../../domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../../domain/risks.ts";
 import type { ErrorGroupView } from "../../domain/views/job-statistics.ts";
 import { hasLabels, readWants, TEMPLATES_LABEL } from "../../domain/wants.ts";
@@ -13,17 +14,21 @@ import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-
 import type { Lanes } from "../lanes.ts";
 import type { RiskSource } from "./risk-reader.ts";
 
-export const DEAD_JOBS: RiskSource = {
-  kinds: ["jobs_dead"],
-  find: async (db, query) => {
+export const DEAD_JOBS: readonly RiskSource[] = [
+  { kinds: ["jobs_dead"], find: (db, query) => findDead(db, query, false) },
+  { kinds: ["jobs_in_doubt"], find: (db, query) => findDead(db, query, true) },
+];
+
+/** A doubt does not end after a day: Friday's charge must still be listed on Monday. */
+async function findDead(db: Db, query: RiskQuery, isInDoubt: boolean): Promise<readonly Found[]> {
     const found: Found[] = [];
-    for (const { namespaceId, namespace, task, finishedAfter } of await deadPlaces(db, query)) {
+    for (const { namespaceId, namespace, task, finishedAfter } of await deadPlaces(db, query, isInDoubt)) {
       const group = (most: number) =>
         errorGroups(
           db,
           namespaceId,
-          { task: task ?? undefined, finishedAfter },
-          { limit: FOUND_MAX, most },
+          { task: task ?? undefined, ...(!isInDoubt && { finishedAfter }) },
+          { limit: FOUND_MAX, most, isInDoubt },
         );
       const first = await group(FOUND_MAX);
       // Known errors must not hide an older one.
@@ -42,9 +47,8 @@ export const DEAD_JOBS: RiskSource = {
           ),
       );
     }
-    return found;
-  },
-};
+    return isInDoubt ? found.map((one) => ({ ...one, kind: "jobs_in_doubt" })) : found;
+}
 
 function isOpen({ known }: ErrorGroupView): boolean {
   return known === undefined || known.sinceCount > 0;
@@ -72,8 +76,9 @@ function deadGroup(namespace: string, group: ErrorGroupView, start: Date): Found
     ...{ namespace, task, workflow, fingerprint, jobId, runId, count, since },
     name: workflow ?? task,
     detail: `${code}: ${group.message}`,
-    // A run decides about its steps, and a job in doubt may have had its effect.
-    repairs: group.stepCount > 0 || code === "in_doubt" ? [] : [redrive],
+    ...(mayHaveWorked(code) && { message: `Check each job's effect before you redrive it. The latest is ${jobId}.` }),
+    // A run decides about its steps.
+    repairs: group.stepCount > 0 || mayHaveWorked(code) ? [] : [redrive],
   };
 }
 

@@ -1,4 +1,5 @@
 import type { JobState } from "../job.ts";
+import { mayHaveWorked } from "../outcomes/at-most-once.ts";
 import type { Repair } from "../risk-list.ts";
 
 /** The first job of an ordered key. Without a state and a task, it is deleted or does not exist yet. */
@@ -6,6 +7,7 @@ export interface Blocker {
   readonly jobId: string;
   readonly task: string | null;
   readonly state: JobState | null;
+  readonly errorCode?: string | null;
   /** Of a dead job: the run that its failure has reached. It has no state if it is deleted. */
   readonly runId?: string | null;
   readonly runState?: string | null;
@@ -17,6 +19,7 @@ export interface Blocker {
 export function blockerRepairs({
   jobId,
   state,
+  errorCode,
   runId,
   runState,
   event,
@@ -24,7 +27,7 @@ export function blockerRepairs({
   if (event) return eventRepairs(event.name, event.id);
   const skip = { summary: "Go on without it", name: "dlq skip", operands: [jobId] };
   if (state === null || (runId && runState !== "failed" && runState !== "cancelled")) return [skip];
-  const summary = "Once the cause is fixed, run it again";
+  const summary = mayHaveWorked(errorCode) ? "Only if you have checked that it had no effect, run it again" : "Once the cause is fixed, run it again";
   return [
     { summary, name: runId ? "runs retry" : "dlq redrive", operands: [runId ?? jobId] },
     skip,

@@ -37,6 +37,11 @@ const LOST_RESULTS = new Set([
   "payload_too_large",
 ]);
 
+/** Whether a redrive could repeat the effect of a job that has died with this code. */
+export function mayHaveWorked(code: string | null | undefined): boolean {
+  return code === IN_DOUBT || LOST_RESULTS.has(code ?? "");
+}
+
 /** Whether a fatal error says that its attempt had no effect. */
 export function isRefusal(fatal: JobError | null | undefined): boolean {
   return fatal?.isInDoubt !== true && !LOST_RESULTS.has(fatal?.code ?? "");

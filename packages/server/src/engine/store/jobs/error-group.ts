@@ -6,7 +6,7 @@ import type { JobFilter } from "../../domain/views/job-filter.ts";
 import type { ErrorGroups, ErrorGroupView } from "../../domain/views/job-statistics.ts";
 import { dayAgo, isAsked, isAskedTask, namespaceName } from "../risk.ts";
 import { errorMember, errorMessageStart, fingerprintOf, isGrouped } from "./error-fingerprint.ts";
-import { filterConditions } from "./job-change.ts";
+import { filterConditions, isInDoubt } from "./job-change.ts";
 
 /** Dead jobs whose errors are grouped. */
 export const GROUPED_JOBS_MAX = 100_000;
@@ -15,19 +15,24 @@ const TREND_HOURS = 24;
 /** Of a namespace. The oldest mark makes room. */
 const KNOWN_ERRORS_MAX = 1_000;
 
+/** Fits the index `job_dead_in_doubt`. A run accounts for the doubts of its steps. */
+const isOwnDoubt = sql`(job.run_id is null and ${isInDoubt})`;
+
 /** The unrepaired dead jobs of a filter by their fingerprints, the largest group first. @param most the maximum number of jobs to group, the latest first */
 export async function errorGroups(
   db: Db,
   namespaceId: number,
   filter: JobFilter,
-  options: { readonly limit: number; readonly most: number },
+  options: { readonly limit: number; readonly most: number; readonly isInDoubt?: boolean },
 ): Promise<ErrorGroups> {
+  const doubt = options.isInDoubt ? isOwnDoubt : sql`${isOwnDoubt} is not true`;
   const rows = await db.query<GroupRow>(sql`
     with latest as materialized (
       select job.id, job.lane_id, job.finished_at, job.run_id,
              ${errorMember(sql`job.error`, "code")} as code, ${errorMessageStart} as message
         from baton.job_dead as job
        where ${filterConditions(namespaceId, filter, false)} and ${isGrouped}
+         and ${options.isInDoubt === undefined ? sql`true` : doubt}
        order by job.finished_at desc
        limit ${options.most}
     ),
@@ -148,14 +153,15 @@ interface DeadPlace {
   readonly finishedAfter: Date;
 }
 
-/** Where jobs have died during the last day. */
-export function deadPlaces(db: Db, query: RiskQuery): Promise<readonly DeadPlace[]> {
+/** Where jobs have died during the last day, or else in doubt at any time. */
+export function deadPlaces(db: Db, query: RiskQuery, areInDoubt: boolean): Promise<readonly DeadPlace[]> {
+  const isListed = areInDoubt ? isOwnDoubt : sql`finished_at > ${dayAgo}`;
   return db.query(sql`
     select distinct namespace_id as "namespaceId", ${namespaceName}, ${dayAgo} as "finishedAfter",
            case when ${query.tasks !== undefined}::boolean then task end as task
       from baton.lane
      where ${isAsked(query)} and ${isAskedTask(query, sql`task`)}
-       and id = any(array(select distinct lane_id from baton.job_dead where finished_at > ${dayAgo}))
+       and id = any(array(select distinct lane_id from baton.job_dead as job where ${isListed}))
      order by 1
      limit ${GROUPS_MAX}`);
 }

@@ -6,6 +6,7 @@ import { sql, type Statement } from "../../../db/sql.ts";
 import type { Blocker } from "../../domain/orders/blocker.ts";
 import { FOUND_MAX, type RiskQuery } from "../../domain/risk-list.ts";
 import { expiryOf } from "../event.ts";
+import { errorMember } from "../jobs/error-fingerprint.ts";
 import { isAsked, isAskedTask, isAskedWork, namespaceName, type RiskRow } from "../risk.ts";
 import { firstOf, whenDeadOf } from "./turn.ts";
 
@@ -97,7 +98,7 @@ export function blockerOf(key: Statement): Statement {
 function blockerJson(id: Statement, condition: Statement): Statement {
   return sql`(
     select json_build_object(
-             'jobId', first.id, 'state', coalesce(live.state, dead.state),
+             'jobId', first.id, 'state', coalesce(live.state, dead.state), 'errorCode', ${errorMember(sql`dead.error`, "code")},
              'task', (select task from baton.lane where id = coalesce(live.lane_id, dead.lane_id)),
              'runId', dead.holder_id,
              'runState', coalesce((select 'running' from baton.run where id = dead.holder_id),
@@ -110,7 +111,7 @@ function blockerJson(id: Statement, condition: Statement): Statement {
       from (select ${id} as id offset 0) as first
       left join lateral (select state, lane_id from baton.job where id = first.id offset 0) as live on true
       left join lateral (
-             select state, lane_id, coalesce((select holder_id from baton.job_turn where job_id = first.id limit 1), run_id) as holder_id
+             select state, lane_id, error, coalesce((select holder_id from baton.job_turn where job_id = first.id limit 1), run_id) as holder_id
                from baton.job_dead where id = first.id offset 0) as dead on true
      where ${condition})`;
 }
