@@ -52,6 +52,7 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
   return {
     ...(refusing as Record<keyof Operations, () => never>),
     callerName: "test",
+    namespace: "default",
     noteDenied: () => undefined,
     refusalOf: () => undefined,
     runTokenOpen: async () => ({

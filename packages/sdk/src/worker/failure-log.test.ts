@@ -28,7 +28,7 @@ function aJob(different: Partial<LeasedJob> = {}): LeasedJob {
 
 const error = wireError("SmtpError", "no\nconnection");
 
-function aLog() {
+function aLog(namespace = "default") {
   const lines: string[] = [];
   const clock = new ManualClock();
   const write =
@@ -41,7 +41,7 @@ function aLog() {
     warn: write("warn"),
     error: write("error"),
   };
-  return { lines, clock, log: new FailureLog(logger, clock) };
+  return { lines, clock, log: new FailureLog(logger, clock, namespace) };
 }
 
 describe("the log of failed attempts", () => {
@@ -54,6 +54,15 @@ describe("the log of failed attempts", () => {
       'warn attempt 1 failed, the job will be retried {"task":"mail","job":"job-1",' +
         '"error":"SmtpError: no connection","show":"baton status job-1"}',
     ]);
+  });
+
+  it("names its namespace in every command", () => {
+    const { log, lines } = aLog("shop");
+
+    for (let n = 0; n < 11; n += 1) log.add(aJob(), { kind: "retry", error });
+    log.flush();
+
+    assert.equal(lines.filter((line) => line.endsWith(' --namespace shop"}')).length, 11);
   });
 
   it("has an error for a job that dies, by its last attempt or at once", () => {

@@ -14,6 +14,7 @@ const TASKS_NAMED_MAX = 5;
 export class FailureLog {
   readonly #logger: WorkerLogger;
   readonly #clock: Clock;
+  readonly #namespaceFlag: string;
   #windowStartedAt = Number.NEGATIVE_INFINITY;
   #lineCount = 0;
   /** Failures of this window without a line of their own, by task. */
@@ -21,7 +22,9 @@ export class FailureLog {
   readonly #tasksWithLoss = new Set<string>();
   #cancelTimer: (() => void) | undefined;
 
-  constructor(logger: WorkerLogger, clock: Clock) {
+  constructor(logger: WorkerLogger, clock: Clock, namespace: string) {
+    // The name of a namespace needs no quotes.
+    this.#namespaceFlag = namespace === "default" ? "" : ` --namespace ${namespace}`;
     this.#logger = logger;
     this.#clock = clock;
   }
@@ -58,7 +61,7 @@ export class FailureLog {
     const count = counts.reduce((sum, [, ofTask]) => sum + ofTask, 0);
     this.#logger.warn(`${count} more attempts failed`, {
       tasks: named.join(", ") + (counts.length > TASKS_NAMED_MAX ? ", …" : ""),
-      show: "baton dlq errors",
+      show: `baton dlq errors${this.#namespaceFlag}`,
     });
   }
 
@@ -84,7 +87,7 @@ export class FailureLog {
       job: job.jobId,
       error,
       ...(traceId !== undefined && { traceId }),
-      show: `baton status ${job.jobId}`,
+      show: `baton status ${job.jobId}${this.#namespaceFlag}`,
     };
     const attempt = `attempt ${job.attempt} failed`;
     if (isLast(job, ending, batchSize)) this.#logger.error(`${attempt}, the job is dead`, fields);

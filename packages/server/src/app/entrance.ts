@@ -72,7 +72,7 @@ export function createEntrance({ db, provided, identify, audit, around }: Entran
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);
     });
     const current = (): Scope => places[0]?.context ?? scope;
-    return operationsOf(new Map(pipelines), scope.caller.name, (name, pipeline) => {
+    return operationsOf(new Map(pipelines), scope, (name, pipeline) => {
       const call: Call = (given) => pipeline.call(given);
       const isPermitted = (): boolean =>
         current().namespaceId !== NO_NAMESPACE_ID && pipeline.refusal === undefined;
@@ -113,7 +113,7 @@ export function createEntrance({ db, provided, identify, audit, around }: Entran
 
 function operationsOf(
   pipelines: ReadonlyMap<string, Pipeline>,
-  callerName: string,
+  { caller, namespace }: Scope,
   callOf: (name: string, pipeline: Pipeline) => Call,
 ): Operations {
   const calls = [...pipelines].map(([name, pipeline]) => {
@@ -130,5 +130,5 @@ function operationsOf(
   const noteDenied: Operations["noteDenied"] = (name, object) =>
     pipelines.get(name)?.record("permission_denied", { object });
   // oxlint-disable-next-line typescript/no-unsafe-return -- the keys are those of DECLARATIONS, see `startApp`
-  return { ...Object.fromEntries(calls), refusalOf, noteDenied, callerName };
+  return { ...Object.fromEntries(calls), refusalOf, noteDenied, callerName: caller.name, namespace };
 }

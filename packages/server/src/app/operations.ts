@@ -30,6 +30,7 @@ export type OperationName = keyof typeof DECLARATIONS;
 /** Bound to a caller and a namespace. */
 export interface Operations extends Bound<typeof DECLARATIONS> {
   readonly callerName: string;
+  readonly namespace: string;
   /**
    * Why the caller may call none of these, whatever the arguments are. The audit log records the refusal.
    *

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { task } from "@baton/sdk";
+import { durable, Fatal, task } from "@baton/sdk";
 
 import { present } from "../engine/a-job.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -148,5 +148,45 @@ describe("baton explain", () => {
 
     assert.partialDeepStrictEqual(await client.limits.list(), [{ ...limit, count: 2 }]);
     await until(async () => (await hold()) === undefined);
+  });
+});
+
+describe("the command in a message", () => {
+  const baton = new TestedBaton();
+  const commandOf = (text = "") => /baton (?:runs|app-events) .*$/m.exec(text)?.[0];
+
+  it("lets a run go on that a retry has led past an effect", async (t) => {
+    const { client, deploy, run } = await aPlace(baton, t);
+    const version = (step: string, charge: () => unknown) =>
+      durable({ name: "pay", run: (_input: null, ctx) => ctx.step(step, charge, { idempotent: true, maxAttempts: 1 }) });
+    const first = await deploy({ workflows: [version(ODD_NAME, () => Promise.reject(new Error("reset")))] });
+    const { id } = await client.runs.start("pay", null);
+    await client.runs.wait(id);
+    await first.drain();
+    await deploy({ workflows: [version("invoice", () => null)] });
+    await client.runs.retry(id);
+    const reason = async () => (await client.runs.get(id)).pause?.reason;
+    await until(async () => (await reason()) !== undefined);
+
+    await run(commandOf(await reason()));
+
+    assert.equal((await client.runs.wait(id)).state, "succeeded");
+  });
+
+  it("gives up the event that keeps a run from its retry", async (t) => {
+    const { client, deploy, run } = await aPlace(baton, t);
+    const pay = durable({
+      name: "pay",
+      cancelOn: { event: "stop", key: "${payload}", runKey: "${input}" },
+      run: (_input: string, ctx) => ctx.step("charge", () => Promise.reject(new Fatal("declined"))),
+    });
+    await deploy({ workflows: [pay] });
+    const { id } = await client.runs.start(pay, "a");
+    await client.runs.wait(id);
+    await client.emit("stop", "a", { id: ODD });
+
+    await run(commandOf(await client.runs.retry(id).then(() => "", String)));
+
+    await client.runs.retry(id);
   });
 });

@@ -5,6 +5,7 @@ import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../base/
 import { isPlain, type SpecProblem } from "../../base/names.ts";
 import { IN_NAMESPACE, itsName, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
+import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
@@ -94,13 +95,13 @@ export const HOLDS = {
         return void (await SCHEDULE_CHANGES.scheduleResume.run(context, target.name));
       if (target.kind === "run") return RUN_CHANGES.runResume.run(context, target.name);
       // PostgreSQL takes no NUL in a text, not even to find nothing.
-      if (!isPlain(target.name)) throw notPaused(target);
+      if (!isPlain(target.name)) throw notPaused(target, context.namespace);
       // A repeat whose first answer was lost finds nothing, and that is what was wanted.
       const { wasPaused, effects } = await withRetry(db, async (isRepeat) => {
         const ended = await endPause(db, namespaceId, target);
         return { ...ended, wasPaused: ended.wasPaused || isRepeat };
       });
-      if (!wasPaused) throw notPaused(target);
+      if (!wasPaused) throw notPaused(target, context.namespace);
       announce(effects);
     },
   }),
@@ -125,7 +126,7 @@ async function requireTarget(context: HoldContext, { kind, name }: Pausable): Pr
       }
       throw new AppError(
         "worker_not_found",
-        `Worker ${JSON.stringify(name)} not found. "baton workers" lists names and ids.`,
+        `Worker ${JSON.stringify(name)} not found. "${commandText({ name: "workers" }, namespace)}" lists names and ids.`,
       );
     case "namespace":
       if (name === namespace) return;
@@ -162,10 +163,10 @@ function checkKeyName(limit: JobLimit, name: string): SpecProblem | undefined {
   return { field: "name", message: `name must be ${example}, got ${JSON.stringify(name)}` };
 }
 
-function notPaused({ kind, name }: Pausable): AppError {
+function notPaused({ kind, name }: Pausable, namespace: string): AppError {
   return new AppError(
     "not_paused",
-    `The ${kind} ${JSON.stringify(cutText(name, 200))} is not paused. "baton holds" lists all pauses.`,
+    `The ${kind} ${JSON.stringify(cutText(name, 200))} is not paused. "${commandText({ name: "holds" }, namespace)}" lists all pauses.`,
     { kind, name },
   );
 }

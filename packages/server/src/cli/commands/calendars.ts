@@ -3,6 +3,7 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
+import { hintText } from "../output/hint-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { sheetText, tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
@@ -22,7 +23,7 @@ function listCommand(): Command {
     const calendars = await useClient(flags, (client) => client.calendars.list());
     if (flags.json) return writeJson({ items: calendars });
     if (calendars.length === 0) {
-      return note("No calendars. Create them from a file: baton calendars apply FILE");
+      return note(`No calendars. Create them from a file: ${hintText({ name: "calendars apply", operands: ["FILE"] }, flags)}`);
     }
     await writeLine(tableText(COLUMNS, calendars));
   });

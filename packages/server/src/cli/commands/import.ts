@@ -13,9 +13,9 @@ import {
 } from "../import/import-conductor.ts";
 import type { CrontabFlags } from "../import/import-crontab.ts";
 import type { KubernetesFlags } from "../import/import-kubernetes.ts";
+import { hintText } from "../output/hint-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
-import { commandName } from "../output/terminal.ts";
 import { apiKeyFor } from "../saved-keys.ts";
 
 /** `baton import` */
@@ -122,7 +122,7 @@ function conductorCommand(): Command {
       else await writeLine(importedText(results, flags.dryRun === true));
       const secrets = from === undefined ? [] : await missingSecrets(from, target);
       if (secrets.length > 0) {
-        const commands = secrets.map((name) => `\n  ${commandName()} secrets set ${name}`).join("");
+        const commands = secrets.map((name) => `\n  ${hintText({ name: "secrets set", operands: [name] }, { namespace })}`).join("");
         note(`\nConductor does not export secret values. Set them:${commands}`);
       }
       if (results.some(({ result }) => result === "refused")) process.exitCode = EXIT.failed;

@@ -8,6 +8,7 @@ import { CliError } from "../failure.ts";
 import { parseInteger } from "../input/option-values.ts";
 import { missingParts } from "../input/workflow-parts.ts";
 import { countText } from "../output/count-text.ts";
+import { hintText } from "../output/hint-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { paint, printable } from "../output/terminal.ts";
@@ -36,7 +37,7 @@ function listCommand(): Command {
       );
       if (flags.json) return writeJson({ items: workflows });
       if (workflows.length === 0) {
-        return note("No workflows. Make one: baton workflows apply order.yaml");
+        return note(`No workflows. Make one: ${hintText({ name: "workflows apply", operands: ["order.yaml"] }, flags)}`);
       }
       await writeLine(tableText(WORKFLOW_COLUMNS, workflows));
     },

@@ -14,7 +14,8 @@ export const SUBJECTS_MAX = 10;
 const EXAMPLES_MAX = 5;
 /** Entries of one kind in the list of all namespaces. */
 const NAMESPACES_MAX = 10;
-const TEXT_CHARACTERS_MAX = 1_000;
+/** Has room for the reason of a pause, which can end in a command. */
+const TEXT_CHARACTERS_MAX = 2_000;
 
 export interface Repair extends CommandLine {
   /** What it does, and when it is safe. */

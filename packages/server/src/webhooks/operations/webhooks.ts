@@ -5,6 +5,7 @@ import { checkName, show } from "../../base/names.ts";
 import { GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
+import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
@@ -132,7 +133,7 @@ async function putWebhook(
   const missing = names.findIndex((one) => !secrets.has(one));
   if (missing >= 0) {
     // Without the name, which may be the signing key itself.
-    const message = `secrets[${missing}] must be the name of an existing secret. Save the signing key first: baton secrets set <name>`;
+    const message = `secrets[${missing}] must be the name of an existing secret. Save the signing key first: ${commandText({ name: "secrets set", operands: [{ blank: "name" }] }, context.namespace)}`;
     refuse({ field: `secrets[${missing}]`, message });
   }
   const [problem] = signingKeys(definition, secrets).problems;

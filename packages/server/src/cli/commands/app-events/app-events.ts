@@ -12,6 +12,7 @@ import { Command, Option } from "commander";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { CliError } from "../../failure.ts";
 import { limitOption, take } from "../../input/list-limit.ts";
+import { hintText } from "../../output/hint-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
 import { optionsOfFlags, withOptionFlags } from "../../input/option-flags.ts";
 import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
@@ -180,7 +181,7 @@ function unsubscribeCommand(): Command {
     .action(async (id: string, flags: ClientFlags) => {
       await useClient(flags, (client) => client.appEvents.unsubscribe(id));
       if (flags.json) return writeJson({ id });
-      note("The subscription is deleted. If code declares it, see: baton deployments");
+      note(`The subscription is deleted. If code declares it, see: ${hintText({ name: "deployments" }, flags)}`);
     });
 }
 

@@ -33,7 +33,7 @@ export function createCommand(): Command {
         if (isDuplicate) note("The event was emitted before, so this call has had no effect.");
         note(
           subscriberCount === 0
-            ? "Nothing took it. See: baton app-events subscriptions"
+            ? `Nothing took it. See: ${hintText({ name: "app-events subscriptions" }, flags)}`
             : `Subscribers: ${subscriberCount}.`,
         );
         if (quarantinedCount > 0)

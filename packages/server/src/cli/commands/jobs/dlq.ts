@@ -15,7 +15,6 @@ import { countText } from "../../output/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { deadJobsText, errorGroupsText } from "../../output/job-text.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
-import { commandName } from "../../output/terminal.ts";
 import { printJobs, withPageOptions, type PageFlags } from "./list.ts";
 
 /** `baton dlq` */
@@ -125,6 +124,6 @@ async function redriveMany(client: Client, flags: RedriveFlags): Promise<void> {
       `Left out: ${countText(inDoubtCount, "job")} in doubt. If one had no effect, redrive it by its id.`,
     );
   else if (redrivenCount === 0)
-    note(`For steps of runs, use "${commandName()} runs change retry".`);
+    note(`For steps of runs, use "${hintText({ name: "runs change retry" }, flags)}".`);
   if (hasMore) note("There are more that match: repeat the command, or set a higher --limit.");
 }

@@ -3,6 +3,7 @@ import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseInteger, parseRate } from "../../input/option-values.ts";
+import { hintText } from "../../output/hint-text.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
@@ -33,7 +34,7 @@ function listCommand(): Command {
       ...(items.length > 0 ? [tableText(COLUMNS, items)] : []),
       ...(steps.length > 0 ? [tableText(STEP_COLUMNS, steps)] : []),
     ];
-    if (tables.length === 0) return note("No limits. Create one: baton limits set <name> <count>");
+    if (tables.length === 0) return note(`No limits. Create one: ${hintText({ name: "limits set", operands: [{ blank: "name" }, { blank: "count" }] }, flags)}`);
     await writeLine(tables.join("\n\n"));
   });
 }

@@ -5,6 +5,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { cutText } from "../../../base/cut-text.ts";
 import { AppError, ignoring } from "../../../base/errors.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
+import { commandText } from "../../../base/shell/command-line.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../../engine/domain/outcome.ts";
 import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
@@ -257,7 +258,7 @@ export async function signal(
   if (status === "IN_PROGRESS") return;
   const { steps } = await operations.runGet(runId);
   if (steps.some(({ name, kind }) => name === reference && kind === "approval")) {
-    const way = `baton runs approve ${runId} ${reference}`;
+    const way = commandText({ name: "runs approve", operands: [runId, reference] }, operations.namespace);
     throw new AppError("change_refused", `Step ${reference} is an approval. Use "${way}".`);
   }
   const message = reasonForIncompletion ?? `The task was ended as ${status}.`;

@@ -3,6 +3,7 @@ import { cutText, storableText } from "../../../base/cut-text.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
+import { namespaceNames } from "../../../engine/store/namespace.ts";
 import { mergeEffects } from "../../../engine/transactions/effects.ts";
 import { skipDeadJob } from "../../../engine/transactions/turns.ts";
 import {
@@ -24,6 +25,7 @@ import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
 import { account } from "../../domain/functions/ledger.ts";
 import { routeJob, startCheck, updatePin } from "../../domain/functions/pins.ts";
 import { turnsCame } from "../../domain/functions/waits.ts";
+import { completeRetryHint } from "../../domain/repairs/retry-hint.ts";
 import { breakOff, copyState, readState } from "../../domain/run-state.ts";
 import {
   isSameDeployment,
@@ -215,12 +217,15 @@ async function callWorkflows(
 /** What precedes the writes that all runs share. */
 async function writeAtOnce(
   tx: Transaction,
-  { id }: RunRow,
+  { id, namespace_id: namespaceId }: RunRow,
   { expired, pause, isResumed, anew, end }: FunctionDraft,
 ): Promise<void> {
   if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
   if (pause !== undefined) {
-    const paused = { by: SELF, reason: storableText(cutText(pause, REASON_CHARACTERS_MAX)) };
+    const [namespace = ""] = (await namespaceNames(tx, [namespaceId])).values();
+    // Cut first: a part of the completed command could name another step.
+    const reason = completeRetryHint(cutText(pause, REASON_CHARACTERS_MAX), id, namespace);
+    const paused = { by: SELF, reason: storableText(reason) };
     await Promise.all([
       runPause(tx, id, paused),
       runCommandInsert(tx, [id], { kind: "paused", ...paused }),

@@ -4,7 +4,9 @@
  */
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
+import { commandText } from "../../../base/shell/command-line.ts";
 import type { Transaction } from "../../../db/transaction.ts";
+import { namespaceNames } from "../../../engine/store/namespace.ts";
 import { missedCancelFind, missedSignalsQueue, nameLock } from "../../store/missed-event.ts";
 import { runSubscriptionSetEnded } from "../../store/run-subscription.ts";
 import type { LockedRun } from "../deciders/decider.ts";
@@ -46,8 +48,11 @@ async function resumeUnder(
     eventRules.map(({ event }) => event),
   );
   const cancel = await missedCancelFind(tx, row.id);
-  if (cancel !== undefined)
-    return `The app event ${show(cancel.name)} with the id ${show(cancel.id)} cancels run ${row.id}, which had stopped before it. To continue the run anyway, give that event up with \`baton app-events dismiss\`.`;
+  if (cancel !== undefined) {
+    const [namespace = ""] = (await namespaceNames(tx, [row.namespace_id])).values();
+    const dismiss = commandText({ name: "app-events dismiss", operands: [cancel.name, cancel.id] }, namespace);
+    return `The app event ${show(cancel.name)} with the id ${show(cancel.id)} cancels run ${row.id}, which had stopped before it. To continue the run anyway, give that event up: ${dismiss}`;
+}
   await runSubscriptionSetEnded(tx, [row.id], false);
   if (await missedSignalsQueue(tx, row.id)) tx.onCommit(parts.wakeDeliveries);
   return undefined;
