@@ -55,3 +55,16 @@ def test_a_handle_explains_its_relations(baton):
 
     assert (explanation.events[0].id, explanation.risks[0].subjects[0].key) == ("first", "A")
     assert book.enqueue("A").explain().holds[0].blocker.job_id == dead.id
+
+
+def test_a_client_lists_what_needs_a_person(baton):
+    baton.worker([book])
+    dead = book.enqueue("B")
+    with pytest.raises(BatonError):
+        dead.result()
+
+    [risk] = [one for one in baton.client.risks() if one.kind == "key_blocked"]
+
+    subject = risk.subjects[0]
+    assert (risk.severity, subject.task, subject.count) == ("warning", "book", 1)
+    assert subject.repairs[1].command.startswith(f"baton dlq skip {dead.id} --namespace ")

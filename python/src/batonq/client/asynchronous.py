@@ -10,7 +10,7 @@ from typing_extensions import Self, TypeVar, Unpack
 from . import app_events, jobs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
-from .explanation import Explanation
+from .explanation import Explanation, Risk
 from .remote import Handle
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
 
@@ -74,6 +74,10 @@ class AsyncClient:
         With `tx`, it writes to the outbox in that transaction.
         """
         return await app_events.emit(self._api, name, payload, id, tags, tx)
+
+    async def risks(self) -> list[Risk]:
+        """Returns the work that needs a person, the most severe first, with its repairs."""
+        return await jobs.risks(self._api)
 
     def job(self, id: str, task: Task[..., R] | None = None) -> AsyncJobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""

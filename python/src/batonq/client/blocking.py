@@ -10,7 +10,7 @@ from typing_extensions import Self, TypeVar, Unpack
 from . import app_events, jobs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
-from .explanation import Explanation
+from .explanation import Explanation, Risk
 from .http.driver import BlockingDriver, block, block_each
 from .remote import Handle
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
@@ -72,6 +72,10 @@ class Client:
         With `tx`, it writes to the outbox in that transaction.
         """
         return block(app_events.emit(self._api, name, payload, id, tags, tx))
+
+    def risks(self) -> list[Risk]:
+        """Returns the work that needs a person, the most severe first, with its repairs."""
+        return block(jobs.risks(self._api))
 
     def job(self, id: str, task: Task[..., R] | None = None) -> JobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""

@@ -52,15 +52,37 @@ class RiskSubject(NamedTuple):
     key: str | None
     blocked_count: int | None
     repairs: list[Repair]
+    count: int  # type: ignore[assignment]
+    since: datetime | None
+    detail: str | None
+    task: str | None
+    queue: str | None
+    workflow: str | None
+    schedule: str | None
+    event: str | None
+    event_id: str | None
+    webhook: str | None
+    worker: str | None
+    server: str | None
+    loop: str | None
+    fingerprint: str | None
+    pause_kind: str | None
+    id: str | None
 
 
 class Risk(NamedTuple):
-    """Something that needs a person."""
+    """Work of one kind that needs a person. Its own `repairs` are for many subjects at once."""
 
     kind: str
     cause: str
     remedy: str
     subjects: list[RiskSubject]
+    severity: str
+    namespace: str | None
+    blocks: str | None
+    since: datetime | None
+    count: int  # type: ignore[assignment]
+    repairs: list[Repair]
 
 
 class RelatedEvent(NamedTuple):

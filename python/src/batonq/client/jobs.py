@@ -13,7 +13,7 @@ from ..tasks import Call, Task
 from ..tracing import trace_parent
 from ..untidy import warn_once
 from .api import Api, body_of, defining, new_id, segment, wait_of
-from .explanation import AwaitedJob
+from .explanation import AwaitedJob, Risk
 from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
@@ -176,3 +176,7 @@ def _accepted(api: Api, task: Task[..., Any] | str, submitted: Any) -> RemoteJob
         warn_once(warning)
     signature = None if isinstance(task, str) else task.signature
     return RemoteJob(api, submitted["id"], signature, submitted["isDuplicate"])
+
+
+async def risks(api: Api) -> list[Risk]:
+    return [view_of(Risk, one) for one in (await api.get("/risks"))["items"]]
