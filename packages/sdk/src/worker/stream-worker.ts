@@ -119,7 +119,11 @@ class StreamWorker implements GuestWorker {
     this.#settings = settings;
     this.#leaseMs = settings.leaseMs ?? 0;
     this.#environment = environment;
-    this.#failureLog = new FailureLog(settings.logger, environment.clock, settings.connection.namespace);
+    this.#failureLog = new FailureLog(
+      settings.logger,
+      environment.clock,
+      settings.connection.namespace,
+    );
     this.#figures = new WorkerFigures(settings.tasks.keys());
     this.#values = new AttemptValues({
       codec: settings.connection.codec,

@@ -130,5 +130,11 @@ function operationsOf(
   const noteDenied: Operations["noteDenied"] = (name, object) =>
     pipelines.get(name)?.record("permission_denied", { object });
   // oxlint-disable-next-line typescript/no-unsafe-return -- the keys are those of DECLARATIONS, see `startApp`
-  return { ...Object.fromEntries(calls), refusalOf, noteDenied, callerName: caller.name, namespace };
+  return {
+    ...Object.fromEntries(calls),
+    refusalOf,
+    noteDenied,
+    callerName: caller.name,
+    namespace,
+  };
 }

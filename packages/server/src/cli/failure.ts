@@ -2,7 +2,9 @@
 import { CommanderError } from "commander";
 
 import { reasonOf } from "../base/error-reason.ts";
+import { DEFAULT_NAMESPACE } from "../base/scope.ts";
 import { EXIT, exitCodeOf, type ExitCode } from "./exit-codes.ts";
+import { hintText } from "./output/hint-text.ts";
 import {
   commandName,
   forTerminal,
@@ -51,14 +53,14 @@ export interface Failure {
  *
  * @param command what was typed after "baton", such as "runs start", for the hint that names its help
  */
-export function describeFailure(error: unknown, command = ""): Failure {
+export function describeFailure(error: unknown, command = "", namespace?: string): Failure {
   if (error instanceof CommanderError) {
     const message = error.message
       .replace(/^error: /, "")
       .replace(/\n\((Did you mean .*\?)\)$/, ". $1");
     return { ...failure("invalid_usage", message, {}, command), exitCode: EXIT.usage };
   }
-  const coded = codedFailure(error, command);
+  const coded = codedFailure(error, command, namespace);
   if (coded !== undefined) return coded;
   const message = reasonOf(error);
   const stack = error instanceof Error ? error.stack : undefined;
@@ -99,7 +101,7 @@ function failure(
 }
 
 /** Errors of the SDK, the server and this command; those of Node have codes of capitals. */
-function codedFailure(error: unknown, command: string): Failure | undefined {
+function codedFailure(error: unknown, command: string, namespace?: string): Failure | undefined {
   if (!(error instanceof Error)) return undefined;
   if (error.name === "TasksNotLoaded") {
     return { ...failure("tasks_not_loaded", error.message), exitCode: EXIT.usage };
@@ -111,7 +113,10 @@ function codedFailure(error: unknown, command: string): Failure | undefined {
     "details" in error && typeof error.details === "object" && error.details !== null
       ? { ...error.details }
       : {};
-  return failure(error.code, error.message, details, command);
+  return {
+    ...failure(error.code, error.message, details),
+    hint: hintFor(error.code, command, namespace),
+  };
 }
 
 function endOf(code: string, details: Readonly<Record<string, unknown>>): ExitCode {
@@ -119,8 +124,13 @@ function endOf(code: string, details: Readonly<Record<string, unknown>>): ExitCo
   return details["state"] === "cancelled" ? EXIT.cancelled : EXIT.dead;
 }
 
-function hintFor(code: string, command: string): string | undefined {
+function hintFor(
+  code: string,
+  command: string,
+  namespace: string = DEFAULT_NAMESPACE.namespace,
+): string | undefined {
   const baton = commandName();
+  const here = (name: string): string => hintText({ name }, { namespace });
   switch (code) {
     case "connection_failed":
       if (command === "import conductor")
@@ -132,21 +142,21 @@ function hintFor(code: string, command: string): string | undefined {
     case "unauthenticated":
       return `"${baton} login" saves your API key for this server.`;
     case "job_not_found":
-      return `"${baton} list" shows jobs.`;
+      return `"${here("list")}" shows jobs.`;
     case "task_not_found":
-      return `"${baton} tasks" lists the registered tasks; a worker registers its tasks when it connects.`;
+      return `"${here("tasks")}" lists the registered tasks; a worker registers its tasks when it connects.`;
     case "workflow_not_found":
-      return `"${baton} workflows" shows the workflows.`;
+      return `"${here("workflows")}" shows the workflows.`;
     case "run_not_found":
-      return `"${baton} runs" shows runs.`;
+      return `"${here("runs")}" shows runs.`;
     case "queue_not_found":
-      return `"${baton} queues" shows the queues.`;
+      return `"${here("queues")}" shows the queues.`;
     case "schedule_not_found":
-      return `"${baton} schedules" shows the schedules.`;
+      return `"${here("schedules")}" shows the schedules.`;
     case "calendar_not_found":
-      return `"${baton} calendars" shows the calendars.`;
+      return `"${here("calendars")}" shows the calendars.`;
     case "job_not_dead":
-      return `"${baton} dlq list" shows dead jobs.`;
+      return `"${here("dlq list")}" shows dead jobs.`;
     case "invalid_usage":
       return command === ""
         ? `"${baton} --help" lists the commands.`

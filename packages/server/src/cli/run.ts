@@ -2,6 +2,7 @@
 import { type Command, CommanderError } from "commander";
 
 import { embeddedAddresses } from "../embed/directory.ts";
+import type { ConnectionFlags } from "./client.ts";
 import { EXIT } from "./exit-codes.ts";
 import { describeFailure, failureJson, failureText } from "./failure.ts";
 import { loadEnvFiles } from "./input/env-file.ts";
@@ -17,19 +18,19 @@ export async function run(given: readonly string[]): Promise<string> {
   forgetWarnings();
   let program: Command | undefined;
   let argv = given;
-  let address: string | undefined;
+  let flags: Partial<ConnectionFlags> = {};
   try {
     argv = loadEnvFiles(given);
     program = await createProgram(argv);
     program.hook("preAction", (_program, command) => {
-      ({ address } = command.opts<{ readonly address?: string }>());
+      flags = command.opts<Partial<ConnectionFlags>>();
       return expandShortIds(command);
     });
     await program.parseAsync(argv, { from: "user" });
   } catch (error) {
     process.exitCode = report(error, commandIn(program, argv), {
+      ...flags,
       isJson: argv.includes("--json"),
-      address,
     });
   }
   return argv[0] ?? "";
@@ -50,12 +51,12 @@ function commandIn(program: Command | undefined, argv: readonly string[]): strin
 function report(
   error: unknown,
   command: string,
-  { isJson, address }: { readonly isJson: boolean; readonly address: string | undefined },
+  { isJson, address, namespace }: Partial<ConnectionFlags> & { readonly isJson: boolean },
 ): number {
   if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok;
   // Without a command the help was printed already.
   if (error instanceof CommanderError && error.code === "commander.help") return EXIT.usage;
-  const failure = describeFailure(error, command);
+  const failure = describeFailure(error, command, namespace);
   process.stderr.write(`${isJson ? failureJson(failure) : failureText(failure)}\n`);
   const embedded = !isJson && failure.code === "connection_failed" ? embeddedAddresses() : [];
   for (const other of embedded) note(`An embedded server is at --address ${other}`);

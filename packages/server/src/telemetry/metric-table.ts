@@ -323,7 +323,12 @@ export const METRICS: readonly Metric[] = [
     "Runs, tasks or other subjects whose work may be lost, doubled or stuck. Counting is bounded, for most kinds at 1,000.",
     ({ risks }) => riskSamples(risks),
   ),
-  cluster("work_at_risk", ["kind"], "A fixed subset of `risks`, for earlier alert rules. It gains no kinds.", ({ risks }) => workAtRiskSamples(risks)),
+  cluster(
+    "work_at_risk",
+    ["kind"],
+    "A fixed subset of `risks`, for earlier alert rules. It gains no kinds.",
+    ({ risks }) => workAtRiskSamples(risks),
+  ),
   cluster(
     "set_aside_items",
     ["loop", "state"],

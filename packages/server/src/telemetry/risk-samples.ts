@@ -12,18 +12,43 @@ export function kindSamples(found: readonly Found[], kind: RiskKind): Samples {
 }
 
 /** Never add one: users' rules alert on every kind of `work_at_risk` that they do not know, so an upgrade would page them. */
-const WORK_AT_RISK: readonly RiskKind[] = ["undelivered", "undelivered_dropped", "outbox_waiting", "outbox_set_aside", "messages_unread", "webhook_failed", "app_event_quarantined", "subscription_undeclared", "run_unsubscribed", "publish_unroutable", "subscription_gap", "channel_deleted", "server_lost", "database_restored", "attempt_lost", "handler_abandoned", "schedule_undeclared", "key_blocked", "order_undeclared", "worker_blocked", "runs_deadlocked", "runs_paused"];
+const WORK_AT_RISK: readonly RiskKind[] = [
+  "undelivered",
+  "undelivered_dropped",
+  "outbox_waiting",
+  "outbox_set_aside",
+  "messages_unread",
+  "webhook_failed",
+  "app_event_quarantined",
+  "subscription_undeclared",
+  "run_unsubscribed",
+  "publish_unroutable",
+  "subscription_gap",
+  "channel_deleted",
+  "server_lost",
+  "database_restored",
+  "attempt_lost",
+  "handler_abandoned",
+  "schedule_undeclared",
+  "key_blocked",
+  "order_undeclared",
+  "worker_blocked",
+  "runs_deadlocked",
+  "runs_paused",
+];
 
 /** With the failed checks of its kinds, whose alerts would otherwise end in silence. */
 export function workAtRiskSamples(found: readonly Found[]): Samples {
-  const own = found.filter(({ kind, name }) => kind !== "check_failed" || WORK_AT_RISK.some((one) => one === name));
+  const own = found.filter(
+    ({ kind, name }) => kind !== "check_failed" || WORK_AT_RISK.some((one) => one === name),
+  );
   return riskSamples(own, [...WORK_AT_RISK, "check_failed"]);
 }
 
 export function riskSamples(found: readonly Found[], kinds = RISK_KINDS): Samples {
-  return kinds.filter((kind) => severityOf(kind) !== "notice").flatMap((kind) =>
-    kindSamples(found, kind).map(({ value }) => ({ labels: [kind], value })),
-  );
+  return kinds
+    .filter((kind) => severityOf(kind) !== "notice")
+    .flatMap((kind) => kindSamples(found, kind).map(({ value }) => ({ labels: [kind], value })));
 }
 
 export function setAsideSamples(found: readonly Found[]): Samples {

@@ -118,7 +118,16 @@ describe("baton explain", () => {
   it("does not tell the job behind one in doubt to repeat it", async (t) => {
     const { client, deploy, run } = await aPlace(baton, t);
     const limits = [{ key: "${input}", ordered: true }];
-    await deploy({ tasks: [task({ name: "pay", idempotent: false, limits, run: (_input: unknown) => Promise.reject(new Error("reset")) })] });
+    await deploy({
+      tasks: [
+        task({
+          name: "pay",
+          idempotent: false,
+          limits,
+          run: (_input: unknown) => Promise.reject(new Error("reset")),
+        }),
+      ],
+    });
     await assert.rejects((await client.enqueue("pay", "k")).result());
 
     const { holds } = await client.explain("job", (await client.enqueue("pay", "k")).id);
@@ -158,8 +167,13 @@ describe("the command in a message", () => {
   it("lets a run go on that a retry has led past an effect", async (t) => {
     const { client, deploy, run } = await aPlace(baton, t);
     const version = (step: string, charge: () => unknown) =>
-      durable({ name: "pay", run: (_input: null, ctx) => ctx.step(step, charge, { idempotent: true, maxAttempts: 1 }) });
-    const first = await deploy({ workflows: [version(ODD_NAME, () => Promise.reject(new Error("reset")))] });
+      durable({
+        name: "pay",
+        run: (_input: null, ctx) => ctx.step(step, charge, { idempotent: true, maxAttempts: 1 }),
+      });
+    const first = await deploy({
+      workflows: [version(ODD_NAME, () => Promise.reject(new Error("reset")))],
+    });
     const { id } = await client.runs.start("pay", null);
     await client.runs.wait(id);
     await first.drain();

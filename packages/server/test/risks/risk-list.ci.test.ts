@@ -8,7 +8,7 @@ import { DEFAULT_SCOPE, LOCAL_ADMINISTRATOR, type Caller } from "../../src/base/
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { RiskReader, type RiskSource } from "../../src/engine/dispatch/risks/risk-reader.ts";
-import type { Found } from "../../src/engine/domain/risk-list.ts";
+import { riskFindings, type Found } from "../../src/engine/domain/risk-list.ts";
 import { RISK_KINDS, RISKS } from "../../src/engine/domain/risks.ts";
 import { incidentClear, incidentNote } from "../../src/engine/store/risk.ts";
 import { tellRisksOnce } from "../../src/notifications/dispatch/tell-risks.ts";
@@ -130,9 +130,14 @@ describe("the list of risks", () => {
     it(`offers no redrive without a check after ${code}`, async () => {
       await aBlockedKey(code);
 
-      const repairs = (await operations.riskList()).flatMap(({ subjects }) => subjects.flatMap((one) => one.repairs));
+      const repairs = (await operations.riskList()).flatMap(({ subjects }) =>
+        subjects.flatMap((one) => one.repairs),
+      );
 
-      assert.deepEqual(repairs.map(({ summary }) => summary), ["Only if you have checked that it had no effect, run it again", "Go on without it"]);
+      assert.deepEqual(
+        repairs.map(({ summary }) => summary),
+        ["Only if you have checked that it had no effect, run it again", "Go on without it"],
+      );
     });
 
   it("groups a flood into one entry, which hides nothing of another namespace", async () => {
@@ -184,7 +189,11 @@ describe("the list of risks", () => {
     const timedOut = Promise.withResolvers<void>();
     const source: RiskSource = {
       kinds: ["value_lost"],
-      find: (own) => own.query<Found>(lock).then(() => []).finally(timedOut.resolve),
+      find: (own) =>
+        own
+          .query<Found>(lock)
+          .then(() => [])
+          .finally(timedOut.resolve),
     };
     t.after(() => sources.splice(sources.indexOf(source), 1));
 
@@ -199,11 +208,36 @@ describe("the list of risks", () => {
     assert.ok((await diagnosis).risks.every(({ kind }) => kind !== "check_failed"));
   });
 
-  it("raises no alert of earlier rules for routine events", () => {
-    const routine = ["jobs_dead", "worker_missing", "queue_behind", "schedule_failing", "retention_unknown", "check_failed"] as const;
-    const found = [...routine, "key_blocked" as const].map((kind) => ({ kind, namespace, name: "jobs_dead" }));
+  it("fails doctor for a failed check, except that of dead jobs", () => {
+    const findings = ["value_lost", "jobs_dead"].flatMap((name) =>
+      riskFindings([{ kind: "check_failed", namespace, name }]),
+    );
 
-    assert.deepEqual(workAtRiskSamples(found).filter(({ value }) => value > 0), [{ labels: ["key_blocked"], value: 1 }]);
+    assert.deepEqual(
+      findings.map(({ severity }) => severity),
+      ["error", "warning"],
+    );
+  });
+
+  it("raises no alert of earlier rules for routine events", () => {
+    const routine = [
+      "jobs_dead",
+      "worker_missing",
+      "queue_behind",
+      "schedule_failing",
+      "retention_unknown",
+      "check_failed",
+    ] as const;
+    const found = [...routine, "key_blocked" as const].map((kind) => ({
+      kind,
+      namespace,
+      name: "jobs_dead",
+    }));
+
+    assert.deepEqual(
+      workAtRiskSamples(found).filter(({ value }) => value > 0),
+      [{ labels: ["key_blocked"], value: 1 }],
+    );
   });
 
   it("is told to channels when a kind appears, gets another subject, and is known to be over", async (t) => {

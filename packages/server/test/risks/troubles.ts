@@ -160,7 +160,10 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       const repair = await aBrokenTask(place, { idempotent: false });
       const { id: jobId } = await place.client.enqueue("pay", 1);
       await until(async () => (await place.client.getJob(jobId)).state === "dead");
-      await place.query("update baton.job_dead set finished_at = now() - interval '3 days' where id = $1", jobId);
+      await place.query(
+        "update baton.job_dead set finished_at = now() - interval '3 days' where id = $1",
+        jobId,
+      );
       repair();
       return { jobId, fix: () => place.client.redrive(jobId) };
     }),
@@ -353,7 +356,10 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
     trouble([], async (place) => {
       const fix = await aBrokenTask(place);
       await place.client.schedules.put({ name: "s", task: "pay", every: "1s" });
-      return { schedule: "s", fix: isPaused ? () => place.client.holds.pause("schedule", "s") : fix };
+      return {
+        schedule: "s",
+        fix: isPaused ? () => place.client.holds.pause("schedule", "s") : fix,
+      };
     }),
   ),
   approval_awaited: [

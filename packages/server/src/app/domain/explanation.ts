@@ -153,7 +153,9 @@ function endText({ id, state, worker, attempt, error, runId }: JobView, namespac
     runId === undefined
       ? `Run it again: ${commandText({ name: "dlq redrive", operands: [id] }, namespace)}`
       : `See its run: ${commandText({ name: "explain", operands: [runId] }, namespace)}`;
-  const death = mayHaveWorked(error?.code) ? "its result is lost, so it may have had its effect. First check that it had none." : "it used all its attempts, or failed permanently.";
+  const death = mayHaveWorked(error?.code)
+    ? "its result is lost, so it may have had its effect. First check that it had none."
+    : "it used all its attempts, or failed permanently.";
   switch (state) {
     case "running":
       return `The job runs${worker === undefined ? "" : ` on the worker "${worker}"`}${attempt > 1 ? `, in attempt ${attempt}` : ""}.`;

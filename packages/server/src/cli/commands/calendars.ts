@@ -23,7 +23,9 @@ function listCommand(): Command {
     const calendars = await useClient(flags, (client) => client.calendars.list());
     if (flags.json) return writeJson({ items: calendars });
     if (calendars.length === 0) {
-      return note(`No calendars. Create them from a file: ${hintText({ name: "calendars apply", operands: ["FILE"] }, flags)}`);
+      return note(
+        `No calendars. Create them from a file: ${hintText({ name: "calendars apply", operands: ["FILE"] }, flags)}`,
+      );
     }
     await writeLine(tableText(COLUMNS, calendars));
   });

@@ -122,7 +122,11 @@ function conductorCommand(): Command {
       else await writeLine(importedText(results, flags.dryRun === true));
       const secrets = from === undefined ? [] : await missingSecrets(from, target);
       if (secrets.length > 0) {
-        const commands = secrets.map((name) => `\n  ${hintText({ name: "secrets set", operands: [name] }, { namespace })}`).join("");
+        const commands = secrets
+          .map(
+            (name) => `\n  ${hintText({ name: "secrets set", operands: [name] }, { namespace })}`,
+          )
+          .join("");
         note(`\nConductor does not export secret values. Set them:${commands}`);
       }
       if (results.some(({ result }) => result === "refused")) process.exitCode = EXIT.failed;

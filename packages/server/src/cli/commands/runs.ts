@@ -83,7 +83,11 @@ function listCommand(): Command {
     if (flags.json) return writeJson({ items });
     const isFiltered = Object.values(runFilterOf(flags)).flat().some(Boolean);
     if (items.length === 0)
-      return note(isFiltered ? "No runs match." : `No runs. Start one: ${hintText({ name: "runs start", operands: ["WORKFLOW"] }, flags)}`);
+      return note(
+        isFiltered
+          ? "No runs match."
+          : `No runs. Start one: ${hintText({ name: "runs start", operands: ["WORKFLOW"] }, flags)}`,
+      );
     await writeLine(runsText(items));
   });
 }

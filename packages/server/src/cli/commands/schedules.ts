@@ -73,7 +73,9 @@ function listCommand(): Command {
       );
       if (flags.json) return writeJson({ items, hasMore });
       if (items.length === 0) {
-        return note(`No schedules. Make one: ${hintText({ name: "schedules put", operands: ["nightly", "TASK"], flags: { cron: "0 3 * * *" } }, flags)}`);
+        return note(
+          `No schedules. Make one: ${hintText({ name: "schedules put", operands: ["nightly", "TASK"], flags: { cron: "0 3 * * *" } }, flags)}`,
+        );
       }
       await writeLine(schedulesText(items));
       if (hasMore) note("There are more: set a higher --limit, or --prefix.");

@@ -37,7 +37,9 @@ function listCommand(): Command {
       );
       if (flags.json) return writeJson({ items: workflows });
       if (workflows.length === 0) {
-        return note(`No workflows. Make one: ${hintText({ name: "workflows apply", operands: ["order.yaml"] }, flags)}`);
+        return note(
+          `No workflows. Make one: ${hintText({ name: "workflows apply", operands: ["order.yaml"] }, flags)}`,
+        );
       }
       await writeLine(tableText(WORKFLOW_COLUMNS, workflows));
     },

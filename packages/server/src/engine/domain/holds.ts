@@ -303,7 +303,10 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
   if (event) return blocked(`Fix the cause, and run "${again}". Or, to`);
   // The command of a hold is shown without its condition.
   if (first !== last && mayHaveWorked(blocker.errorCode))
-    return blocked(`It may have had its effect. Only if it had none, run "${again}". Or, to`, explain(jobId));
+    return blocked(
+      `It may have had its effect. Only if it had none, run "${again}". Or, to`,
+      explain(jobId),
+    );
   if (first !== last) return blocked(`Run it again with "${again}". Or, to`);
   if (!runId) return blocked("That job was deleted. To");
   if (runState !== "running") return blocked(`Its run ${runId} will not repeat it. To`);

@@ -121,7 +121,9 @@ function repairView(repair: Repair, namespace: string | undefined): RepairView {
 export function riskFindings(found: readonly Found[]): readonly Finding[] {
   return byKind(found).flatMap(([kind, all]): Finding[] => {
     const { what, remedy, check } = RISKS[kind];
-    const severity = severityOf(kind);
+    // A flood of dead jobs can outlast its check, and dead jobs do not fail `doctor`.
+    const isFlood = kind === "check_failed" && all.every(({ name }) => name === "jobs_dead");
+    const severity = severityOf(isFlood ? "jobs_dead" : kind);
     if (severity === "notice") return [];
     if (check !== undefined)
       return all.slice(0, GROUPS_MAX).map(({ name, message = name, detail }) => ({

@@ -246,7 +246,8 @@ const RULES = {
   },
   jobs_in_doubt: {
     what: "Jobs that run at most once may have had their effects",
-    remedy: "Redrive each that had no effect, by its id. Then mark the error as known, in the dashboard.",
+    remedy:
+      "Redrive each that had no effect, by its id. Then mark the error as known, in the dashboard.",
     ...OF_TASKS,
   },
   schedule_failing: {

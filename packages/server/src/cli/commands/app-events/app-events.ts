@@ -181,7 +181,9 @@ function unsubscribeCommand(): Command {
     .action(async (id: string, flags: ClientFlags) => {
       await useClient(flags, (client) => client.appEvents.unsubscribe(id));
       if (flags.json) return writeJson({ id });
-      note(`The subscription is deleted. If code declares it, see: ${hintText({ name: "deployments" }, flags)}`);
+      note(
+        `The subscription is deleted. If code declares it, see: ${hintText({ name: "deployments" }, flags)}`,
+      );
     });
 }
 

@@ -34,7 +34,10 @@ function listCommand(): Command {
       ...(items.length > 0 ? [tableText(COLUMNS, items)] : []),
       ...(steps.length > 0 ? [tableText(STEP_COLUMNS, steps)] : []),
     ];
-    if (tables.length === 0) return note(`No limits. Create one: ${hintText({ name: "limits set", operands: [{ blank: "name" }, { blank: "count" }] }, flags)}`);
+    if (tables.length === 0)
+      return note(
+        `No limits. Create one: ${hintText({ name: "limits set", operands: [{ blank: "name" }, { blank: "count" }] }, flags)}`,
+      );
     await writeLine(tables.join("\n\n"));
   });
 }

@@ -258,7 +258,10 @@ export async function signal(
   if (status === "IN_PROGRESS") return;
   const { steps } = await operations.runGet(runId);
   if (steps.some(({ name, kind }) => name === reference && kind === "approval")) {
-    const way = commandText({ name: "runs approve", operands: [runId, reference] }, operations.namespace);
+    const way = commandText(
+      { name: "runs approve", operands: [runId, reference] },
+      operations.namespace,
+    );
     throw new AppError("change_refused", `Step ${reference} is an approval. Use "${way}".`);
   }
   const message = reasonForIncompletion ?? `The task was ended as ${status}.`;

@@ -2,7 +2,13 @@
 import type { Db } from "../../../db/db.ts";
 import { blockerRepairs } from "../../domain/orders/blocker.ts";
 import { mayHaveWorked } from "../../domain/outcomes/at-most-once.ts";
-import { FOUND_MAX, GROUPS_MAX, type Found, type Repair, type RiskQuery } from "../../domain/risk-list.ts";
+import {
+  FOUND_MAX,
+  GROUPS_MAX,
+  type Found,
+  type Repair,
+  type RiskQuery,
+} from "../../domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../../domain/risks.ts";
 import type { ErrorGroupView } from "../../domain/views/job-statistics.ts";
 import { hasLabels, readWants, TEMPLATES_LABEL } from "../../domain/wants.ts";
@@ -21,33 +27,37 @@ export const DEAD_JOBS: readonly RiskSource[] = [
 
 /** A doubt does not end after a day: Friday's charge must still be listed on Monday. */
 async function findDead(db: Db, query: RiskQuery, isInDoubt: boolean): Promise<readonly Found[]> {
-    const found: Found[] = [];
-    for (const { namespaceId, namespace, task, finishedAfter } of await deadPlaces(db, query, isInDoubt)) {
-      const group = (most: number) =>
-        errorGroups(
-          db,
-          namespaceId,
-          { task: task ?? undefined, ...(!isInDoubt && { finishedAfter }) },
-          { limit: FOUND_MAX, most, isInDoubt },
-        );
-      const first = await group(FOUND_MAX);
-      // Known errors must not hide an older one.
-      const { groups, isPartial } =
-        first.isPartial && !first.groups.some(isOpen) ? await group(GROUPED_JOBS_MAX) : first;
-      found.push(
-        ...groups
-          .filter(isOpen)
-          .slice(0, GROUPS_MAX)
-          .map((one) =>
-            deadGroup(
-              namespace,
-              one,
-              isPartial ? finishedAfter : new Date(one.firstAt.getTime() - 1),
-            ),
-          ),
+  const found: Found[] = [];
+  for (const { namespaceId, namespace, task, finishedAfter } of await deadPlaces(
+    db,
+    query,
+    isInDoubt,
+  )) {
+    const group = (most: number) =>
+      errorGroups(
+        db,
+        namespaceId,
+        { task: task ?? undefined, ...(!isInDoubt && { finishedAfter }) },
+        { limit: FOUND_MAX, most, isInDoubt },
       );
-    }
-    return isInDoubt ? found.map((one) => ({ ...one, kind: "jobs_in_doubt" })) : found;
+    const first = await group(FOUND_MAX);
+    // Known errors must not hide an older one.
+    const { groups, isPartial } =
+      first.isPartial && !first.groups.some(isOpen) ? await group(GROUPED_JOBS_MAX) : first;
+    found.push(
+      ...groups
+        .filter(isOpen)
+        .slice(0, GROUPS_MAX)
+        .map((one) =>
+          deadGroup(
+            namespace,
+            one,
+            isPartial ? finishedAfter : new Date(one.firstAt.getTime() - 1),
+          ),
+        ),
+    );
+  }
+  return isInDoubt ? found.map((one) => ({ ...one, kind: "jobs_in_doubt" })) : found;
 }
 
 function isOpen({ known }: ErrorGroupView): boolean {
@@ -76,7 +86,9 @@ function deadGroup(namespace: string, group: ErrorGroupView, start: Date): Found
     ...{ namespace, task, workflow, fingerprint, jobId, runId, count, since },
     name: workflow ?? task,
     detail: `${code}: ${group.message}`,
-    ...(mayHaveWorked(code) && { message: `Check each job's effect before you redrive it. The latest is ${jobId}.` }),
+    ...(mayHaveWorked(code) && {
+      message: `Check each job's effect before you redrive it. The latest is ${jobId}.`,
+    }),
     // A run decides about its steps.
     repairs: group.stepCount > 0 || mayHaveWorked(code) ? [] : [redrive],
   };

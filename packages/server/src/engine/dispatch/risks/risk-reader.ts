@@ -46,7 +46,10 @@ export class RiskReader {
    *
    * @param scope absent: everything of all namespaces
    */
-  async find(scope?: Scope, { of, hasNotices, shouldRetry }: FindOptions = {}): Promise<readonly Found[]> {
+  async find(
+    scope?: Scope,
+    { of, hasNotices, shouldRetry }: FindOptions = {},
+  ): Promise<readonly Found[]> {
     const caller = scope?.caller ?? LOCAL_ADMINISTRATOR;
     const query = {
       namespaceId: scope?.namespaceId,
@@ -88,7 +91,8 @@ export class RiskReader {
         const answer = await this.#askOne(source, query).catch(reasonOf);
         if (isOver) return;
         answers.set(source, answer);
-        const hasTimedOut = typeof answer === "string" && performance.now() - startMs >= TIMEOUTS.lockMs;
+        const hasTimedOut =
+          typeof answer === "string" && performance.now() - startMs >= TIMEOUTS.lockMs;
         if (shouldRetry && hasTimedOut) waiting.push(source);
       }
     };

@@ -27,7 +27,9 @@ export function blockerRepairs({
   if (event) return eventRepairs(event.name, event.id);
   const skip = { summary: "Go on without it", name: "dlq skip", operands: [jobId] };
   if (state === null || (runId && runState !== "failed" && runState !== "cancelled")) return [skip];
-  const summary = mayHaveWorked(errorCode) ? "Only if you have checked that it had no effect, run it again" : "Once the cause is fixed, run it again";
+  const summary = mayHaveWorked(errorCode)
+    ? "Only if you have checked that it had no effect, run it again"
+    : "Once the cause is fixed, run it again";
   return [
     { summary, name: runId ? "runs retry" : "dlq redrive", operands: [runId ?? jobId] },
     skip,

@@ -25,7 +25,10 @@ export async function errorGroups(
   filter: JobFilter,
   options: { readonly limit: number; readonly most: number; readonly isInDoubt?: boolean },
 ): Promise<ErrorGroups> {
-  const doubt = options.isInDoubt ? isOwnDoubt : sql`${isOwnDoubt} is not true`;
+  // The cheap test comes first, or each job of a flood would cost a regular expression.
+  const doubt = options.isInDoubt
+    ? isOwnDoubt
+    : sql`case when job.error::text like '%isInDoubt%' then ${isOwnDoubt} end is not true`;
   const rows = await db.query<GroupRow>(sql`
     with latest as materialized (
       select job.id, job.lane_id, job.finished_at, job.run_id,
@@ -154,7 +157,11 @@ interface DeadPlace {
 }
 
 /** Where jobs have died during the last day, or else in doubt at any time. */
-export function deadPlaces(db: Db, query: RiskQuery, areInDoubt: boolean): Promise<readonly DeadPlace[]> {
+export function deadPlaces(
+  db: Db,
+  query: RiskQuery,
+  areInDoubt: boolean,
+): Promise<readonly DeadPlace[]> {
   const isListed = areInDoubt ? isOwnDoubt : sql`finished_at > ${dayAgo}`;
   return db.query(sql`
     select distinct namespace_id as "namespaceId", ${namespaceName}, ${dayAgo} as "finishedAfter",

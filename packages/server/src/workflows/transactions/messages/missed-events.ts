@@ -50,9 +50,12 @@ async function resumeUnder(
   const cancel = await missedCancelFind(tx, row.id);
   if (cancel !== undefined) {
     const [namespace = ""] = (await namespaceNames(tx, [row.namespace_id])).values();
-    const dismiss = commandText({ name: "app-events dismiss", operands: [cancel.name, cancel.id] }, namespace);
+    const dismiss = commandText(
+      { name: "app-events dismiss", operands: [cancel.name, cancel.id] },
+      namespace,
+    );
     return `The app event ${show(cancel.name)} with the id ${show(cancel.id)} cancels run ${row.id}, which had stopped before it. To continue the run anyway, give that event up: ${dismiss}`;
-}
+  }
   await runSubscriptionSetEnded(tx, [row.id], false);
   if (await missedSignalsQueue(tx, row.id)) tx.onCommit(parts.wakeDeliveries);
   return undefined;
