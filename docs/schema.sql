@@ -2063,6 +2063,7 @@ alter table baton.event_default alter column data set statistics 0;
 
 create table baton.job_dead partition of baton.job_finished FOR VALUES IN ('dead') partition by range (finished_at);
 alter table baton.job_dead replica identity full;
+CREATE INDEX job_dead_in_doubt ON baton.job_dead USING btree (lane_id) WHERE ((run_id IS NULL) AND ((error)::text ~~ '%"isInDoubt":true%'::text));
 CREATE INDEX job_dead_unique ON baton.job_dead USING btree (unique_key, id) WHERE (unique_key IS NOT NULL);
 alter table baton.job_dead alter column input set statistics 0;
 alter table baton.job_dead alter column options set statistics 0;

@@ -783,7 +783,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/limits": "No limits yet",
         "/ui/app-events": "No app events yet",
         "/ui/subscriptions": "No subscriptions yet",
-        "/ui/audit": "settingPut",
+        "/ui/audit": "BATON_CHANNEL_ADDRESSES",
         "/ui/settings": "Dead jobs are kept for",
         "/ui/tasks": "Returns its input.",
         "/ui/tasks/mail": "Latest jobs",
