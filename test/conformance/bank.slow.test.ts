@@ -10,11 +10,14 @@ import {
 } from "../../packages/server/src/torture/effects/order-runs.ts";
 import { Failures } from "../../packages/server/src/torture/failures.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
-import { startCli } from "../../packages/server/test/cli.ts";
+import { aServer, startCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
+import { testCleanup } from "../../packages/server/test/suite.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { lacksRuntime, RUNTIME, runtimeCommand } from "./other-runtime.ts";
+import { lacksNginx } from "../a-nginx.ts";
+import { ACCESS, aPlatform } from "./a-platform.ts";
 
 const CONCURRENCY = 20;
 /** A worker is killed when this many runs have ended since its start. */
@@ -26,10 +29,26 @@ const STUCK_MS = 120_000 * KILLS;
 describe("generated functions in real workers of both SDKs", { skip: lacksPython() }, () => {
   const baton = new TestedBaton();
 
-  it("keep the bank's books right", { timeout: 2 * STUCK_MS }, async (t) => {
+  it("keep the bank's books right", { timeout: 2 * STUCK_MS }, (t) =>
+    checkBoth(t, baton.server.address, "both"),
+  );
+
+  it("keep them right by a URL", { timeout: 2 * STUCK_MS, skip: lacksNginx() }, async (t) => {
+    const { httpPort } = await aServer(testCleanup(t), {
+      ...ACCESS,
+      DATABASE_URL: baton.server.databaseUrl,
+      BATON_SERVER_NAME: "web",
+    });
+    await checkBoth(
+      t,
+      await aPlatform(t, `http://127.0.0.1:${httpPort}`, { isCutting: true }),
+      "url",
+    );
+  });
+
+  async function checkBoth(t: TestContext, address: string, tag: string): Promise<void> {
     const [directory, python] = [aDirectory(t), pythonEnvironment()];
-    const { address } = baton.server;
-    const env = { BANK_DIRECTORY: directory };
+    const env = { BANK_DIRECTORY: directory, BATON_API_KEY: ACCESS.BATON_ADMIN_KEY };
     const file = (name: string) => path.join(import.meta.dirname, name);
     const flags = [
       "--address",
@@ -48,8 +67,8 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
           })
         : startCli(t, ["worker", "--tasks", file("bank-program.ts"), ...flags], { env }).child;
 
-    await checkBooks(t, start, { directory, tag: "both" });
-  });
+    await checkBooks(t, start, { directory, tag });
+  }
 
   const options = { timeout: 2 * STUCK_MS, skip: lacksRuntime() };
   it(`keep them right in each form on ${RUNTIME}`, options, async (t) => {

@@ -11,19 +11,24 @@ import { lacksPython } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
 import { until, within } from "../until.ts";
 import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
+import { lacksNginx } from "../a-nginx.ts";
+import { ACCESS, aPlatform } from "./a-platform.ts";
 
 const WAIT_MS_MAX = 180_000;
 const CODEC = `k:${Buffer.alloc(32, 7).toString("base64")}`;
 const STYLES = WORKERS.filter(({ skip }) => !skip).map(({ style }) => style);
 const NOTES = ["é😀", '{"$baton":"encoded:k::AAAA"}', "", "x".repeat(1_500_000)];
 
-for (const codec of [undefined, CODEC])
+for (const { codec, isByUrl } of [{}, { codec: CODEC }, { isByUrl: true }])
   it(
-    `pays each order once under kills${codec ? ", encrypted" : ""}`,
-    { skip: lacksPython() },
+    `pays each order once under kills${codec ? ", encrypted" : ""}${isByUrl ? ", by a URL" : ""}`,
+    { skip: lacksPython() || (isByUrl === true && lacksNginx()) },
     async (t) => {
       const stage = aStage(t);
-      const { server, address } = await aSite(stage);
+      const { server } = await aSite(stage, isByUrl ? ACCESS : {});
+      const address = isByUrl
+        ? await aPlatform(t, server.origin, { isCutting: true })
+        : server.address;
       const client = createClient({ address, codec });
       stage.after(() => client.close());
       const directory = aDirectory(stage);

@@ -13,6 +13,8 @@ import type { FakeConnection } from "../../packages/sdk/test/fake-server.ts";
 import { aStage } from "../stage.ts";
 import { until, within } from "../until.ts";
 import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
+import { lacksNginx } from "../a-nginx.ts";
+import { aTunnelTo } from "./a-platform.ts";
 
 type Data = ReturnType<typeof parse>;
 
@@ -25,13 +27,17 @@ for (const scenario of SCENARIOS)
   describe("a worker", { concurrency: true }, () => {
     for (const { name, style, skip } of WORKERS)
       it(`${name}: ${scenario.name}`, { skip }, (t) => play(t, style, scenario));
+    for (const { name, style, skip } of WORKERS.filter((one) => ["", "def"].includes(one.style)))
+      it(`${name}, by a URL: ${scenario.name}`, { skip: skip || lacksNginx() }, (t) =>
+        play(t, style, { ...scenario, isByUrl: true }),
+      );
   });
 
 async function play(t: TestContext, style: string, scenario: Data): Promise<void> {
   const stage = aStage(t);
   const directory = aDirectory(stage);
   const server = await FakeServer.start(t);
-  const { address } = server;
+  const address = scenario.isByUrl ? await aTunnelTo(stage, server.address) : server.address;
   const worker = aTasksWorker(stage, style, directory, { address, ...scenario.worker });
   const streams: FakeConnection[] = [];
   const stream = () => streams.at(-1) ?? assert.fail("no Hello yet");

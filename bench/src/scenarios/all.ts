@@ -7,7 +7,7 @@ import type { Scenario } from "../scenario.ts";
 import { ACCESS } from "./access.ts";
 import { BURN_DOWN } from "./burn-down.ts";
 import { DASHBOARD } from "./dashboard.ts";
-import { DUTIES_SCENARIO, HOSTED, OPTIONS, SOAK } from "./default-variants.ts";
+import { DUTIES_SCENARIO, BY_URL, HOSTED, OPTIONS, SOAK } from "./default-variants.ts";
 import { DEFAULTS } from "./defaults.ts";
 import { END_TO_END } from "./end-to-end.ts";
 import { FIRST_SCREEN } from "./first-screen.ts";
@@ -43,6 +43,7 @@ export const SCENARIOS: readonly Scenario[] = [
   DEFAULTS,
   FEATURES_SCENARIO,
   OPTIONS,
+  BY_URL,
   HOSTED,
   DUTIES_SCENARIO,
   WORKFLOWS,

@@ -49,6 +49,26 @@ export const OPTIONS: Scenario = {
   },
 };
 
+export const BY_URL: Scenario = {
+  name: "by-url",
+  summary: "one call a job, by the gRPC port and by the server's URL",
+  systems: [BATON_SYSTEM],
+  roundsDefault: 3,
+  async run(turn) {
+    const start = async (house: House): Promise<Site> => {
+      const site = await turn.system.start(house);
+      return { ...site, target: site.baton?.origin ?? "" };
+    };
+    for (const [row, system] of Object.entries({
+      direct: turn.system,
+      URL: { ...turn.system, start },
+    })) {
+      await using stage = await openStage({ ...turn, system });
+      await measureCallers(turn, stage, row);
+    }
+  },
+};
+
 export const HOSTED: Scenario = {
   name: "hosted",
   summary: "one call a job, with 1 ms of latency to PostgreSQL or Redis",

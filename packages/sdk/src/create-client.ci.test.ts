@@ -696,7 +696,7 @@ describe("a call of a client", () => {
     });
   });
 
-  for (const address of ["localhost", "http://localhost:9000", "a b:1", ""]) {
+  for (const address of ["localhost", "grpc://localhost:9000", "a b:1", ""]) {
     it(`refuses the address "${address}"`, () => {
       assert.throws(() => createClient({ address }), {
         code: "invalid_argument",

@@ -127,3 +127,4 @@ export { createGuestWorker } from "./worker/create-worker.ts";
 export type { GuestWorker } from "./worker/worker.ts";
 export { resolverOptions } from "./worker/isolate/resolver-options.ts";
 export { batchText, deliveryText } from "./portable/relation-text.ts";
+export { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./transport/web-socket.ts";

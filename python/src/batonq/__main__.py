@@ -61,7 +61,7 @@ def _add_application_arguments(parser: argparse.ArgumentParser) -> None:
 
 def _add_server_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("--address", help="host:port of the server's gRPC; default: BATON_ADDRESS, localhost:9000")
+    add("--address", help="the server's URL or gRPC port; default: BATON_ADDRESS, localhost:9000")
     add("--namespace", help="default: BATON_NAMESPACE, default")
 
 

@@ -14,7 +14,9 @@ from .values import VALUES_HEADER
 UNIX = "unix:/"
 """Begins the address of a socket. An embedded server has `grpc` and `http` in one folder."""
 
-_ADDRESS = r"unix:/.+|(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}"
+URL_SCHEMES = ("http://", "https://")
+
+_ADDRESS = r"unix:/.+|https?://[^@?#\s]+|(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}"
 _TLS_FILES = ("ca_file", "cert_file", "key_file")
 
 
@@ -44,7 +46,7 @@ class CallerOptions(TypedDict, total=False):
 
 class EndpointOptions(CallerOptions, total=False):
     address: str | None
-    """`host:port` of gRPC, or several with commas. Default: `BATON_ADDRESS`, or localhost:9000."""
+    """A URL or gRPC's `host:port`, or several. Default: `BATON_ADDRESS`, or localhost:9000."""
 
 
 class Endpoint(NamedTuple):
@@ -56,7 +58,7 @@ class Endpoint(NamedTuple):
 
     def routes(self) -> Routes[tuple[str, str | None]]:
         """Each is an address and a proxy."""
-        hosts = [address.rpartition(":")[0] for address in self.addresses]
+        hosts = [re.sub(r"^https?://|(:\d+)?(/.*)?$", "", address) for address in self.addresses]
         return Routes(hosts, self.proxy, lambda it: (self.addresses[it.server], it.proxy))
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
@@ -71,7 +73,7 @@ def read_endpoint(options: EndpointOptions) -> Endpoint:
     addresses = [address.strip() for address in str(given).split(",")]
     if not all(re.fullmatch(_ADDRESS, address, re.ASCII) for address in addresses):
         # It is not quoted, because a URL may have a password.
-        refuse("address must be host:port of the server's gRPC, such as localhost:9000")
+        refuse("address must be host:port of the server's gRPC, such as localhost:9000, or its URL")
     is_local = all(address.startswith(UNIX) for address in addresses)
     tls = None if is_local else read_tls_files(options.get("tls"))
     proxy = False if is_local else read_proxy(options.get("proxy"))

@@ -1,16 +1,21 @@
 """Channels and errors of gRPC. Producers never import this: grpcio is not safe under `fork`."""
 
 import json
+import os
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from .endpoint import Endpoint
+from .endpoint import URL_SCHEMES, Endpoint
 from .errors import BatonError, refuse
 from .network import USER_AGENT, system_authorities
 
+if TYPE_CHECKING:
+    from .tunnel import Tunnel
+
+_tunnels: "dict[str, Tunnel]" = {}
 _OPTIONS: dict[str, object] = {
     "grpc.max_receive_message_length": 65 * 1024 * 1024,
     "grpc.max_send_message_length": -1,
@@ -25,6 +30,9 @@ _OPTIONS: dict[str, object] = {
 def open_channel(flavour: ModuleType, endpoint: Endpoint, route: tuple[str, str | None]) -> Any:
     """`flavour` is `grpc` or `grpc.aio`. Certificates are read now, so renewed ones are used."""
     (address, proxy), tls, options = route, endpoint.tls, list(_OPTIONS.items())
+    if address.startswith(URL_SCHEMES):
+        address, proxy, tls = f"unix:{_tunnel_to(address, tls, proxy).path}", None, None
+        options.append(("grpc.default_authority", "localhost"))
     options.append(("grpc.http_proxy", proxy) if proxy else ("grpc.enable_http_proxy", 0))
     if tls is None:
         return flavour.insecure_channel(address, options)
@@ -39,10 +47,23 @@ def open_channel(flavour: ModuleType, endpoint: Endpoint, route: tuple[str, str 
     return flavour.secure_channel(address, grpc.ssl_channel_credentials(*files), options)
 
 
+def _tunnel_to(url: str, tls: dict[str, str] | None, proxy: str | None) -> "Tunnel":
+    from .tunnel import Tunnel
+
+    key = repr([url, tls, proxy, os.getpid()])
+    # Systems delete old temporary files.
+    if key not in _tunnels or not Path(_tunnels[key].path).exists():
+        _tunnels[key] = Tunnel(url, tls, proxy)
+    return _tunnels[key]
+
+
 def error_of_rpc(error: Any) -> BatonError:
     """Reads the trailer `baton-error` of a `grpc.RpcError`."""
     for name, value in error.trailing_metadata() or ():
         if name == "baton-error":
             told = json.loads(value)
             return BatonError(told["code"], told["message"], told.get("details"))
+    for tunnel in list(_tunnels.values()):
+        if tunnel.failure and (len(_tunnels) == 1 or tunnel.path in str(error.details())):
+            return BatonError("connection_failed", tunnel.failure)
     return BatonError("connection_failed", f"{error.code().name}: {error.details()}")

@@ -182,7 +182,7 @@ def test_a_handler_enqueues_in_the_namespace_of_its_worker(baton, parent):
         ("missing", 'cannot find the module "missing"'),
         ("json", "has found none"),
         ("worker_tasks --slots 0", "slots must be 1 to 10000, got 0"),
-        ("worker_tasks --address http://127.0.0.1:1", "address must be host:port"),
+        ("worker_tasks --address grpc://127.0.0.1:1", "address must be host:port"),
         ("worker_tasks --queues é", "invalid_argument"),
     ],
 )

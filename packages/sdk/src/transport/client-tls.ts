@@ -1,6 +1,6 @@
 /** TLS of a connection to a server, from files that may be renewed while the process runs. */
 import { existsSync, readFileSync } from "node:fs";
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import tls, { checkServerIdentity, createSecureContext } from "node:tls";
 
 import { experimental } from "@grpc/grpc-js";
@@ -63,6 +63,25 @@ export function tlsCredentials(
       : {},
   );
   return { credentials, askedName: isAddress ? NO_NAME : options.serverName };
+}
+
+/** The same for HTTP/1.1, which gRPC's credentials would not offer. @throws as {@link tlsCredentials} */
+export function encrypterOf(options: TlsOptions, host: string): (socket: Socket) => Socket {
+  const { serverName = host } = options;
+  let content = readContent(options);
+  return (socket) => {
+    try {
+      content = readContent(options);
+    } catch {
+      // Half-written files: the old ones count.
+    }
+    return tls.connect({
+      ...content,
+      socket,
+      host: serverName,
+      ...(isIP(serverName) === 0 && { servername: serverName }),
+    });
+  };
 }
 
 interface Content {

@@ -11,10 +11,11 @@ import { readCodec, type Codec } from "../values/codec.ts";
 import { VALUES_HEADER } from "../values/opaque.ts";
 import { resolveTls, tlsCredentials, type TlsOptions } from "./client-tls.ts";
 import { grpcTarget } from "./several-servers.ts";
+import { tunnelTo } from "./tunnel.ts";
 
 export interface ConnectionOptions {
   /**
-   * `host:port` of a server, or several separated by commas: when one is gone, another one is used.
+   * The URL of a server; or `host:port` of its gRPC, or several separated by commas: when one is gone, another one is used.
    * @default the environment's BATON_ADDRESS, or "localhost:9000"
    */
   readonly address?: string | undefined;
@@ -50,13 +51,14 @@ export interface Connection {
   readonly metadata: () => Metadata;
 }
 
-/** @throws BatonError invalid_argument: an address that is not `host:port`, a namespace that is no name, a key or token that no header can carry */
+/** @throws BatonError invalid_argument: an address that is neither a URL nor `host:port`, a namespace that is no name, a key or token that no header can carry */
 export function resolveConnection(options: ConnectionOptions): Connection {
   const address = options.address ?? process.env["BATON_ADDRESS"] ?? DEFAULT_ADDRESS;
-  if (!ADDRESS.test(address) && !SOCKET.test(address)) {
+  const tunnel = /^https?:\/\//i.test(address) ? tunnelTo(address, options) : undefined;
+  if (tunnel === undefined && !ADDRESS.test(address) && !SOCKET.test(address)) {
     throw new BatonError(
       "invalid_argument",
-      `address must be host:port of the server's gRPC, for instance ${DEFAULT_ADDRESS}, or several separated by commas, ` +
+      `address must be host:port of the server's gRPC, for instance ${DEFAULT_ADDRESS}, several separated by commas, or its URL, ` +
         `got ${JSON.stringify(address)}`,
       { address },
     );
@@ -78,7 +80,7 @@ export function resolveConnection(options: ConnectionOptions): Connection {
     checkToken("token", fresh);
     return fresh;
   };
-  const tls = options.credentials === undefined ? resolveTls(options.tls) : undefined;
+  const tls = (tunnel ?? options.credentials) === undefined ? resolveTls(options.tls) : undefined;
   const encrypted = tls && tlsCredentials(tls, firstHost(address));
   return {
     address,
@@ -89,6 +91,7 @@ export function resolveConnection(options: ConnectionOptions): Connection {
       encrypted?.askedName === undefined
         ? CHANNEL_OPTIONS
         : { ...CHANNEL_OPTIONS, "grpc.ssl_target_name_override": encrypted.askedName },
+    ...tunnel,
     codec: readCodec(options.codec),
     hasTokenFunction: typeof token === "function",
     metadata: () => {

@@ -134,6 +134,9 @@ const CODE_OF_STATUS: ReadonlyMap<number, BatonErrorCode> = new Map<number, Bato
 const CONNECTION_ATTEMPTS =
   /^No connection established\. Last error: (?:Error: )?(.*?)\.? Resolution note:/s;
 
+/** Begins the reason that a server has given. */
+export const REFUSED_TUNNEL = "the server refused the WebSocket";
+
 /** What faults of the transport mean; OpenSSL's own words name its source files. */
 const TRANSPORT_REASONS: readonly (readonly [RegExp, string])[] = [
   [
@@ -142,7 +145,11 @@ const TRANSPORT_REASONS: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^Protocol error/,
-    "this port does not speak gRPC. Perhaps it is the HTTP port (8080 by default); gRPC has its own (9000 by default)",
+    "this port does not speak gRPC. Perhaps it is the HTTP port (8080 by default): then write its URL, with http:// or https://",
+  ],
+  [
+    /Parse Error/,
+    "this port does not speak HTTP. For the gRPC port, write host:port without a scheme",
   ],
   [
     /wrong version number|packet length too long/,
@@ -167,7 +174,8 @@ function reasonOf(details: string): string {
 export function isLastingFault(error: unknown): boolean {
   return (
     isServiceError(error) &&
-    TRANSPORT_REASONS.slice(1).some(([pattern]) => pattern.test(error.details))
+    (error.details.includes(REFUSED_TUNNEL) ||
+      TRANSPORT_REASONS.slice(1).some(([pattern]) => pattern.test(error.details)))
   );
 }
 

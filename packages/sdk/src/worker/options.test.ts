@@ -56,7 +56,7 @@ describe("resolveWorkerOptions", () => {
     ["a queue that is no text", { queues: [1] }, /queues must be an array of strings, got \[ 1 \]/],
     ["one queue alone", { queues: "a" }, /queues must be an array of strings, got "a"/],
     ["a label that is no text", { labels: { gpu: 1 } }, /labels\.gpu must be a string, got 1/],
-    ["an address with a scheme", { address: "http://localhost:9000" }, /must be host:port/],
+    ["an address with a scheme", { address: "grpc://localhost:9000" }, /must be host:port/],
   ];
   for (const [what, options, message] of bad) {
     it(`refuses ${what}`, () => {

@@ -33,7 +33,7 @@ export function withConnectionOptions(command: Command): Command {
   const options = [
     new Option(
       "--address <host:port>",
-      "gRPC address of a server, or of several, separated by commas",
+      "URL or gRPC address of a server, or several addresses, separated by commas",
     )
       .env("BATON_ADDRESS")
       .default(ADDRESS_DEFAULT)

@@ -111,6 +111,8 @@ export interface Config extends SharedConfig {
   readonly callLimit: CallLimits;
   readonly httpPort: number;
   readonly grpcPort: number;
+  /** A further one for both, from the variable PORT. */
+  readonly platformPort?: number | undefined;
   /** Absent: the usual one, or a free one. */
   readonly metricsPort: number | "off" | undefined;
   readonly metricsHost: string;

@@ -9,10 +9,9 @@ import { CallTally } from "../api/call-tally.ts";
 import { certifiedEntrance } from "../api/certified-entrance.ts";
 import type { CompatibilityApis } from "../api/compatibility.ts";
 import { createGrpcServer } from "../api/grpc/server.ts";
-import { sharePort } from "../api/grpc/shared-port.ts";
 import { workerStream } from "../api/grpc/workers/worker-stream.ts";
 import type { FreePort } from "../api/http/startup-listener.ts";
-import { asAddressInUse } from "../api/ports.ts";
+import { hostInAddress } from "../api/ports.ts";
 import { proxiedEntrance, TrustedProxies } from "../api/trusted-proxies.ts";
 import { limitedEntrance } from "../app/limited-entrance.ts";
 import type { App } from "../app/start-app.ts";
@@ -88,11 +87,21 @@ export async function startApis(
     watch: watchCalls(logger, tracing),
     workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
   });
-  const grpcPort = await grpc.listen(
-    sockets ? `unix:${sockets.grpc}` : `${hostInAddress(config.host)}:${config.grpcPort}`,
-  );
-  shutdown.add("gRPC", () => grpc.shutdown(SHUTDOWN_MS));
-  shutdown.add("worker connections", async () => engine.drain());
+  const isShared =
+    !sockets &&
+    config.grpcPort !== 0 &&
+    [config.httpPort, config.platformPort].includes(config.grpcPort);
+  const address = sockets
+    ? `unix:${sockets.grpc}`
+    : `${hostInAddress(config.host)}:${config.grpcPort}`;
+  const ownPort = isShared ? undefined : await grpc.listen(address);
+  grpc.start();
+  let stopped: Promise<void> | undefined;
+  const stopGrpc = (): Promise<void> =>
+    (stopped ??= Promise.resolve()
+      .then(engine.drain)
+      .then(() => grpc.shutdown(SHUTDOWN_MS)));
+  shutdown.add("gRPC", stopGrpc);
 
   const loadHttp = async (server?: Server): Promise<{ readonly http: FastifyInstance }> => {
     const { createHttpApp } = await import("../api/http/http.ts");
@@ -122,16 +131,10 @@ export async function startApis(
   }
 
   const { http } = await loadHttp();
-  shutdown.add("HTTP", () => http.close());
-  const { grpcPort: furtherPort = grpcPort } = config.compatibility;
-  if (furtherPort !== config.httpPort) {
-    if (furtherPort !== grpcPort) await grpc.listen(`${hostInAddress(config.host)}:${furtherPort}`);
-  } else if (tls === undefined) {
-    const endSharing = sharePort(http.server, grpc.server);
-    shutdown.add("gRPC on the HTTP port", async () => endSharing());
-  } else logger.warn(`With TLS, port ${furtherPort} serves only HTTP. gRPC is at ${grpcPort}.`);
-  freeHttpPort?.((request, response) => http.routing(request, response));
-  const httpPort = await listen(http, config);
+  const { listenOnPorts } = await import("./listen-on-ports.ts");
+  const apis = { http, grpc, grpcPort: ownPort, stopGrpc, freeHttpPort };
+  const httpPort = await listenOnPorts({ config, logger, shutdown }, apis);
+  const grpcPort = ownPort ?? config.grpcPort;
   shutdown.add("new traffic", async () => {
     engine.retire();
     await sleep(config.stopDelayMs);
@@ -144,23 +147,7 @@ export async function startApis(
   return { httpPort, grpcPort, metricsPort: metrics?.port };
 }
 
-async function listen(http: FastifyInstance, config: Config): Promise<number> {
-  try {
-    await http.listen({ host: config.host, port: config.httpPort });
-  } catch (error) {
-    throw asAddressInUse(error, "HTTP", config.host, config.httpPort, "BATON_HTTP_PORT");
-  }
-  const address = http.server.address();
-  if (address === null || typeof address === "string") throw new Error("HTTP listens on no port");
-  return address.port;
-}
-
 /** Whether a host stands for all addresses of the machine. */
 function isAnyHost(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
-}
-
-/** An IPv6 address stands in brackets before a port. */
-function hostInAddress(host: string): string {
-  return host.includes(":") ? `[${host}]` : host;
 }

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from ..duration import Duration
 from ..endpoint import (
     UNIX,
+    URL_SCHEMES,
     CallerOptions,
     read_credential,
     read_namespace,
@@ -68,7 +69,7 @@ class Settings:
         urls = options.get("url") or default_url()
         files = read_tls_files(options.get("tls"))
         tls = None if files is None else Tls(files)
-        self.servers = [_server_of(url.strip(), tls) for url in str(urls).split(",")]
+        self.servers = [server_of(url.strip(), tls) for url in str(urls).split(",")]
         self.codec = read_codec(options.get("codec"))
         self.secrets_in_text = read_secrets_in_text(options.get("secrets_in_text"))
         self.timeout_seconds = _seconds("timeout", options.get("timeout"), default=30, ms_min=1)
@@ -88,17 +89,20 @@ def default_url(address: str | None = None) -> str:
     address = address or os.environ.get("BATON_ADDRESS") or "localhost:9000"
     if url := os.environ.get("BATON_URL") or socket_beside(address, "http"):
         return url
+    if address.startswith(URL_SCHEMES):
+        return address
     hosts = [one.strip().rpartition(":") for one in address.split(",")]
     if any(port != "9000" for _, _, port in hosts):
         # A guess could send jobs to another installation than the workers use.
         refuse(
             "clients use HTTP, and its port does not follow from BATON_ADDRESS; "
-            "set BATON_URL or the option url, such as http://localhost:8080"
+            "set BATON_URL or the option url, or make BATON_ADDRESS a URL, "
+            "such as http://localhost:8080"
         )
     return ",".join(f"{host}:8080" for host, _, _ in hosts)
 
 
-def _server_of(url: str, tls: Tls | None) -> Server:
+def server_of(url: str, tls: Tls | None) -> Server:
     if url.startswith(UNIX):
         return Server(url, "localhost", "localhost", 0, "", None, url.partition(":")[2])
     parts = re.fullmatch(_URL, url, re.ASCII)

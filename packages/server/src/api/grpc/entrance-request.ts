@@ -14,7 +14,7 @@ export interface IncomingCall {
 /** Where a call wants to go, and who calls. */
 export function requestOf(call: IncomingCall): EntranceRequest {
   if (call.entering !== undefined) return call.entering;
-  const peer = call.getPeer();
+  const [peer = "", ofTunnel] = call.getPeer().split("\n");
   const text = (name: string): string | undefined => call.metadata.get(name)[0]?.toString();
   return {
     namespace: text("baton-namespace"),
@@ -23,9 +23,17 @@ export function requestOf(call: IncomingCall): EntranceRequest {
       address: hostOf(peer),
       peer,
       // All of them: the first may be the client's own.
-      forwardedFor: call.metadata.get("x-forwarded-for").join(","),
+      forwardedFor: ofTunnel ?? call.metadata.get("x-forwarded-for").join(","),
     },
   };
+}
+
+/**
+ * The `remotePort` of a connection through a WebSocket, since a call can learn nothing else of its connection. Proxies cannot see the
+ * headers inside, so their `X-Forwarded-For` must replace that of the calls.
+ */
+export function tunnelledPort(port: number | undefined, forwardedFor = ""): string {
+  return `${port}\n${forwardedFor}`;
 }
 
 /** The id by which the caller of a submit or a run start can recover a lost answer. */

@@ -89,6 +89,8 @@ export interface GrpcServer {
    * @throws AppError address_in_use
    */
   listen(address: string): Promise<number>;
+  /** The same without an address, for injected connections. */
+  start(): void;
   /** One look at `operations.isReady()`: sets the health status. `listen` repeats it. */
   refreshHealth(): Promise<boolean>;
   /**
@@ -151,12 +153,17 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     }
   };
 
+  const start = (): void => {
+    following ??= follow(options.healthIntervalMs ?? HEALTH_INTERVAL_MS_DEFAULT);
+  };
+
   return {
     server,
+    start,
     refreshHealth,
     async listen(address) {
       const port = await bind(server, address, options.tls, stopFollowing.signal);
-      following ??= follow(options.healthIntervalMs ?? HEALTH_INTERVAL_MS_DEFAULT);
+      start();
       return port;
     },
     async shutdown(deadlineMs) {

@@ -1,16 +1,19 @@
-/** gRPC without TLS on the port of the HTTP server. The first bytes of a connection tell which of them it is for. */
+/** gRPC on the port of the HTTP server. The first bytes of a connection, or its TLS handshake, tell which of them it is for. */
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import { ServerCredentials, type Server } from "@grpc/grpc-js";
+import { Server as TlsServer } from "node:tls";
 
-import { HTTP_CLOSE_MS_MAX, REQUEST_RECEIVE_MS_MAX } from "../../base/limits.ts";
+import { REQUEST_RECEIVE_MS_MAX } from "../../base/limits.ts";
 
 /** How the preface of HTTP/2 begins (RFC 9113 §3.4). No method of HTTP/1 does. */
 const PREFACE = "PRI ";
 
-/** @returns what ends the connections that are not the HTTP server's, whose `close` waits for them */
-export function sharePort(http: HttpServer, grpc: Server): () => void {
-  const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
+/** @returns what ends the connections that have sent nothing, since the server's `close` waits for them */
+export function sharePort(http: HttpServer, serve: (socket: Socket) => void): () => void {
+  if (http instanceof TlsServer) {
+    shareByAlpn(http, serve);
+    return () => undefined;
+  }
   const ofHttp = http.listeners("connection");
   const undecided = new Set<Socket>();
   let isClosing = false;
@@ -27,7 +30,7 @@ export function sharePort(http: HttpServer, grpc: Server): () => void {
       if (!Buffer.isBuffer(head)) return;
       forget();
       socket.off("readable", decide).off("end", drop).unshift(head);
-      if (head.toString() === PREFACE) injector.injectConnection(socket);
+      if (head.toString() === PREFACE) serve(socket);
       else for (const listener of ofHttp) Reflect.apply(listener, http, [socket]);
     };
     undecided.add(socket);
@@ -36,6 +39,15 @@ export function sharePort(http: HttpServer, grpc: Server): () => void {
   return () => {
     isClosing = true;
     for (const socket of undecided) socket.destroy();
-    injector.drain(HTTP_CLOSE_MS_MAX);
   };
+}
+
+/** Browsers offer both protocols, and get HTTP/1.1. */
+function shareByAlpn(https: TlsServer, serve: (socket: Socket) => void): void {
+  const [ofHttp, ...others] = https.listeners("secureConnection");
+  https.removeAllListeners("secureConnection").on("secureConnection", (socket) => {
+    for (const listener of others) Reflect.apply(listener, https, [socket]);
+    if (socket.alpnProtocol === "h2") serve(socket.on("error", () => undefined));
+    else if (ofHttp !== undefined) Reflect.apply(ofHttp, https, [socket]);
+  });
 }

@@ -19,9 +19,11 @@ const SHOWN_CHARACTERS_MAX = 200;
  * @param allowedHosts names and addresses besides the loopback ones; `*` allows every `Host`, but not every `Origin`
  * @returns a function that throws AppError host_not_allowed, origin_not_allowed
  */
-export function createHostCheck(
-  allowedHosts: readonly string[],
-): (request: FastifyRequest) => void {
+export function createHostCheck(allowedHosts: readonly string[]): (
+  request: Pick<FastifyRequest, "headers" | "method"> & {
+    readonly routeOptions: { readonly url?: string | undefined };
+  },
+) => void {
   const names = new Set(allowedHosts.map((name) => name.toLowerCase()));
   const isAllowed = (name: string): boolean => names.has(name) || isLoopback(name);
 

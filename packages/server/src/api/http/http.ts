@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage, Server } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { TUNNEL_PATH } from "@baton/sdk/internal";
 import type { TypeBoxTypeProvider } from "@fastify/type-provider-typebox";
 import fastify, { type FastifyBaseLogger, type FastifyInstance, LogController } from "fastify";
 
@@ -119,6 +120,8 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
  */
 const PATH_PARAMETER_CHARACTERS_MAX = 4_096;
 const REQUEST_ID = /^[\w.:-]{1,128}$/;
+const NO_UPGRADE =
+  "A proxy has removed the headers Upgrade and Connection. Let it pass WebSockets over HTTP/1.1.";
 const SECURITY_HEADERS = {
   "cache-control": "no-store",
   "content-security-policy": "default-src 'none'; frame-ancestors 'none'",
@@ -169,6 +172,8 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   app.addHook("onRequest", async (request, reply) => {
     void reply.headers(SECURITY_HEADERS).header("x-request-id", request.id);
     if (allowOrigins(request, reply)) return reply;
+    if (request.url === TUNNEL_PATH)
+      return reply.code(426).header("baton-refusal", NO_UPGRADE).send(NO_UPGRADE);
     checkHost(request);
     checkAllowed(request);
     checkQueryText(request.url);

@@ -2,8 +2,28 @@
 import http, { type RequestListener, type Server } from "node:http";
 import https from "node:https";
 
+import { TUNNEL_PATH } from "@baton/sdk/internal";
+
 import { HTTP_KEEP_ALIVE_MS, REQUEST_RECEIVE_MS_MAX } from "../../base/limits.ts";
 import type { ServerTls } from "../server-tls.ts";
+
+/**
+ * With a listener for upgrades, Node gives it every request that offers one, as Java's client does with `h2c`. Only Node 24.9 and
+ * later has an option for this choice.
+ */
+class Request extends http.IncomingMessage {
+  declare isUpgradeOffered: unknown;
+
+  get upgrade(): unknown {
+    return (
+      this.isUpgradeOffered === true && (this.url === TUNNEL_PATH || this.method === "CONNECT")
+    );
+  }
+
+  set upgrade(isOffered: unknown) {
+    this.isUpgradeOffered = isOffered;
+  }
+}
 
 /** @param receiveMsMax time limit for a request to arrive completely */
 export function createNodeServer(
@@ -12,6 +32,7 @@ export function createNodeServer(
   receiveMsMax: number = REQUEST_RECEIVE_MS_MAX,
 ): Server {
   const options = {
+    IncomingMessage: Request as typeof http.IncomingMessage,
     requireHostHeader: false,
     requestTimeout: receiveMsMax,
     keepAliveTimeout: HTTP_KEEP_ALIVE_MS,
@@ -19,7 +40,10 @@ export function createNodeServer(
     connectionsCheckingInterval: Math.min(receiveMsMax, 10_000),
   };
   if (tls === undefined) return http.createServer(options, handler);
-  const server = https.createServer({ ...options, ...tls.options }, handler);
+  const server = https.createServer(
+    { ...options, ...tls.options, ALPNProtocols: ["http/1.1", "h2"] },
+    handler,
+  );
   tls.attach(server, "HTTP");
   return server;
 }

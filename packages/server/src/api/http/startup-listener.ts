@@ -9,6 +9,7 @@ import type { ServerTls } from "../server-tls.ts";
 import { conductorHealth, PLAIN_TEXT } from "./health.ts";
 import { createNodeServer } from "./node-server.ts";
 import { problemJson, RETRY_AFTER_SECONDS } from "./problem.ts";
+import { refuseTunnel } from "./tunnel.ts";
 
 /** A script may call as soon as `/health` answers. Its requests wait this long for the start, and then get 503. */
 const HOLD_MS = 10_000;
@@ -34,6 +35,9 @@ export async function listenDuringStartup(
       held.delete(response);
     });
   }, tls);
+  server.on("upgrade", (_, socket) => refuseTunnel(socket, 503));
+  // On a shared port, an answer in HTTP/1.1 would make gRPC clients give up.
+  server.on("clientError", (_, socket) => socket.destroy());
   await once(server.listen({ host, port: httpPort }), "listening").catch((error: unknown) => {
     throw asAddressInUse(error, "HTTP", host, httpPort, "BATON_HTTP_PORT");
   });

@@ -51,7 +51,10 @@ export function errorPage(code: string): string | undefined {
  * @param address of gRPC; undefined if no server has answered
  */
 export function manualLine(page: string, address: string | undefined): string {
-  const usual = address === "localhost:9000" ? "http://localhost:8080" : undefined;
+  const usual =
+    address === "localhost:9000"
+      ? "http://localhost:8080"
+      : /^https?:\/\/.*/.exec(address ?? "")?.[0];
   const site = process.env["BATON_URL"] || process.env["BATON_PUBLIC_URL"] || usual;
   if (address === undefined || site === undefined)
     return `See ${pathToFileURL(manualDirectory()).href}/${page}`;

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Logger } from "pino";
 
+import { withPlatformPort } from "../../api/ports.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { AppError } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
@@ -38,8 +39,11 @@ export async function runServer(
   makeLogger: (level: string) => Logger,
 ): Promise<ExitCode> {
   let loaded = load();
-  const { config } = loaded;
-  const logger = makeLogger(config.logLevel);
+  const logger = makeLogger(loaded.config.logLevel);
+  const hasOwnPort = loaded.given.has("BATON_HTTP_PORT") || loaded.given.has("BATON_GRPC_PORT");
+  const config = hasOwnPort
+    ? loaded.config
+    : await withPlatformPort(loaded.config, process.env["PORT"], (text) => logger.warn(text));
   for (const warning of loaded.warnings) logger.warn(warning);
   boundHeap();
   const ignoreRejections = outliveRejections(logger);

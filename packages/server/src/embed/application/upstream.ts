@@ -24,7 +24,14 @@ export function upstreamOf(
     if (address.startsWith("unix:"))
       return { credential, socketPath: socketsIn(path.dirname(address.slice(5))).http };
     return {
-      ...urlToHttpOptions(new URL(url || env["BATON_URL"] || (await advertisedUrl(client)))),
+      ...urlToHttpOptions(
+        new URL(
+          url ||
+            env["BATON_URL"] ||
+            /^https?:\/\/.*/.exec(address)?.[0] ||
+            (await advertisedUrl(client)),
+        ),
+      ),
       credential,
       ca: await read(files.caFile ?? env["BATON_CA_FILE"]),
       cert: await read(files.certFile ?? env["BATON_CERT_FILE"]),

@@ -53,17 +53,19 @@ class Pool:
 
     def _connect(self, deadline: float) -> Connection:
         host, tls = self.server.host, self.server.tls
-        seconds = seconds_until(min(deadline, time.monotonic() + _CONNECT_SECONDS_MAX))
-        address = host, self.server.port
-        if self.server.socket_path:
-            sock = _connect_unix(self.server.socket_path, seconds)
-        elif self._proxy is None:
-            sock = socket.create_connection(address, seconds)
-        else:
-            sock = _tunnel(self._proxy, address, seconds)
+        sock = open_socket(self.server, self._proxy, deadline)
         if tls is None:
             return Connection(sock, self._driver)
         return TlsConnection(sock, self._driver, tls.context(), tls.server_name or host)
+
+
+def open_socket(server: Server, proxy: str | None, deadline: float) -> socket.socket:
+    """Blocks, and raises `OSError`."""
+    seconds = seconds_until(min(deadline, time.monotonic() + _CONNECT_SECONDS_MAX))
+    address = server.host, server.port
+    if server.socket_path:
+        return _connect_unix(server.socket_path, seconds)
+    return _tunnel(proxy, address, seconds) if proxy else socket.create_connection(address, seconds)
 
 
 def _connect_unix(path: str, seconds: float) -> socket.socket:

@@ -1,0 +1,107 @@
+/** Reaches a server by its URL. gRPC connects as always, also through a proxy, and the WebSocket takes the place of its TLS handshake. */
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+
+import { CallCredentials, ChannelCredentials, type experimental } from "@grpc/grpc-js";
+
+import { BatonError } from "../base/errors.ts";
+import { encrypterOf, resolveTls, type TlsOptions } from "./client-tls.ts";
+import { REFUSED_TUNNEL } from "./rpc-error.ts";
+import { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./web-socket.ts";
+
+const HANDSHAKE_MS_MAX = 10_000;
+
+/** @throws BatonError invalid_argument */
+export function tunnelTo(
+  address: string,
+  options: { readonly tls?: TlsOptions | boolean | undefined; readonly credentials?: unknown },
+): { readonly target: string; readonly credentials: ChannelCredentials } {
+  // It is not quoted, because it may have a password.
+  if (/[,@?#\s]/.test(address) || !URL.canParse(address))
+    throw invalid("must be one URL such as https://baton.example.com, without user or query");
+  if (options.credentials !== undefined)
+    throw invalid("is a URL, which takes tls and no credentials");
+  const url = new URL(address.replace(/\/*$/, TUNNEL_PATH));
+  const tls = resolveTls(options.tls);
+  const isSecure = url.protocol === "https:";
+  if (tls !== undefined && !isSecure)
+    throw invalid("must begin with https, because TLS is configured");
+  const encrypt = isSecure
+    ? encrypterOf(tls ?? {}, url.hostname.replaceAll(/[[\]]/g, ""))
+    : undefined;
+  return {
+    target: `dns:${url.hostname}:${url.port || (isSecure ? 443 : 80)}`,
+    credentials: new TunnelCredentials((socket) => open(url, encrypt?.(socket) ?? socket)),
+  };
+}
+
+class TunnelCredentials extends ChannelCredentials {
+  readonly #open: (socket: Socket) => Promise<Socket>;
+
+  constructor(opener: (socket: Socket) => Promise<Socket>) {
+    super();
+    this.#open = opener;
+  }
+
+  _isSecure(): boolean {
+    return false;
+  }
+
+  _equals(other: ChannelCredentials): boolean {
+    return other === this;
+  }
+
+  _createSecureConnector(): experimental.SecureConnector {
+    return {
+      connect: async (socket) => ({ socket: await this.#open(socket), secure: false }),
+      waitForReady: () => Promise.resolve(),
+      getCallCredentials: () => CallCredentials.createEmpty(),
+      destroy: () => undefined,
+    };
+  }
+}
+
+async function open(url: URL, outer: Socket): Promise<Socket> {
+  outer.on("error", () => undefined).unref();
+  const { WebSocket } = await import("ws");
+  const [near, far] = await socketPair();
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    return await new Promise((resolve, reject) => {
+      if (outer.destroyed) throw outer.errored ?? new Error("the connection was closed at once");
+      timer = setTimeout(reject, HANDSHAKE_MS_MAX, new Error("the WebSocket handshake timed out"));
+      const webSocket = new WebSocket(url.href.replace("http", "ws"), {
+        ...TUNNEL_OPTIONS,
+        createConnection: () => outer,
+      });
+      webSocket.on("error", reject);
+      webSocket.once("unexpected-response", (_, response) => reject(refusalOf(response)));
+      webSocket.once("open", () => {
+        carry(far, webSocket);
+        far.once("close", () => outer.end());
+        resolve(near);
+      });
+    });
+  } catch (error) {
+    for (const socket of [outer, near, far]) socket.destroy();
+    throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function refusalOf({ statusCode: status = 0, headers }: IncomingMessage): Error {
+  const told = headers["baton-refusal"];
+  if (typeof told === "string") return new Error(`${REFUSED_TUNNEL}: ${told}`);
+  if (status >= 500 || status === 429 || status === 408)
+    return new Error(`HTTP ${status}: no server is ready behind this URL`);
+  // Not lasting: proxies also answer 404 while a deployment replaces their servers.
+  const cause = headers.location
+    ? `it redirects to ${headers.location.replace(/\?.*/, "")}`
+    : "check its scheme and path, the proxy's login, and that Baton is 0.4 or newer";
+  return new Error(`HTTP ${status} in place of a WebSocket; ${cause}`);
+}
+
+function invalid(problem: string): BatonError {
+  return new BatonError("invalid_argument", `address ${problem}`, { option: "address" });
+}

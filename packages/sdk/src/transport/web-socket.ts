@@ -1,0 +1,63 @@
+/** The bytes of a gRPC connection in a WebSocket (ADR 29). Clients and servers share this. */
+import { on, once } from "node:events";
+import { connect, createServer, Socket } from "node:net";
+
+/** Below the server's URL. */
+export const TUNNEL_PATH = "/api/v1/grpc";
+/** Senders pass on one read of a socket, which has at most 256 KiB. */
+export const TUNNEL_OPTIONS = { maxPayload: 1_048_576, perMessageDeflate: false } as const;
+const PAIR_MS_MAX = 10_000;
+/** For the last bytes to leave. The library would keep a process for 30 s if its peer is gone. */
+const CLOSE_MS_MAX = 2_000;
+
+/** Of the package `ws`, whose types users need not install. */
+interface WebSocket {
+  on(event: "message" | "close" | "error", listener: (data: Uint8Array) => void): unknown;
+  send(data: Uint8Array, onSent: () => void): void;
+  pause(): void;
+  resume(): void;
+  close(): void;
+  terminate(): void;
+}
+
+/**
+ * Two connected sockets: one for HTTP/2, and one for {@link carry}. Over any other stream, HTTP/2 knows no peer, and cannot let an idle
+ * process end.
+ */
+export async function socketPair(): Promise<readonly [Socket, Socket]> {
+  const signal = AbortSignal.timeout(PAIR_MS_MAX);
+  const listener = createServer({ noDelay: true }, (socket) => socket.on("error", () => undefined));
+  try {
+    const arrivals = on(listener, "connection", { signal });
+    await once(listener.listen({ host: "127.0.0.1", port: 0, exclusive: true }), "listening");
+    const port = Number(Reflect.get(Object(listener.address()), "port"));
+    const near = connect({ host: "127.0.0.1", port, noDelay: true }).on("error", () => undefined);
+    await once(near, "connect", { signal });
+    for await (const [far] of arrivals) {
+      if (!(far instanceof Socket)) continue;
+      if (far.remotePort === near.localPort && far.remoteAddress === near.localAddress)
+        return [near, far.unref()];
+      // Another process of this host would get this connection's identity.
+      far.destroy();
+    }
+    throw new Error("no connection on the loopback interface");
+  } finally {
+    listener.close();
+  }
+}
+
+/** Copies in both directions, with backpressure, until either side ends. */
+export function carry(socket: Socket, webSocket: WebSocket): void {
+  webSocket.on("message", (data) => socket.write(data) || socket.destroyed || webSocket.pause());
+  socket.on("drain", () => webSocket.resume());
+  socket.on("data", (data: Buffer) => {
+    socket.pause();
+    webSocket.send(data, () => socket.resume());
+  });
+  webSocket.on("error", () => socket.destroy());
+  webSocket.on("close", () => socket.destroySoon());
+  socket.once("close", () => {
+    webSocket.close();
+    setTimeout(() => webSocket.terminate(), CLOSE_MS_MAX).unref();
+  });
+}
