@@ -16,7 +16,11 @@ export const ACCESS = { BATON_ACCESS: "on", BATON_ADMIN_KEY: "a".repeat(64) };
 const CUT_AFTER_MS = 3_000;
 
 /** Also gives this process the key of {@link ACCESS}. @returns its URL */
-export async function aPlatform(t: TestContext, origin: string, { isCutting = false } = {}) {
+export async function aPlatform(
+  t: TestContext,
+  origin: string,
+  { isCutting = false, onCut = (): unknown => 0 } = {},
+) {
   const stage = aStage(t);
   process.env["BATON_API_KEY"] = ACCESS.BATON_ADMIN_KEY;
   let cutCount = 0;
@@ -26,7 +30,12 @@ export async function aPlatform(t: TestContext, origin: string, { isCutting = fa
   });
   const router = createServer((socket) => {
     forward(socket, new URL(origin).port);
-    const cut = () => socket.destroyed || ((cutCount += 1), socket.destroy());
+    const cut = () => {
+      if (socket.destroyed) return;
+      cutCount += 1;
+      socket.destroy();
+      onCut();
+    };
     if (isCutting) setTimeout(cut, CUT_AFTER_MS).unref();
   });
   return behindNginx(stage, await portOf(stage, router));

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
@@ -19,7 +20,7 @@ import { lacksNginx } from "../a-nginx.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { ACCESS, aPlatform, behindNginx } from "./a-platform.ts";
-import { aDirectory } from "./tasks-process.ts";
+import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
 
 const run = promisify(execFile);
 const PYTHON = `
@@ -49,6 +50,27 @@ describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
       code: "unauthenticated",
     });
   });
+
+  for (const { name, style, skip } of WORKERS.slice(0, 3))
+    it(`restarts no attempt of ${name} for a cut`, { skip }, async (t) => {
+      const stage = aStage(t);
+      const server = await aServer(stage, { ...ACCESS, BATON_CLUSTER_WORKER_LEASE_MS: "30000" });
+      let cutCount = 0;
+      const address = await aPlatform(t, `http://127.0.0.1:${server.httpPort}`, {
+        isCutting: true,
+        onCut: () => (cutCount += 1),
+      });
+      const [client, directory] = [aClient(stage, { address: server.address }), aDirectory(stage)];
+      await client.tasks.put({ name: "act" });
+      const { starts } = aTasksWorker(stage, style, directory, { address });
+      const job = await client.enqueue("act", { wait: "obey", size: 900_000 });
+      await until(() => starts.length > 0 && cutCount >= 3);
+
+      writeFileSync(`${directory}/${job.id}`, "");
+
+      assert.equal(await job.result(), "x".repeat(900_000));
+      assert.deepEqual(starts, [`${job.id} 1`]);
+    });
 
   it("names the cause of a failure", async (t) => {
     const stage = aStage(t);
