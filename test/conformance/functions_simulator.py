@@ -108,6 +108,9 @@ class SimulatedJob:
         self.on_stop = self.listeners.append
         self.task = worker.create_task(self.run(event["input"]))
 
+    def fits(self, timeout_ms):
+        return True
+
     def supports(self, _feature):
         return True
 

@@ -67,5 +67,6 @@ const pay = baton.task({
   },
 });
 
-await baton.createWorker({ tasks: [act, pay], ...JSON.parse(options) }).run();
+const { run, ...rest } = JSON.parse(options);
+await baton.createWorker({ tasks: [act, pay], ...rest }).run(run);
 process.exit(0);

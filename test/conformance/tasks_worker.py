@@ -105,4 +105,5 @@ act = in_style(acting, Act, name="act")
 pay = in_style(paying, Payment, name="pay", max_attempts=5, retry={"base": "10ms"})
 
 if __name__ == "__main__":
-    batonq.Worker([act, pay], **options).run()
+    end = options.pop("run", {})
+    batonq.Worker([act, pay], **options).run(**end)

@@ -267,3 +267,68 @@
     - refuse: { status: 16, code: unauthenticated }
   starts: []
   exitCode: 1
+
+- name: tells its deadline on each connection, and returns a job that no longer fits
+  worker: { run: { until: 10m } }
+  steps:
+    - hello: { hasDeadline: true }
+    - welcome: { features: deadlines }
+    - next: { deadline: {} }
+    - jobs: [{ jobId: a, timeoutMs: 60000, input: { wait: obey } }]
+    - started: a 1
+    - cut: true
+    - welcome: { features: deadlines }
+    - next: { deadline: {} }
+    - jobs: [{ jobId: b, timeoutMs: 600000 }]
+    - outcomes: [{ jobId: b, kind: snoozed, isUnstarted: true }]
+    - before: { drain: {} }
+    - release: a
+    - outcomes: [{ jobId: a, kind: succeeded }]
+  starts: [a 1]
+  exitCode: 0
+
+- name: with a deadline, returns the jobs of a server that knows none, and fails
+  worker: { run: { until: 10m } }
+  steps:
+    - welcome: { features: deadlines }
+    - jobs: [{ jobId: a, timeoutMs: 60000, input: { wait: obey } }]
+    - started: a 1
+    - cut: true
+    - welcome: {}
+    - jobs: [{ jobId: b }]
+    - outcomes: [{ jobId: b, kind: snoozed, isUnstarted: true }]
+    - before: { drain: {} }
+    - release: a
+    - outcomes: [{ jobId: a, kind: succeeded }]
+  starts: [a 1]
+  exitCode: 1
+
+- name: with a deadline, fails if its first server knows none
+  worker: { run: { until: 10m } }
+  steps: [{ welcome: {} }, { next: { drain: {} } }]
+  starts: []
+  exitCode: 1
+
+# After graphile/worker#185 and PostHog/posthog#19363, where an outage has ended the work silently.
+- name: fails at its deadline if no server has answered
+  worker: { run: { until: 3s } }
+  steps: []
+  starts: []
+  exitCode: 1
+
+# After HumanCellAtlas/data-store#1306 and cachewerk/bref-laravel-bridge#24.
+- name: ends by its deadline although a handler goes on and no outcome is acknowledged
+  worker: { run: { until: 15s } }
+  steps:
+    - welcome: { features: deadlines }
+    - jobs: [{ jobId: a, timeoutMs: 100, input: { wait: obey } }]
+    - unacknowledged: [{ jobId: a, kind: lost }]
+  starts: [a 1]
+  exitCode: 0
+
+# After python-arq/arq#501.
+- name: ends when idle without a first job, also on a server that knows no deadlines
+  worker: { run: { idle: 1s } }
+  steps: [{ welcome: {} }, { next: { drain: {} } }]
+  starts: []
+  exitCode: 0

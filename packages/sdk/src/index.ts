@@ -220,7 +220,7 @@ export type { Workflows } from "./workflows/workflows.ts";
 export { createWorker } from "./worker/create-worker.ts";
 export type { WorkerLogger } from "./base/logger.ts";
 export type { FunctionWorkerOptions, WorkerOptions } from "./worker/options.ts";
-export type { Worker, WorkerState } from "./worker/worker.ts";
+export type { Worker, WorkerRunOptions, WorkerState } from "./worker/worker.ts";
 export type {
   AcceptedJob,
   EnqueueMiddleware,

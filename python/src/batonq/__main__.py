@@ -12,6 +12,7 @@ from .dev import watched
 from .dev.starter import TASKS_FILE, write_starter
 from .embed import process
 from .errors import BatonError, refuse
+from .link.lifetime import ENDLESS, Lifetime, read_lifetime
 
 _MODULES = "such as shop.tasks or tasks.py"
 _USUAL_FILES = (TASKS_FILE, "tasks.py")
@@ -19,7 +20,7 @@ _SERVER_FLAGS = {"http-port": 8080, "grpc-port": 9000, "data-directory": ".baton
 
 
 def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
-    """Each but `--watch` is the option of `Worker` with the same name."""
+    """Each but `--watch` is the option of `Worker` or its `run` with the same name."""
     _add_server_arguments(parser)
     add = parser.add_argument
     add("--watch", action="store_true", help="reload changed code; for development")
@@ -30,6 +31,8 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--name", help="default: host name and process id")
     add("--lease", type=_duration, help="how long jobs are kept without contact, such as 30s")
     add("--drain-timeout", type=_duration, help="longest graceful shutdown; default: none")
+    add("--until", type=_until, help="stop by this instant, or within a duration such as 10m")
+    add("--idle", type=_duration, help="stop after this long without a job, at least 1s")
     add("--jobs-per-process", type=int, help="then an isolated process is replaced; default: 1000")
     add("--megabytes-per-process", type=int, help="an isolated process that is larger is replaced")
     add("--around", action="append", metavar="PATH", help="middleware, such as shop.jobs.timed")
@@ -37,6 +40,14 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--metrics-port", type=int, help="serves /metrics, /health and /ready; default: none")
     add("--metrics-host", help="default: BATON_METRICS_HOST, 127.0.0.1")
     _add_application_arguments(parser)
+
+
+def take_lifetime(flags: dict[str, Any]) -> Lifetime:
+    """Call it before the imports of tasks, whose time counts too."""
+    lifetime = read_lifetime(flags.pop("until", None), flags.pop("idle", None))
+    if flags.get("watch") and lifetime != ENDLESS:
+        refuse("--watch cannot be combined with --until or --idle")
+    return lifetime
 
 
 def _add_application_arguments(parser: argparse.ArgumentParser) -> None:
@@ -126,6 +137,7 @@ def _dev(options: dict[str, Any]) -> None:
 
 def _work(options: dict[str, Any]) -> None:
     """Runs the tasks and durable functions of these modules."""
+    lifetime = take_lifetime(options)
     if options.pop("watch", False) and not watched.is_watched():
         from .dev.watch import Watcher
 
@@ -139,7 +151,7 @@ def _work(options: dict[str, Any]) -> None:
         options["version"] = options.pop("source_version", None)
         worker = Worker(modules, **options)
         watched.report_start(worker._connected, worker.drain)
-        worker.run()
+        worker._run_for(lifetime)
 
 
 def _check(options: dict[str, Any]) -> None:
@@ -180,6 +192,10 @@ class _AddLabel(argparse.Action):
         if not equals:
             parser.error(f"--label must be KEY=VALUE, got {text!r}")
         flags.labels = {**(flags.labels or {}), key: value}
+
+
+def _until(text: str) -> str:
+    return text if ":" in text else _duration(text)
 
 
 def _duration(text: str) -> str:

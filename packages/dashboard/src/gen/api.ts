@@ -502,7 +502,7 @@ export type Finding = {
 
 /** A wait reason. */
 export type Hold = {
-  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "batch_filling" | "turn_awaited" | "key_blocked" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
+  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "time_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "batch_filling" | "turn_awaited" | "key_blocked" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
   /** The cause and how to resolve it. */
   readonly message: string;
   readonly since: string | null;

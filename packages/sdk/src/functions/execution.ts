@@ -11,7 +11,7 @@ import type { TaskLog } from "../jobs/context.ts";
 import { Cancelled } from "../jobs/control-errors.ts";
 import type { Activation } from "../worker/checkpoints.ts";
 import { mismatchOf, STRAY_MS } from "./check-function.ts";
-import { Scheduler, type StepCommand } from "./core/scheduler.ts";
+import { Scheduler, type Intent, type StepCommand } from "./core/scheduler.ts";
 import { permitRelease } from "./core/step-permits.ts";
 import { isReceive, type Step } from "./core/step.ts";
 import type { FunctionEnd } from "./core/undoing.ts";
@@ -27,9 +27,17 @@ const POLL_MS_MIN = 20;
 const STALL_MS = 60_000;
 const STALLED = `The function has awaited something that is no step for ${STALL_MS} ms. Move it into a step: await ctx.step("name", () => …). Create a limiter or lock inside the function.`;
 
+/** A step that the worker has no time for. The next job goes to a worker that has. */
+interface NextStep {
+  readonly name: string;
+  readonly timeoutMs: number;
+  readonly codeVersion: string | undefined;
+}
+
 export type ActivationEnd =
   | FunctionEnd
   | { readonly kind: "held" | "fits" }
+  | { readonly kind: "held"; readonly nextStep: NextStep; readonly revision: number }
   | {
       readonly kind: "suspended";
       readonly revision: number;
@@ -59,6 +67,8 @@ export class Execution {
   readonly #options: ExecutionOptions;
   readonly #attempts = new Map<Step, StepAttempt>();
   #isHeld: boolean;
+  /** The shortest of those that the scheduler has just left out. */
+  #nextStep: NextStep | undefined;
   #suspendedAt: number | undefined;
 
   constructor(host: ExecutionHost, program: Program, options: ExecutionOptions) {
@@ -72,7 +82,7 @@ export class Execution {
       rules: program.rules,
       codeVersion: options.codeVersion,
       supports: (feature) => this.host.supports?.(feature) ?? true,
-      intentOf: (step) => program.intentOf(step),
+      intentOf: (step) => this.#intentOf(step),
       keyOf: (step) => this.#keyOf(step),
     });
     options.waiter.onMove = () => {
@@ -119,11 +129,17 @@ export class Execution {
       const reacting = isHeld ? undefined : program.advance();
       const mayStart = !isHeld && reacting === undefined && program.end === undefined;
       if (reacting !== undefined) await reacting;
-      else if (mayStart && this.#perform(scheduler.schedule())) await nextTurn();
+      else if (mayStart && this.#perform(this.#schedule())) await nextTurn();
       else if (scheduler.hasRecords || (mayStart && program.planRequest)) await this.#exchange();
       else if (this.#attempts.size > 0) await this.#watchAttempts();
       else if (program.end !== undefined) return program.end;
       else if (isHeld) return { kind: "held" };
+      else if (this.#nextStep)
+        return {
+          kind: "held",
+          nextStep: this.#nextStep,
+          revision: program.replay.history.revision,
+        };
       else if (program.awaitsOther) {
         if (!(await this.#waitForCode())) program.stall(STALLED);
       } else if (host.lingerMs === 0 || !(await waiter.wait(host.lingerMs))) {
@@ -139,6 +155,24 @@ export class Execution {
         };
       }
     }
+  }
+
+  #schedule(): readonly StepCommand[] {
+    this.#nextStep = undefined;
+    return this.scheduler.schedule();
+  }
+
+  /** The deadline counts before any record of the step: one that is recorded as running and does not run would be in doubt. */
+  #intentOf(step: Step): Intent {
+    const intent = this.program.intentOf(step);
+    const { fits } = this.host;
+    if (fits === undefined || intent !== "start" || step.state !== "ready") return intent;
+    const { work } = step.spec;
+    if (!("run" in work) || work.isInstant || fits(work.timeoutMs)) return intent;
+    const { timeoutMs } = work;
+    if ((timeoutMs || Infinity) <= (this.#nextStep?.timeoutMs || Infinity))
+      this.#nextStep = { name: step.name, timeoutMs, codeVersion: this.#options.codeVersion };
+    return "hold";
   }
 
   /** @returns whether code that awaits something other than a step has moved in time */

@@ -49,6 +49,8 @@ export interface AttemptsOptions {
   readonly leaseMs: () => number;
   /** The acknowledgement that a connected server owes for the attempt's checkpoint. */
   readonly pendingCommit: (attempt: Attempt) => Promise<unknown> | undefined;
+  /** Called before waiting jobs start. */
+  readonly beforeStart: () => void;
   /** An outcome was put into the outbox, or an attempt is over without one. */
   readonly onChange: () => void;
 }
@@ -118,6 +120,12 @@ export class Attempts {
     return this.#runningCount > 0 || this.slots.hasReady;
   }
 
+  /** Those that have not started. */
+  waiting(): readonly LeasedJob[] {
+    if (!this.slots.hasReady) return [];
+    return [...this.#byJob.values()].filter(({ phase }) => phase === "ready").map(({ job }) => job);
+  }
+
   /** What to present to a new server: everything that is claimed, outcomes on their way included. */
   held(): HeldAttempt[] {
     const now = this.#options.clock.now();
@@ -178,6 +186,7 @@ export class Attempts {
 
   /** Starts what there is room for: free slots, and an outbox that is not full. Without a lease nothing. */
   pump(): void {
+    this.#options.beforeStart();
     this.slots.fill();
   }
 

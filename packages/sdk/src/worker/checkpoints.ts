@@ -52,6 +52,8 @@ export interface Activation {
   /** Whether earlier attempts of steps may have written to streams. */
   readonly hasStreams?: () => boolean;
   readonly hasLease?: () => boolean;
+  /** Of a worker with a deadline: whether a step with this timeout may start. */
+  readonly fits?: ((timeoutMs: number) => boolean) | undefined;
   /** After the job: the suspended function has gone on, and needs a new job. */
   readonly wake?: (awaitedMs: number) => void;
 }

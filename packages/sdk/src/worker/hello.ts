@@ -19,7 +19,8 @@ export function helloOf(
     connection,
     leaseMs,
     manifest,
-  }: Pick<Hello, "manifest" | "workerId" | "connection" | "leaseMs">,
+    hasDeadline,
+  }: Pick<Hello, "hasDeadline" | "manifest" | "workerId" | "connection" | "leaseMs">,
 ): Hello {
   return {
     workerId,
@@ -39,6 +40,7 @@ export function helloOf(
     held: attempts.held(),
     connection,
     manifest,
+    hasDeadline,
   };
 }
 

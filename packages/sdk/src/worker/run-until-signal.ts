@@ -1,9 +1,11 @@
 import process from "node:process";
 
+import type { WorkerRunOptions } from "./worker.ts";
+
 /** The part of a worker that signals steer. */
 export interface SignalledWorker {
   readonly closed: Promise<void>;
-  start(): Promise<void>;
+  start(options?: WorkerRunOptions): Promise<void>;
   drain(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -13,7 +15,10 @@ export interface SignalledWorker {
  *
  * @throws BatonError when the server refuses the worker
  */
-export async function runUntilSignal(worker: SignalledWorker): Promise<void> {
+export async function runUntilSignal(
+  worker: SignalledWorker,
+  options?: WorkerRunOptions,
+): Promise<void> {
   let signalCount = 0;
   const onSignal = () => {
     signalCount += 1;
@@ -22,7 +27,7 @@ export async function runUntilSignal(worker: SignalledWorker): Promise<void> {
   process.on("SIGTERM", onSignal);
   process.on("SIGINT", onSignal);
   try {
-    await worker.start().catch((error: unknown) => {
+    await worker.start(options).catch((error: unknown) => {
       // A signal before the first connection is not a failure.
       if (signalCount === 0) throw error;
     });

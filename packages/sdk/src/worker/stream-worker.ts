@@ -39,6 +39,7 @@ import { enqueueNext } from "./enqueue-next.ts";
 import { FailureLog } from "./failure-log.ts";
 import { helloOf, isRefusal, unenforced } from "./hello.ts";
 import { Lease } from "./lease.ts";
+import { Lifetime } from "./lifetime.ts";
 import {
   checkSlots,
   resolveWorkerOptions,
@@ -53,7 +54,7 @@ import { sendSchedules } from "./declare/send-schedules.ts";
 import { sendWorkflows } from "./declare/send-workflows.ts";
 import { Session, type SessionEnd, type SessionEvents } from "./session.ts";
 import { WorkerFigures, workerMetricsText } from "./worker-figures.ts";
-import type { GuestWorker, WorkerState } from "./worker.ts";
+import type { GuestWorker, WorkerRunOptions, WorkerState } from "./worker.ts";
 import { isTransient, sendSubscriptions } from "../app-events/register.ts";
 import { pause } from "../base/timeout.ts";
 import { manifestOf, readRegistration } from "./declare/manifest.ts";
@@ -92,6 +93,9 @@ class StreamWorker implements GuestWorker {
   readonly #started = deferred<void>();
   readonly #closed = deferred<void>();
   #phase: Phase = "idle";
+  #lifetime: Lifetime;
+  /** Why it drains, if that is a failure. */
+  #refusal: BatonError | undefined;
   #session: Session | undefined;
   /** It has sent this worker away, so it is the last one to connect to. */
   #leftServer: string | undefined;
@@ -124,6 +128,7 @@ class StreamWorker implements GuestWorker {
       environment.clock,
       settings.connection.namespace,
     );
+    this.#lifetime = new Lifetime(environment.clock);
     this.#figures = new WorkerFigures(settings.tasks.keys());
     this.#values = new AttemptValues({
       codec: settings.connection.codec,
@@ -157,6 +162,7 @@ class StreamWorker implements GuestWorker {
       leaseMs: () => this.#leaseMs,
       pendingCommit: (attempt) =>
         this.#isWelcomed ? this.#outgoing.checkpoints.pendingOf(attempt) : undefined,
+      beforeStart: () => this.#returnLateJobs(),
       onChange: () => this.#planFlush(),
     });
     // The caller of start() gets its rejection, if there is one.
@@ -195,7 +201,7 @@ class StreamWorker implements GuestWorker {
     return true;
   }
 
-  start(): Promise<void> {
+  start(options?: WorkerRunOptions): Promise<void> {
     if (this.#phase !== "idle") {
       const message = `a worker starts once; this one is ${this.state}`;
       return Promise.reject(new BatonError("invalid_argument", message));
@@ -204,6 +210,7 @@ class StreamWorker implements GuestWorker {
     this.#contactAt = this.#environment.clock.now();
     let manifest;
     try {
+      this.#beginLifetime(options);
       manifest = manifestOf(this.#settings);
     } catch (error) {
       this.#refuse(error);
@@ -272,8 +279,44 @@ class StreamWorker implements GuestWorker {
     if (this.#phase === "running") this.#session?.leave();
   }
 
-  run(): Promise<void> {
-    return runUntilSignal(this);
+  async run(options?: WorkerRunOptions): Promise<void> {
+    await runUntilSignal(this, options);
+    if (this.#refusal !== undefined) throw this.#refusal;
+  }
+
+  #beginLifetime(options: WorkerRunOptions | undefined): void {
+    this.#lifetime = new Lifetime(this.#environment.clock, options);
+    this.#lifetime.watch({
+      isConnected: () => this.#isWelcomed,
+      isBusy: () => (this.#isWelcomed ? !this.#attempts.isIdle : this.#attempts.runningCount > 0),
+      drain: () => void this.drain(),
+      stop: () => void this.stop(),
+      disconnect: () => {
+        this.#finish();
+        this.#session?.leave();
+      },
+    });
+  }
+
+  /** Only a worker that drains can return a job without using up its attempt number. */
+  #returnLateJobs(): void {
+    if (!this.#lifetime.hasDeadline) return;
+    if (!this.#attempts.waiting().some((job) => this.#lifetime.isLate(job))) return;
+    this.#settings.logger.warn("a job has arrived too late for the deadline; draining");
+    void this.drain();
+  }
+
+  #tellDeadline(): void {
+    if (this.#features.includes("deadlines"))
+      return this.#session?.write({
+        $case: "deadline",
+        value: { remainingMs: this.#lifetime.leftMs },
+      });
+    const message = "the server is too old for a worker with a deadline; upgrade it";
+    this.#settings.logger.error(message);
+    this.#refusal = new BatonError("invalid_argument", message);
+    // Jobs are on their way already, and would count as lost if the stream just ended.
+    void this.drain();
   }
 
   #activation(attempt: Attempt): Activation | undefined {
@@ -295,6 +338,7 @@ class StreamWorker implements GuestWorker {
       hasStreams: () => attempt.hasStreams,
       isDraining: () => this.#phase !== "running" || this.#isPaused,
       hasLease: () => !this.#lease.isOver(this.#environment.clock.now()),
+      fits: this.#lifetime.hasDeadline ? (ms) => this.#lifetime.fits(ms) : undefined,
       wake: (ms) => {
         const awaitedMs = Math.min(Math.ceil(ms), 2 ** 31 - 1);
         this.#outgoing.checkpoints.wake({ runId, jobId: attempt.job.jobId, awaitedMs });
@@ -348,6 +392,7 @@ class StreamWorker implements GuestWorker {
       connection: this.#connectionCount,
       leaseMs: this.#leaseMs,
       manifest: this.#manifest,
+      hasDeadline: this.#lifetime.hasDeadline || undefined,
     });
     this.#session = new Session(connection, hello, clock, events, this.#leftServer);
   }
@@ -381,7 +426,9 @@ class StreamWorker implements GuestWorker {
       this.#settings.logger.warn(
         "each batch has one item: the server is too old for batches; upgrade it",
       );
-    void this.#register(welcome.registration);
+    this.#lifetime.touch();
+    if (this.#lifetime.hasDeadline) this.#tellDeadline();
+    if (this.#refusal === undefined) void this.#register(welcome.registration);
     if (this.#phase !== "running" || this.#isPaused) this.#session?.drain();
     this.#attempts.pump();
     this.#planFlush();
@@ -438,6 +485,7 @@ class StreamWorker implements GuestWorker {
 
   #onJobs(jobs: readonly LeasedJob[], leaseMsMin: number): void {
     if (this.#lease.remainingMs(this.#environment.clock.now()) < leaseMsMin) this.#lease.end();
+    this.#lifetime.touch();
     this.#attempts.accept(jobs);
     this.#guardLease();
   }
@@ -586,7 +634,8 @@ class StreamWorker implements GuestWorker {
       this.#settings.logger.warn(message, { outcomeCount: this.#outgoing.outcomes.count });
     }
     const message = "the worker was stopped before it was connected";
-    if (this.#wasEverWelcomed) this.#started.resolve();
+    if (this.#refusal) void this.closed.then(() => this.#started.reject(this.#refusal));
+    else if (this.#wasEverWelcomed) this.#started.resolve();
     else this.#started.reject(new BatonError("connection_failed", message));
     this.#cancelReconnect?.();
     this.#cancelLeaseTimer?.();
@@ -604,6 +653,7 @@ class StreamWorker implements GuestWorker {
   }
 
   #close(): void {
+    this.#lifetime.close();
     this.#client?.close();
     this.#services?.close();
     this.#closed.resolve();

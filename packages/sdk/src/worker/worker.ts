@@ -1,8 +1,22 @@
+import type { Durations } from "../time/duration.ts";
+
 /**
  * idle: not started. connecting: never welcomed yet. active: takes jobs. detached: without contact, keeps its jobs and
  * reconnects. draining: finishes what it has. stopped: over for good.
  */
 export type WorkerState = "idle" | "connecting" | "active" | "detached" | "draining" | "stopped";
+
+/** When a worker stops by itself. */
+export interface WorkerRunOptions extends Durations<"idle"> {
+  /**
+   * An instant, or a duration from now, by which it has stopped. It starts only jobs and steps whose timeouts end 2 s before that.
+   *
+   * @default never
+   */
+  readonly until?: Date | string | undefined;
+  /** It drains after this long without a job, at least 1,000. @default never */
+  readonly idleMs?: number | undefined;
+}
 
 export interface Worker {
   readonly state: WorkerState;
@@ -15,7 +29,7 @@ export interface Worker {
    * @throws BatonError what the server says when it refuses the worker; connection_failed when the worker is stopped
    *   before it was welcomed; invalid_argument when it was started before
    */
-  start(): Promise<void>;
+  start(options?: WorkerRunOptions): Promise<void>;
   /** Takes no more jobs, gives back those that wait, finishes those that run, and stops. */
   drain(): Promise<void>;
   /** Aborts all handlers, reports those that do not end within half a second as lost, and stops once the server has the other results. */
@@ -28,7 +42,7 @@ export interface Worker {
    */
   setSlots(slots: number): void;
   /** Starts, and drains on SIGTERM or SIGINT; a second signal stops. Resolves when the worker has stopped. */
-  run(): Promise<void>;
+  run(options?: WorkerRunOptions): Promise<void>;
   /**
    * What the worker has done, for Prometheus: add it to what your program answers at `/metrics`, or see `serveMetrics` of
    * `@baton/sdk/metrics`.

@@ -25,7 +25,7 @@ def compensation_of(history: History, step: Step, source: Recorded | str) -> Spe
     async def fail() -> None:
         raise Fatal(f"compensate.input: {problem}", code="invalid_input")
 
-    return Spec("step", Code(fail), compensates=step.name)
+    return Spec("step", Code(fail, is_instant=True), compensates=step.name)
 
 
 def recovery_of(step: Step) -> Spec:

@@ -5,6 +5,7 @@ an execution is only memory: it can be dropped, or catch up with the history lat
 """
 
 import asyncio
+import math
 from functools import partial
 
 from ..errors import Cancelled, LeaseLost
@@ -12,8 +13,8 @@ from ..gen.wire import NewStepRecord
 from ..worker.activation import Activation
 from ..worker.outcome import OVERDUE_S_MAX
 from .attempt import Attempt, AttemptFacts
-from .core.scheduler import Abort, Run, Scheduler, Scheduling
-from .core.step import Step, Value
+from .core.scheduler import Abort, Intent, Run, Scheduler, Scheduling
+from .core.step import Code, Step, Value
 from .core.step_permits import permit_release
 from .core.undoing import End
 from .program import Program
@@ -41,13 +42,15 @@ class Execution:
                 program.rules,
                 activation.code_version,
                 lambda feature: self.activation.supports(feature),
-                program.intent_of,
+                self._intent_of,
                 self._key_of,
             ),
         )
         self._workflow = workflow
         self._attempts: dict[Step, Attempt] = {}
         self._is_paused = is_paused
+        #: The timeouts of the steps that the scheduler has just left out for lack of time.
+        self._unfit: dict[str, int] = {}
         self._loop = asyncio.get_running_loop()
         self._waiter: asyncio.Future[bool] | None = None
 
@@ -91,6 +94,7 @@ class Execution:
                 await late
                 continue
             if may_start:
+                self._unfit.clear()
                 self._perform(scheduler.schedule())
             if scheduler.has_records or (may_start and program.plan_request):
                 await self._exchange()
@@ -100,6 +104,8 @@ class Execution:
                 return end
             elif is_held:
                 return {"kind": "held"}
+            elif self._unfit:
+                return self._hand_over()
             elif program.departure:
                 return {"kind": "mismatch", "value": program.departure}
             else:
@@ -107,6 +113,22 @@ class Execution:
                 if program.has_caught:
                     return {**end, "hasCaught": True}
                 return {**end, "isUnwinding": True} if program.is_ending else end
+
+    def _intent_of(self, step: Step) -> Intent:
+        """The deadline counts before any record: a step that is recorded as running must run."""
+        intent, work = self.program.intent_of(step), step.spec.work
+        if intent != "start" or step.state != "ready" or not isinstance(work, Code):
+            return intent
+        if work.is_instant or self.activation.fits(work.timeout_ms):
+            return intent
+        self._unfit[step.name] = work.timeout_ms
+        return "hold"
+
+    def _hand_over(self) -> End:
+        """The next job goes to a worker that has time for the shortest step."""
+        name, ms = min(self._unfit.items(), key=lambda one: one[1] or math.inf)
+        step = {"name": name, "timeoutMs": ms, "codeVersion": self.activation.code_version}
+        return {"kind": "held", "nextStep": step, "revision": self.replay.history.revision}
 
     def _is_held(self) -> bool:
         job = self.activation

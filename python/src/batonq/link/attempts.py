@@ -4,7 +4,7 @@ import itertools
 import logging
 import math
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
 from typing import Literal
@@ -65,6 +65,8 @@ class Attempts:
         self.is_taking = True
         self.is_paused = False
         """Its worker is blocked, or its application may be about to stop."""
+        self.before_start: Callable[[list[Held]], None] | None = None
+        """Gets those that wait."""
         self._pipe = pipe
         self._parent = parent
         self._outgoing = outgoing
@@ -118,6 +120,8 @@ class Attempts:
             granted(False)
 
     def fill(self) -> None:
+        if self.before_start:
+            self.before_start(self._waiting())
         if now() < self.lease_ends_at and not self._outgoing.outcomes.is_full:
             self.slots.fill()
 

@@ -19,6 +19,7 @@ from ..loop_state import LoopState
 from ..pipe import Pipe, now
 from ..rpc import error_of_rpc, open_channel
 from .attempts import TRANSFER_S_MAX, Attempts, Held
+from .lifetime import DELIVERY_MS, ENDLESS, OUTAGE_S, STOP_S, Lifetime
 from .outgoing import STALE, Outgoing
 from .parent import Parent
 from .session import Session
@@ -50,6 +51,14 @@ class Link:
         self._stopped_at = math.inf
         self._paused_until = self._worked_at = now()
         self._outcomes_s_max = math.inf
+        self._lifetime, self._active_at = ENDLESS, now()
+
+    def limit(self, lifetime: Lifetime) -> None:
+        """Call it before `run`."""
+        self._lifetime = lifetime
+        if lifetime.has_deadline:
+            self._hello.has_deadline = True
+            self._attempts.before_start = self._return_late_jobs
 
     async def run(self) -> None:
         """Returns after a shutdown. Raises `BatonError` if the server refuses the worker."""
@@ -62,7 +71,7 @@ class Link:
         if count := len(self._attempts.by_job):
             text = f"{count} outcomes did not reach a server; their jobs will run again"
             self._pipe.send("say", logging.WARNING, text)
-        await self._session.close()
+        await self._session.close(self._lifetime.ends_at)
         connecting.cancel()
 
     def _tick(self) -> None:
@@ -73,6 +82,7 @@ class Link:
                 self._attempts.give_up(held, *(held.stop or ("worker_lost", _CRASHED)))
             self._stopped_at = min(self._stopped_at, now())
         self._guard_lease()
+        self._end_in_time()
         self._bound_drain()
         if unbegun := self._attempts.unbegun():
             self._pause(unbegun)
@@ -86,6 +96,35 @@ class Link:
         self._attempts.fill()
         if not self._parent.cannot_run():
             self._session.tick(self._parent.blocked_ms)
+
+    def _end_in_time(self) -> None:
+        lifetime, attempts, is_open = self._lifetime, self._attempts, self._session.is_open
+        if attempts.running or (is_open and (attempts.by_job or attempts.is_paused)):
+            self._active_at = now()
+        idle_at = self._active_at + lifetime.idle_s + (0 if is_open else OUTAGE_S)
+        if attempts.is_taking and (now() >= idle_at or lifetime.left_ms <= 0):
+            if self._welcomed_at is None:
+                message = "the worker was stopped before it was connected"
+                self._pipe.send("refused", "connection_failed", message)
+            self.on_shut_down(outcomes_s_max=OUTAGE_S)
+        if now() >= lifetime.ends_at - STOP_S and self._stopped_at == math.inf:
+            self.on_shut_down(is_forced=True)
+
+    def _return_late_jobs(self, waiting: list[Held]) -> None:
+        """Only a worker that drains can return a job without using up its attempt number."""
+        timeouts = (held.job.timeout_ms for held in waiting if held.job.HasField("timeout_ms"))
+        if not all(self._lifetime.fits(ms, DELIVERY_MS) for ms in timeouts):
+            text = "a job has arrived too late for the deadline; draining"
+            self._pipe.send("say", logging.WARNING, text)
+            self.on_shut_down()
+
+    def _tell_deadline(self, welcome: wire.Welcome) -> None:
+        if "deadlines" in welcome.features.split():
+            return self._session.tell_deadline(self._lifetime.left_ms)
+        message = "the server is too old for a worker with a deadline; upgrade it"
+        self._pipe.send("refused", "invalid_argument", message)
+        # Jobs are on their way already, and would count as lost if the stream just ended.
+        self.on_shut_down()
 
     def _bound_drain(self) -> None:
         attempts = self._attempts
@@ -113,6 +152,8 @@ class Link:
         attempts, session = self._attempts, self._session
         if attempts.is_taking:
             return False
+        if now() >= self._lifetime.ends_at - _TICK_S:
+            return True
         if (
             self._stopped_at
             <= now()
@@ -190,6 +231,7 @@ class Link:
             return
         match message.WhichOneof("message"):
             case "jobs":
+                self._active_at = now()
                 self._attempts.accept(message.jobs.jobs)
             case "outcomes_ack":
                 self._attempts.acknowledge(message.outcomes_ack)
@@ -205,13 +247,15 @@ class Link:
             case "drain":
                 self.on_shut_down()
             case "welcome":
-                self._welcomed_at = now()
+                self._welcomed_at = self._active_at = now()
                 self._hello.sources.is_tentative = self._hello.keeps_definitions = False
                 # It never changes again: a shorter lease would end before what was granted.
                 if not self._hello.lease_ms:
                     self._hello.lease_ms = message.welcome.default_lease_ms or _LEASE_MS_DEFAULT
                 self._attempts.disown(message.welcome.stale)
                 self._outgoing.restart(message.welcome)
+                if self._lifetime.has_deadline:
+                    self._tell_deadline(message.welcome)
                 self._pipe.send("welcome", message.welcome.SerializeToString())
                 if not self._attempts.is_taking or self._attempts.is_paused:
                     self._session.drain()
@@ -302,6 +346,7 @@ class Link:
         new = wire.Hello.FromString(data)
         new.worker_id, new.pid = self._hello.worker_id, self._hello.pid
         new.connection, new.lease_ms = self._hello.connection, self._hello.lease_ms
+        new.has_deadline = self._hello.has_deadline
         self._hello.CopyFrom(new)
         if self._attempts.is_taking:
             self._session.end(_RENEWED)

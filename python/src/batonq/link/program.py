@@ -9,6 +9,7 @@ from ..endpoint import Endpoint
 from ..errors import BatonError
 from ..loop_state import LoopState
 from ..pipe import Pipe
+from .lifetime import ENDLESS, Lifetime
 
 
 def main() -> None:
@@ -21,6 +22,7 @@ def main() -> None:
 
 class _Program:
     _linked: asyncio.Task[None] | None = None
+    _lifetime = ENDLESS
 
     async def run(self) -> None:
         asyncio.get_running_loop().set_exception_handler(_crash)
@@ -31,6 +33,9 @@ class _Program:
             await self._linked
         # The shutdown of grpcio can hang.
         os._exit(0)
+
+    def on_lifetime(self, ends_at: float, idle_s: float) -> None:
+        self._lifetime = Lifetime(ends_at, idle_s)
 
     def on_configure(self, pid: int, loop_fd: int, endpoint: dict[str, Any], hello: bytes) -> None:
         from ..gen.wire import Hello
@@ -50,6 +55,7 @@ class _Program:
         link = Link(
             self._pipe, pid, LoopState(loop_fd), Endpoint(**endpoint), Hello.FromString(hello)
         )
+        link.limit(self._lifetime)
         self._pipe.receiver = link
         self._linked = asyncio.create_task(run())
 

@@ -79,17 +79,21 @@ class Session:
             else:
                 self._beat(blocked_ms)
 
+    def tell_deadline(self, left_ms: float) -> None:
+        self._urgent.append(wire.WorkerMessage(deadline=wire.Deadline(remaining_ms=int(left_ms))))
+        self._outgoing.changed.set()
+
     def drain(self) -> None:
         if self.is_open and self.drained_at == math.inf:
             self._urgent.append(wire.WorkerMessage(drain=wire.Drain()))
             self._beat()
             self._drain_sequence, self.drained_at = self._sequence, now() + _DRAIN_TIMEOUT_S
 
-    async def close(self) -> None:
+    async def close(self, by: float) -> None:
         if self.is_open:
             self._urgent.append(None)
             self._outgoing.changed.set()
-            await asyncio.wait([self._ended], timeout=_CLOSE_TIMEOUT_S)
+            await asyncio.wait([self._ended], timeout=min(_CLOSE_TIMEOUT_S, by - now()))
 
     def _beat(self, blocked_ms: int = 0) -> None:
         self._sequence += 1

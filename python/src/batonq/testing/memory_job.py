@@ -36,6 +36,9 @@ class MemoryJob:
     def has_streams(self) -> bool:
         return bool(self.appends)
 
+    def fits(self, timeout_ms: int) -> bool:
+        return True
+
     def supports(self, _feature: str) -> bool:
         return True
 

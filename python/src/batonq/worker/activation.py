@@ -62,6 +62,9 @@ class Activation(Protocol):
     def has_streams(self) -> bool:
         """Each attempt of a step must announce itself, to void earlier chunks."""
 
+    def fits(self, timeout_ms: int) -> bool:
+        """Whether a step with this timeout would end before the worker's deadline."""
+
     def supports(self, feature: str) -> bool: ...
 
     def on_stop(self, callback: Callable[[Exception], object]) -> None:

@@ -88,6 +88,9 @@ class _Activation:
     def has_streams(self) -> bool:
         return self._attempt.has_writers or self._attempt.job.has_streams
 
+    def fits(self, timeout_ms: int) -> bool:
+        return self.worker.settings.lifetime.fits(timeout_ms)
+
     def supports(self, feature: str) -> bool:
         return feature in self.worker.features
 

@@ -91,6 +91,7 @@ class Runner(ConnectedHost):
         hello = wire.Hello()
         hello.CopyFrom(settings.hello)
         hello.sources.is_tentative = not settings.has_connected
+        self.pipe.send("lifetime", *settings.lifetime)
         self.pipe.send("configure", os.getpid(), fd, endpoint._asdict(), hello.SerializeToString())
         self._chores["waits"] = self.loop.create_task(self._watch_waits())
 
@@ -144,6 +145,8 @@ class Runner(ConnectedHost):
             if not has_manifests:
                 await warn_of_leftovers(self, settings.subscriptions, self.features)
 
+        if self._refusal:
+            return self.registered.set()
         welcome = wire.Welcome.FromString(data)
         has_manifests = welcome.HasField("registration")
         if message := _unenforced(self.settings.hello, welcome.features.split()):

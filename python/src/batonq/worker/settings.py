@@ -20,6 +20,7 @@ from ..errors import refuse, shown
 from ..fatal_errors import FatalErrors, read_fatal
 from ..gen import wire
 from ..json_text import to_json
+from ..link.lifetime import ENDLESS
 from ..middleware import read_around, read_code
 from ..network import USER_AGENT
 from ..options import read_options
@@ -117,6 +118,7 @@ class Settings:
         self.around_step = read_code("around_step", options.get("around_step"))
         self.fatal = read_fatal(options.get("fatal"))
         self.drain_timeout_ms: int | None = plain.get("drainTimeoutMs")
+        self.lifetime = ENDLESS
         self.metrics_address = _metrics_address(plain)
         if plain.get("prune") and plain.get("source", "worker") == "worker":
             refuse("prune needs a source, or it would remove what other programs declare")

@@ -9,6 +9,7 @@ import traceback
 from collections.abc import Iterable
 from concurrent.futures import Future
 from contextlib import suppress
+from datetime import datetime
 from inspect import CO_COROUTINE
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
@@ -16,7 +17,9 @@ from typing import TYPE_CHECKING, Any
 from typing_extensions import Self, Unpack
 
 from ..client.defaults import follow_worker
+from ..duration import Duration
 from ..errors import BatonError, refuse
+from ..link.lifetime import Lifetime, read_lifetime
 from ..tasks import Task
 from .activation import Function
 from .executor import JobExecutor
@@ -49,11 +52,21 @@ class Worker:
         self._connected: Future[None] = Future()
         self._outcomes_s_max: float | None = None
 
-    def run(self) -> None:
+    def run(
+        self, *, until: datetime | Duration | None = None, idle: Duration | None = None
+    ) -> None:
         """Blocks until it has stopped. SIGTERM and SIGINT `drain` it, and a second one `stop`s it.
+
+        It stops by `until`, an instant or a duration from now, and starts only jobs and steps
+        whose timeouts end 2 s before that. It drains after `idle` without a job, at least 1 s.
 
         Raises `BatonError` if the server refuses the worker.
         """
+        self._run_for(read_lifetime(until, idle))
+
+    def _run_for(self, lifetime: Lifetime) -> None:
+        if not self._is_started:
+            self._settings.lifetime = lifetime
         with handling(self._on_signal, signal.SIGINT, signal.SIGTERM):
             self._run_loop(self._connected)
 

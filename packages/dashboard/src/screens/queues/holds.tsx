@@ -150,6 +150,7 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   labels_missing: "No worker has its labels",
   code_version_missing: "No worker has its code version",
   slots_missing: "No worker has enough slots",
+  time_missing: "No worker has enough time",
   slots_busy: "All slots are busy",
   batch_filling: "It waits for its batch to fill",
   crash_suspected: "It runs apart after worker crashes",

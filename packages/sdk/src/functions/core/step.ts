@@ -82,6 +82,8 @@ export interface StepCode {
   readonly retry?: RetryPolicy | undefined;
   /** 0: none. */
   readonly timeoutMs: number;
+  /** It takes no time, so it fits before any deadline. */
+  readonly isInstant?: true;
   /** JSON, see `NewStepRecord`. */
   readonly limits?: string | undefined;
   readonly fatal?: FatalErrors | undefined;
@@ -169,7 +171,7 @@ export class Step implements Position {
 
 /** Code of the SDK that only gives a value. */
 export function instantly(run: StepCode["run"]): StepCode {
-  return { run, maxAttempts: 1, timeoutMs: 0 };
+  return { run, maxAttempts: 1, timeoutMs: 0, isInstant: true };
 }
 
 /** The work of a step that only records a value. */

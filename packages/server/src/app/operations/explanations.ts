@@ -61,6 +61,7 @@ export const EXPLANATIONS = {
         ...lane,
         limits: limits.get(job.id),
         crashCount: crashes.get(job.id),
+        need: (await holds.needs(namespaceId, [job], facts)).get(job.id),
       };
       return withRelations(
         context,
@@ -105,7 +106,12 @@ export const EXPLANATIONS = {
         read(reads, () => queueWaiting(reads, namespaceId, name, WAITING_MAX)),
         read(reads, () => queueMoments(reads, namespaceId, name)),
       ]);
-      const lanes = waiting.map(({ task, wants }) => ({ queue: name, task, wants }));
+      const lanes = waiting.map(({ task, wants, firstId }) => ({
+        queue: name,
+        task,
+        wants,
+        id: firstId,
+      }));
       const [facts, limits] = await Promise.all([
         holds.facts(namespaceId, lanes.slice(0, TASKS_MAX)),
         holds.limits(
@@ -113,15 +119,16 @@ export const EXPLANATIONS = {
           limitedIds.map((id) => ({ id, state: "waiting" })),
         ),
       ]);
+      // Jobs that never fit end up at the head of their lane.
+      const needs = await holds.needs(namespaceId, lanes, facts);
       return explainQueue(
         context.namespace,
         name,
         { pauses, limits: [...limits.values()].flat() },
-        waiting.map(({ task, wants, count }) => ({
-          task,
-          count,
-          lane: facts.get(laneKey({ queue: name, task, wants })),
-        })),
+        waiting.map(({ task, wants, count, firstId }) => {
+          const lane = facts.get(laneKey({ queue: name, task, wants }));
+          return { task, count, lane: lane && { ...lane, need: needs.get(firstId) } };
+        }),
         moments,
         Date.now(),
       );

@@ -5,6 +5,7 @@ import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../client.ts
 import { usageError } from "../failure.ts";
 import {
   parseDuration,
+  parseInstantOrDuration,
   parseInteger,
   parseList,
   parseOneMore,
@@ -31,6 +32,8 @@ interface Flags extends ConnectionFlags {
   readonly prune?: true;
   readonly sourceVersion?: string;
   readonly drainTimeoutMs?: number;
+  readonly until?: Date;
+  readonly idle?: number;
   readonly metricsPort?: number | "off";
   readonly metricsHost: string;
   readonly metricsPrefix: string;
@@ -86,6 +89,12 @@ export function createCommand(): Command {
       "how long running jobs can continue after a stop request (default: no limit)",
       parseDuration,
     )
+    .option(
+      "--until <time>",
+      "stop by this instant, or within a duration such as 10m; takes only jobs and steps whose timeouts fit",
+      parseInstantOrDuration,
+    )
+    .option("--idle <duration>", "stop after this long without a job, at least 1s", parseDuration)
     .addOption(
       new Option(
         "--metrics-port <port>",
@@ -116,6 +125,8 @@ export function createCommand(): Command {
     );
   return withConnectionOptions(command).action(async (flags: Flags) => {
     if (flags.watch && flags.tasks === undefined) throw usageError("--watch requires --tasks.");
+    if (flags.watch && (flags.until ?? flags.idle) !== undefined)
+      throw usageError("--watch cannot be combined with --until or --idle.");
     const watcher = openWatcherLink();
     if (flags.watch && watcher === undefined) process.exit(await runWatcher(flags.tasks ?? []));
     const { address, namespace, queues, prefetch, name, leaseMs, source } = flags;
@@ -127,6 +138,7 @@ export function createCommand(): Command {
         version: flags.sourceVersion,
         prune: flags.prune,
       },
+      end: { until: flags.until, idleMs: flags.idle },
       taskFiles: flags.tasks ?? [],
       withBuiltIn: flags.builtIn,
       metrics: {

@@ -5,6 +5,7 @@ import {
   type Worker,
   type WorkerLogger,
   type WorkerOptions,
+  type WorkerRunOptions,
   type Workflow,
 } from "@baton/sdk";
 import { entryFiles } from "@baton/sdk/internal";
@@ -29,6 +30,7 @@ import type { WorkerSettings } from "./worker-settings.ts";
 export interface RunWorkerOptions {
   /** Passed on to the SDK. */
   readonly worker: Omit<WorkerOptions, "tasks"> & { readonly address: string };
+  readonly end?: WorkerRunOptions | undefined;
   /** Modules that export tasks. */
   readonly taskFiles: readonly string[];
   readonly withBuiltIn: boolean;
@@ -112,7 +114,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   void lifetime.stopRequested.then((reason) => drain(worker, logger, settings, reason));
   options.watcher?.onReplaced(() => void worker.drain());
   logger.info({ tasks: tasks.map(({ name }) => name).join(",") }, "starting");
-  await worker.start().catch((error: unknown) => {
+  await worker.start(options.end).catch((error: unknown) => {
     // A stop before the first contact is no failure.
     if (!lifetime.stopping.aborted && !isBroken) throw error;
   });
@@ -126,7 +128,6 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   lifetime.release();
   ignoreStrayErrors();
   logger.info("stopped");
-  // Nothing else ends a worker that was connected but a request, from here or from the server.
   return isBroken ? EXIT.failed : EXIT.ok;
 }
 

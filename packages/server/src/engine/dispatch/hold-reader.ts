@@ -8,13 +8,16 @@ import {
   type LaneFacts,
   type LimitFacts,
 } from "../domain/holds.ts";
+import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
 import { queueOf } from "../domain/new-job.ts";
 import { SUSPECT_CRASHES } from "../domain/suspects.ts";
 import type { JobView } from "../domain/views/job-view.ts";
 import { ANYWHERE, hasLabels, readWants, wantsText } from "../domain/wants.ts";
+import type { TimeNeed } from "../domain/workers/time-fit.ts";
 import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";
 import { suspectCrashes } from "../store/jobs/suspect.ts";
+import { jobTimeouts } from "../store/jobs/time-fit.ts";
 import type { LaneName } from "../store/lane.ts";
 import { laneKey } from "../transactions/make-lanes.ts";
 import type { Lane } from "./lane.ts";
@@ -62,10 +65,15 @@ export class HoldReader {
       this.limits(scope, waiting),
       this.crashes(waiting),
     ]);
+    const needs = await this.needs(scope.namespaceId, waiting, facts);
     return jobs.map((job) => {
       const lane = facts.get(laneKey(job));
       if (lane === undefined || !isWaiting(job)) return job;
-      const own = { limits: limits.get(job.id), crashCount: crashes.get(job.id) };
+      const own = {
+        limits: limits.get(job.id),
+        crashCount: crashes.get(job.id),
+        need: needs.get(job.id),
+      };
       return { ...job, holds: holdsOf(job, { ...lane, ...own }, scope.namespace) };
     });
   }
@@ -172,6 +180,25 @@ export class HoldReader {
       this.#options.onError(error);
       return new Map<string, number>();
     });
+  }
+
+  /** The time that jobs need whose workers have deadlines, by their ids. What cannot be read is left out. */
+  async needs(
+    namespaceId: number,
+    jobs: readonly (LaneName & { readonly id: string })[],
+    facts: ReadonlyMap<string, LaneFacts>,
+  ): Promise<ReadonlyMap<string, TimeNeed>> {
+    const { db, workers, onError } = this.#options;
+    const needs = new Map<string, TimeNeed>();
+    const ids = jobs.filter((job) => facts.get(laneKey(job))?.times).map(({ id }) => id);
+    if (ids.length === 0) return needs;
+    const rows = await jobTimeouts(db, ids).catch(onError);
+    for (const { id, task, timeout_ms: ownMs, next_step: step } of rows ?? []) {
+      if (step !== null) needs.set(id, { timeoutMs: step.timeoutMs, step: step.name });
+      else if (!task.startsWith(FUNCTION_TASK_PREFIX))
+        needs.set(id, { timeoutMs: ownMs ?? workers.usualTimeoutMs({ namespaceId, task }) });
+    }
+    return needs;
   }
 
   async #factsOf(

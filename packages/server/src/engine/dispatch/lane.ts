@@ -25,7 +25,9 @@ export class Lane {
   /** Those who count the lanes that have a backlog. */
   readonly counters = new Set<BacklogCounter>();
   readonly leaseStart = new LeaseStart();
-  readonly outage = new Outage();
+  readonly outage: Outage;
+  /** Itself, unless it is a view. */
+  readonly whole: Lane;
   /** Whether a rate limit covers its queue and task now. */
   readonly hasRate: () => boolean;
   /** Whether the last lease found that its limits, and not the slots, bound how many of its jobs run. */
@@ -36,8 +38,13 @@ export class Lane {
   #readyCount = Number.POSITIVE_INFINITY;
   /** Grows with each wake-up, so that a lease that began before does not clear the flag. */
   #wakeUps = 0;
+  readonly #row: LaneRow;
+  #views: readonly Lane[] = [];
 
-  constructor(row: LaneRow, hasRate = (): boolean => false) {
+  constructor(row: LaneRow, hasRate = (): boolean => false, whole?: Lane) {
+    this.#row = row;
+    this.whole = whole ?? this;
+    this.outage = whole?.outage ?? new Outage();
     this.hasRate = hasRate;
     this.id = row.id;
     this.namespaceId = row.namespaceId;
@@ -47,6 +54,18 @@ export class Lane {
     this.slots = this.wants.slots ?? 1;
     this.isLimited = row.isLimited;
     this.isFunction = row.task.startsWith(FUNCTION_TASK_PREFIX);
+  }
+
+  /** The lane for a worker that takes only some of its jobs. If its leases marked the lane itself as empty, others would miss the rest. */
+  openView(): Lane {
+    const view = new Lane(this.#row, this.hasRate, this);
+    view.setHeld(this.#isHeld);
+    this.#views = [...this.#views, view];
+    return view;
+  }
+
+  closeView(view: Lane): void {
+    this.#views = this.#views.filter((other) => other !== view);
   }
 
   get isHeld(): boolean {
@@ -79,6 +98,7 @@ export class Lane {
   markBacklog(): void {
     this.#wakeUps += 1;
     this.#set(true, this.#isHeld);
+    for (const view of this.#views) view.markBacklog();
   }
 
   /** Notes that a lease that began at `wakeUps` found the lane empty. */
@@ -93,6 +113,7 @@ export class Lane {
     // While it was held a lease found nothing there, whatever stands in it.
     if (this.#isHeld && !isHeld) this.markBacklog();
     this.#set(this.#mayHaveReady, isHeld);
+    for (const view of this.#views) view.setHeld(isHeld);
   }
 
   #set(mayHaveReady: boolean, isHeld: boolean): void {

@@ -31,6 +31,7 @@ export interface JobOptions extends Pick<
 > {
   readonly resultBytesMax?: number | undefined;
   readonly mapping?: JobSpec["mapping"];
+  readonly nextStep?: JobSpec["nextStep"];
   /** Of the span that submitted the job. */
   readonly traceParent?: string | undefined;
   /** The `idempotencyKey` that its handler gets. Absent: its id. */
@@ -54,6 +55,7 @@ const STORED_NAMES: ReadonlySet<string> = new Set([
   ...Object.entries<Option>(JOB_OPTIONS).flatMap(([name, { isStored }]) => (isStored ? name : [])),
   "resultBytesMax",
   "mapping",
+  "nextStep",
 ]);
 
 /** Where steps of workflows wait that need no code of users. Each server runs a worker for it. */

@@ -19,6 +19,7 @@ import {
   missingVersionText,
   splitCodeVersions,
 } from "./workers/code-versions.ts";
+import { missingTimeText, type TimeNeed, type WorkerTimes } from "./workers/time-fit.ts";
 import { VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "./wants.ts";
 import { MISMATCH_CODE, RISKS } from "./risks.ts";
 
@@ -35,6 +36,7 @@ export const HOLD_KINDS = [
   "labels_missing",
   "code_version_missing",
   "slots_missing",
+  "time_missing",
   "slots_busy",
   "crash_suspected",
   "limit_reached",
@@ -120,6 +122,9 @@ export interface LaneFacts {
   /** Of this job, if it is a suspect. */
   readonly crashCount?: number | undefined;
   readonly batch?: TaskBatch | undefined;
+  readonly times?: WorkerTimes | undefined;
+  /** Of this job, if its workers have deadlines. */
+  readonly need?: TimeNeed | undefined;
 }
 
 /** A limit that is reached, or whose key is paused. */
@@ -183,9 +188,15 @@ export function holdsOf(job: HeldJob, lane: LaneFacts, namespace: string): reado
   const holds = [
     ...limits.map((one) => limitHold(one, namespace)),
     ...pauses,
+    deadlineHold(lane),
     workerHold(job, lane, namespace),
   ];
   return holds.filter((hold) => hold !== undefined);
+}
+
+function deadlineHold({ need, times }: LaneFacts): Hold | undefined {
+  const message = need && times && missingTimeText(need, times);
+  return message === undefined ? undefined : { kind: "time_missing", message };
 }
 
 function timeHold({ attempt, runAt, createdAt, error }: HeldJob): Hold {

@@ -2,6 +2,7 @@ import type { JOB_OPTIONS, OptionValues } from "@baton/sdk/internal";
 
 import type { RetryPolicy } from "./retry.ts";
 import type { Mapping } from "./manifests/templates.ts";
+import type { NextStep } from "./workers/time-fit.ts";
 
 /** Calls with one key, and one task or workflow, become one job or run, which starts `delayMs` after the last, and at most `maxDelayMs` after the first. */
 export type Debounce = NonNullable<JobSpec["debounce"]>;
@@ -23,6 +24,8 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
   readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;
   /** Replaces the server's limit. Only owners set it, no API. */
   readonly resultBytesMax?: number | undefined;
+  /** Only functions set it, no API. */
+  readonly nextStep?: NextStep | undefined;
   /** Only events, ticks and their runs set it, no API. */
   readonly mapping?: Mapping | undefined;
   /** Of W3C Trace Context; ignored when it is none. */

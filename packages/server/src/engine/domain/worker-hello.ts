@@ -40,6 +40,8 @@ export interface WorkerHello {
   readonly prefetch: number;
   /** See dispatch/workers/prefetcher.ts. */
   readonly isPrefetchAutomatic?: boolean | undefined;
+  /** See dispatch/workers/worker-deadline.ts. */
+  readonly hasDeadline?: boolean | undefined;
   /** It can read stored and encoded values. */
   readonly knowsValues?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;

@@ -80,6 +80,8 @@ export async function laneFacts(
     task_queues: readonly string[];
     paused_workers: readonly string[];
     worker_seen_at: Date | null;
+    longest_ms: number | null;
+    left_ms: number | null;
   }>(
     sql`
     with serving as materialized (
@@ -88,6 +90,10 @@ export async function laneFacts(
              coalesce(sum(worker.slots) filter (where worker.takes_jobs and worker.listens), 0) as slot_count,
              coalesce(array_agg(worker.id) filter (where worker.takes_jobs and worker.listens), '{}') as worker_ids,
              max(worker.seen_at) filter (where worker.listens) as worker_seen_at,
+             case when count(*) filter (where worker.takes_jobs and worker.listens and worker.ends_at is null) = 0
+                  then max(worker.lifetime_ms) filter (where worker.has_queue and worker.ends_at > baton.clock() - interval '1 day')
+             end as longest_ms,
+             date_part('epoch', max(worker.ends_at) filter (where worker.takes_jobs and worker.listens) - baton.clock()) * 1000 as left_ms,
              coalesce(array_agg(worker.name order by worker.name) filter (where worker.is_paused and worker.listens), '{}')
                as paused_workers
         from unnest(
@@ -98,6 +104,7 @@ export async function laneFacts(
              ) as name(queue, task, wants, worker_ids)
         left join lateral (
                select worker.id, worker.name, worker.slots, coalesce(detached_at, gone_at) as seen_at, (name.queue = any(queues) and (name.worker_ids is null or worker.id = any(name.worker_ids::bigint[]))) as listens,
+                      worker.ends_at, worker.lifetime_ms, name.queue = any(queues) as has_queue,
                       ${takesJobs} as takes_jobs, (${isOpen} and ${isWorkerPaused}) as is_paused
                  from baton.worker
                 where worker.namespace_id = ${namespaceId} and name.task = any(worker.tasks)
@@ -122,6 +129,7 @@ export async function laneFacts(
          and exists (select from baton.job where job.lane_id = lane.id and job.is_in_line and job.state = 'queued')
     )
     select serving.queue, serving.task, serving.wants, serving.worker_count, serving.slot_count, serving.worker_seen_at, serving.paused_workers,
+           serving.longest_ms, serving.left_ms,
            (select json_agg(pause order by pause.at)
               from baton.pause
              where pause.namespace_id = ${namespaceId}
@@ -171,6 +179,9 @@ export async function laneFacts(
       taskQueues: row.task_queues,
       pausedWorkers: row.paused_workers,
       workerSeenAt: row.worker_seen_at ?? undefined,
+      ...(row.longest_ms !== null && {
+        times: { longestMs: row.longest_ms, leftMs: row.left_ms ?? undefined },
+      }),
     },
   }));
 }

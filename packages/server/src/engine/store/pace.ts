@@ -51,9 +51,19 @@ export function queueWaiting(
   namespaceId: number,
   queue: string,
   most: number,
-): Promise<readonly { readonly task: string; readonly wants: string; readonly count: number }[]> {
+): Promise<
+  readonly {
+    readonly task: string;
+    readonly wants: string;
+    readonly count: number;
+    readonly firstId: string;
+  }[]
+> {
   return db.query(sql`
-    select lane.task, lane.wants, ready.count
+    select lane.task, lane.wants, ready.count,
+           (select job.id from baton.job
+             where job.lane_id = lane.id and job.is_in_line and job.state = 'queued'
+             order by - job.priority, job.queue_position limit 1) as "firstId"
       from baton.lane
      cross join lateral (
              select count(*) as count

@@ -92,6 +92,13 @@ export async function workerAttach(
   return key;
 }
 
+export async function workerDeadline(db: Db, id: number, leftMs: number): Promise<void> {
+  await db.query(sql`
+    update baton.worker
+       set ends_at = baton.clock() + ${leftMs}::float8 * interval '1 ms', lifetime_ms = greatest(lifetime_ms, ${leftMs}::bigint)
+     where id = ${id}`);
+}
+
 export async function workerIsOfOther(db: Db, worker: NewWorker): Promise<boolean> {
   const rows = await db.query(sql`
     select from baton.worker

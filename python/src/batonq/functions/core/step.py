@@ -88,6 +88,8 @@ class Code(NamedTuple):
     timeout_ms: int = 3_600_000
     limits: str | None = None
     fatal: Sequence[Any] = ()
+    #: It takes no time, so it fits before any deadline.
+    is_instant: bool = False
 
 
 class Request(NamedTuple):

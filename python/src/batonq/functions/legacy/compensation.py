@@ -77,7 +77,7 @@ def _unfinished_compensation(undoing: Undoing, step: LegacyStep) -> Spec | None:
         message = f"the result of {step.name} was lost with its worker; {advice}"
         raise Fatal(message, code="result_lost")
 
-    return Spec("step", Code(fail))
+    return Spec("step", Code(fail, is_instant=True))
 
 
 def _may_repeat(undoing: Undoing, step: LegacyStep) -> bool:

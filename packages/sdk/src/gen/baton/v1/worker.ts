@@ -38,6 +38,7 @@ export interface WorkerMessage {
     | { $case: "drain"; value: Drain }
     | { $case: "checkpoints"; value: Checkpoints }
     | { $case: "streamAppends"; value: StreamAppends }
+    | { $case: "deadline"; value: Deadline }
     | undefined;
   /**
    * With automatic prefetch: how many jobs of durable functions the worker takes beyond its slots, because others only wait for a
@@ -119,7 +120,11 @@ export interface Hello {
     | boolean
     | undefined;
   /** The same in each Hello. With it, keeps_definitions has no effect. */
-  manifest?: Manifest | undefined;
+  manifest?:
+    | Manifest
+    | undefined;
+  /** It gets no new job before its Deadline, and `prefetch` counts as 0. The worker must drain unless Welcome.features has deadlines. */
+  hasDeadline?: boolean | undefined;
 }
 
 export interface Hello_LabelsEntry {
@@ -130,6 +135,12 @@ export interface Hello_LabelsEntry {
 export interface Hello_CodeVersionsEntry {
   key: string;
   value: string;
+}
+
+/** Follows each Welcome of a worker with Hello.has_deadline. Hello itself can wait for seconds while the connection is made. */
+export interface Deadline {
+  /** The worker gets only attempts that time out within this time from now. */
+  remainingMs?: number | undefined;
 }
 
 /** All that the code of a worker declares besides Hello.tasks. See docs/deployments.md. */
@@ -340,7 +351,11 @@ export interface LeasedJob {
     | boolean
     | undefined;
   /** It follows another item of its batch in an ordered key. Snooze it if an earlier item does not reach the handler. */
-  followsItem?: boolean | undefined;
+  followsItem?:
+    | boolean
+    | undefined;
+  /** Only with Hello.has_deadline, and not for functions: the timeout of the attempt. 0: none. */
+  timeoutMs?: number | undefined;
 }
 
 export interface JobSecrets {
@@ -551,6 +566,9 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
       case "streamAppends":
         StreamAppends.encode(message.message.value, writer.uint32(74).fork()).join();
         break;
+      case "deadline":
+        Deadline.encode(message.message.value, writer.uint32(82).fork()).join();
+        break;
     }
     if (message.lentSlots !== undefined) {
       writer.uint32(64).int32(message.lentSlots);
@@ -635,6 +653,14 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
             message.message = { $case: "streamAppends", value: StreamAppends.decode(reader, reader.uint32()) };
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.message = { $case: "deadline", value: Deadline.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 8: {
             if (tag !== 64) {
               break;
@@ -706,6 +732,12 @@ export const WorkerMessage: MessageFns<WorkerMessage> = {
       case "streamAppends": {
         if (object.message?.value !== undefined && object.message?.value !== null) {
           message.message = { $case: "streamAppends", value: StreamAppends.fromPartial(object.message.value) };
+        }
+        break;
+      }
+      case "deadline": {
+        if (object.message?.value !== undefined && object.message?.value !== null) {
+          message.message = { $case: "deadline", value: Deadline.fromPartial(object.message.value) };
         }
         break;
       }
@@ -1082,6 +1114,7 @@ function createBaseHello(): Hello {
     sources: undefined,
     keepsDefinitions: undefined,
     manifest: undefined,
+    hasDeadline: undefined,
   };
 }
 
@@ -1143,6 +1176,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.manifest !== undefined) {
       Manifest.encode(message.manifest, writer.uint32(154).fork()).join();
+    }
+    if (message.hasDeadline !== undefined) {
+      writer.uint32(160).bool(message.hasDeadline);
     }
     return writer;
   },
@@ -1318,6 +1354,14 @@ export const Hello: MessageFns<Hello> = {
             message.manifest = Manifest.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.hasDeadline = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1376,6 +1420,7 @@ export const Hello: MessageFns<Hello> = {
     message.manifest = (object.manifest !== undefined && object.manifest !== null)
       ? Manifest.fromPartial(object.manifest)
       : undefined;
+    message.hasDeadline = object.hasDeadline ?? undefined;
     return message;
   },
 };
@@ -1510,6 +1555,61 @@ export const Hello_CodeVersionsEntry: MessageFns<Hello_CodeVersionsEntry> = {
     const message = createBaseHello_CodeVersionsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseDeadline(): Deadline {
+  return { remainingMs: undefined };
+}
+
+export const Deadline: MessageFns<Deadline> = {
+  encode(message: Deadline, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.remainingMs !== undefined) {
+      writer.uint32(8).int64(message.remainingMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Deadline {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeadline();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.remainingMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Deadline>, I>>(base?: I): Deadline {
+    return Deadline.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Deadline>, I>>(object: I): Deadline {
+    const message = createBaseDeadline();
+    message.remainingMs = object.remainingMs ?? undefined;
     return message;
   },
 };
@@ -2912,6 +3012,7 @@ function createBaseLeasedJob(): LeasedJob {
     lacksBatchKey: undefined,
     isAtMostOnce: undefined,
     followsItem: undefined,
+    timeoutMs: undefined,
   };
 }
 
@@ -2982,6 +3083,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.followsItem !== undefined) {
       writer.uint32(176).bool(message.followsItem);
+    }
+    if (message.timeoutMs !== undefined) {
+      writer.uint32(184).int64(message.timeoutMs);
     }
     return writer;
   },
@@ -3175,6 +3279,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.followsItem = reader.bool();
             continue;
           }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.timeoutMs = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3216,6 +3328,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.lacksBatchKey = object.lacksBatchKey ?? undefined;
     message.isAtMostOnce = object.isAtMostOnce ?? undefined;
     message.followsItem = object.followsItem ?? undefined;
+    message.timeoutMs = object.timeoutMs ?? undefined;
     return message;
   },
 };

@@ -58,6 +58,7 @@ export function helloFromMessage(hello: Hello): WorkerHello {
     codeVersions: hello.codeVersions,
     ...(hello.sources && { sources: hello.sources.byTask, isTentative: hello.sources.isTentative }),
     ...(hello.keepsDefinitions === true && { keepsDefinitions: true }),
+    ...(hello.hasDeadline === true && { hasDeadline: true }),
     host: hello.host,
     pid: hello.pid,
     sdk: hello.sdk,

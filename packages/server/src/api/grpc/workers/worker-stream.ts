@@ -99,7 +99,7 @@ async function serve(
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
             features:
-              "streams messages ordered step-limits code-versions durable batches app-events at-most-once shared-orders",
+              "streams messages ordered step-limits code-versions durable batches app-events at-most-once shared-orders deadlines",
             valueBytesMax: options.valueBytesMax ?? 0,
           },
         },
@@ -196,6 +196,9 @@ async function follow(following: Following): Promise<void> {
         });
         break;
       }
+      case "deadline":
+        connection.endIn(message.value.remainingMs ?? 0);
+        break;
       case "drain":
         connection.drain();
         break;

@@ -2,7 +2,7 @@
 import type { Among } from "../../../db/among.ts";
 import type { TaskBatch } from "../../domain/views/task-view.ts";
 import { fullBatchesLease } from "../../store/batches/full-batches.ts";
-import { LANE_HEAD, type LeaseRow } from "../../store/jobs/job-lease.ts";
+import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../store/jobs/job-lease.ts";
 import { leaseItems, newBatchId } from "../../transactions/lease-items.ts";
 import type { Lane } from "../lane.ts";
 import type { LoopParts } from "../loops/due-batches.ts";
@@ -40,20 +40,21 @@ export class BatchLeaser {
     const line = this.#lineOf(lane, declared);
     const isPlain = line.isLong && declared.key === undefined && !lane.isLimited;
     const workerIds = slots.map(({ session }) => session.id);
+    const choice = { among, fit: slots[0]?.session.deadline?.fit([lane]) };
     let batches: Batches;
     try {
-      batches = isPlain ? await this.#leaseFull(lane, declared, workerIds, among) : [];
+      batches = isPlain ? await this.#leaseFull(lane, declared, workerIds, choice) : [];
       if (batches[0]?.length) line.invalidate();
-      else batches = await this.#leaseDue(lane, declared, line, workerIds, among);
+      else batches = await this.#leaseDue(lane, declared, line, workerIds, choice);
     } catch (error) {
       line.invalidate();
       throw error;
     }
     slots.forEach((slot, index) =>
-      this.#deliver(slot, batches[index]?.map((row) => toDelivery(row, lane)) ?? []),
+      this.#deliver(slot, batches[index]?.map((row) => toDelivery(row, lane.whole)) ?? []),
     );
     const changedJobIds = batches.flat().map(({ id }) => id);
-    lane.countReady(-changedJobIds.length);
+    lane.whole.countReady(-changedJobIds.length);
     this.#options.announce({ changedJobIds });
     return changedJobIds.length;
   }
@@ -67,7 +68,7 @@ export class BatchLeaser {
     lane: Lane,
     { size }: TaskBatch,
     workerIds: readonly number[],
-    among: Among | undefined,
+    choice: JobChoice,
   ): Promise<Batches> {
     const wanted = workerIds
       .slice(0, Math.ceil(LEASE_ITEMS_MAX / size))
@@ -75,7 +76,7 @@ export class BatchLeaser {
     const { db, now } = this.#options;
     const startMs = now();
     const from = lane.leaseStart.next(startMs);
-    const batches = await fullBatchesLease(db, { laneId: lane.id, from, among }, size, wanted);
+    const batches = await fullBatchesLease(db, { laneId: lane.id, from, ...choice }, size, wanted);
     const last = batches.flat().at(-1);
     if (from === LANE_HEAD)
       lane.leaseStart.lookedFromHead(now() - startMs, now(), last !== undefined);
@@ -88,10 +89,10 @@ export class BatchLeaser {
     declared: TaskBatch,
     line: BatchLine,
     workerIds: readonly number[],
-    among: Among | undefined,
+    choice: JobChoice,
   ): Promise<Batches> {
     const { wakeUps } = lane;
-    const due = await line.due(workerIds.length, among);
+    const due = await line.due(workerIds.length, choice);
     if (due.length === 0) {
       lane.markEmpty(wakeUps);
       this.#wakeAt(lane, line.nextAtMs);

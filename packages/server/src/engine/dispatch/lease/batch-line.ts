@@ -8,7 +8,6 @@ import { storedBytesOf } from "@baton/sdk/internal";
 
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
-import type { Among } from "../../../db/among.ts";
 import type { Db } from "../../../db/db.ts";
 import {
   formBatches,
@@ -19,7 +18,7 @@ import {
 import { templateContext } from "../../domain/job-limit.ts";
 import type { TaskBatch } from "../../domain/views/task-view.ts";
 import { itemsGet, itemsReady, type ItemRow } from "../../store/batches/item.ts";
-import { LANE_HEAD } from "../../store/jobs/job-lease.ts";
+import { LANE_HEAD, type JobChoice } from "../../store/jobs/job-lease.ts";
 import type { LeasedItems } from "../../transactions/lease-items.ts";
 import { withinBytes } from "../../transactions/permits.ts";
 import type { Lane } from "../lane.ts";
@@ -88,8 +87,10 @@ export class BatchLine {
   }
 
   /** Batches that should start now, as many as one statement leases. */
-  async due(most: number, among: Among | undefined): Promise<readonly FormedBatch[]> {
-    await this.#refresh(among);
+  async due(most: number, choice: JobChoice): Promise<readonly FormedBatch[]> {
+    // What has fitted at the last read may not fit now.
+    if (choice.fit) this.invalidate();
+    await this.#refresh(choice);
     const nowMs = this.#now();
     const due: FormedBatch[] = [];
     let [count, bytes] = [0, 0];
@@ -136,25 +137,30 @@ export class BatchLine {
     this.#missedUntilMs = Math.min(this.#missedUntilMs, this.#now() + MISSED_MS);
   }
 
-  async #refresh(among: Among | undefined): Promise<void> {
+  async #refresh(choice: JobChoice): Promise<void> {
     const isShort = (): boolean =>
       this.#batches.find((batch) => !this.#isHeld(batch))?.isFull !== true;
     const mayHaveMore = this.#seen !== "all" || this.#readAtMs < Infinity;
     const isUsedUp = mayHaveMore && isShort() && 2 * this.#items.size < this.#seenCount;
-    if (isUsedUp || this.#now() >= this.#readAtMs) await this.#read(among);
+    if (isUsedUp || this.#now() >= this.#readAtMs) await this.#read(choice);
     while (this.#seen === "part" && isShort()) {
       this.#window = Math.min(WINDOW_MAX, 4 * this.#window);
-      await this.#read(among);
+      await this.#read(choice);
     }
   }
 
-  async #read(among: Among | undefined): Promise<void> {
+  async #read(choice: JobChoice): Promise<void> {
     const [startMs, { id: laneId, wakeUps }] = [this.#now(), this.#lane];
     if (startMs >= this.#missedUntilMs) {
       this.#missedIds.clear();
       this.#missedUntilMs = Infinity;
     }
-    const all = await itemsReady(this.#db, { laneId, from: LANE_HEAD, most: this.#window, among });
+    const all = await itemsReady(this.#db, {
+      laneId,
+      from: LANE_HEAD,
+      most: this.#window,
+      ...choice,
+    });
     const heads = all.filter(({ id }) => !this.#missedIds.has(id));
     const known = this.#items;
     const unknown = heads.filter(({ id, version }) => known.get(id)?.version !== version);

@@ -20,12 +20,13 @@ import {
 import { leaseLimited } from "../../transactions/lease-limited.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
-import type { WorkerGroup } from "../workers/worker-group.ts";
+import type { LeaseTurn, WorkerGroup } from "../workers/worker-group.ts";
 import { toDelivery } from "../workers/worker-session.ts";
 import { reservedAhead, reservedSlot, type ReservedSlot } from "../workers/reserved-slot.ts";
 import type { Workers } from "../workers/workers.ts";
 import { BatchLeaser } from "./batch-leaser.ts";
 import { SuspectLeaser } from "./suspect-leaser.ts";
+import { UnfitJobs } from "./unfit-jobs.ts";
 
 /** Behind a lease that the database refused. */
 const ERROR_WAIT_MS = 500;
@@ -45,6 +46,7 @@ export class Leaser {
   readonly #options: LeaserOptions;
   readonly #suspects: SuspectLeaser;
   readonly #bad: BadJobs;
+  readonly #unfit: UnfitJobs;
   readonly #batchLeaser: BatchLeaser;
   readonly #woken = new Set<WorkerGroup>();
   #isScheduled = false;
@@ -56,6 +58,7 @@ export class Leaser {
   constructor(options: LeaserOptions) {
     this.#options = options;
     this.#bad = new BadJobs(options);
+    this.#unfit = new UnfitJobs(options);
     this.#batchLeaser = new BatchLeaser({ ...options, wake: (lane) => this.wakeLanes([lane]) });
     this.#suspects = new SuspectLeaser({
       ...options,
@@ -76,7 +79,7 @@ export class Leaser {
 
   /** Looks for jobs for every group that can run one of these lanes, which may have ready jobs now. */
   wakeLanes(lanes: Iterable<Lane>): void {
-    for (const lane of lanes) {
+    for (const { whole: lane } of lanes) {
       lane.markBacklog();
       this.#suspects.wakeLane(lane);
       for (const group of this.#options.workers.groupsOf(lane)) this.wake(group);
@@ -142,15 +145,15 @@ export class Leaser {
     while (!this.#isStopped && group.canLease) {
       const pass = this.#suspects.passForPermits;
       if (pass !== undefined) await pass;
-      if (!(await this.#leaseOnce(group))) return;
+      const turn = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX);
+      if (turn === undefined) return;
+      await this.#leaseOnce(group, turn);
+      if (group.deadline) await this.#unfit.passOver(turn.lanes, group.deadline);
     }
   }
 
-  /** @returns whether another pass makes sense */
-  async #leaseOnce(group: WorkerGroup): Promise<boolean> {
+  async #leaseOnce(group: WorkerGroup, turn: LeaseTurn): Promise<void> {
     const { now } = this.#options;
-    const turn = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX);
-    if (turn === undefined) return false;
     const looked = this.#inTurn(group, turn.lanes);
     const slots = turn.workers
       .map((session) => reservedSlot(session, turn.slots))
@@ -163,6 +166,7 @@ export class Leaser {
     // A worker that polls stands for many clients, which cannot be kept apart.
     const crashes = slots.every(({ session }) => session.isPolling) ? "any" : undefined;
     const among = this.#bad.others;
+    const fit = group.deadline?.fit(looked);
     const looks = looked.map((lane): LaneShare => ({
       laneId: lane.id,
       // Jobs that waited for a limit return to their old places.
@@ -170,6 +174,7 @@ export class Leaser {
       most: slots.length,
       crashes,
       among,
+      fit,
     }));
     let shares;
     let leased;
@@ -184,7 +189,7 @@ export class Leaser {
     const byLane = Map.groupBy(rows, (row) => row.lane_id);
     // The database measures by a clock that may be set: never more than what passed here.
     const searchMs = Math.min(shares.searchMs + leased.searchMs, now() - startMs);
-    this.#notePlaces(looks, byLane, Math.max(0, searchMs));
+    this.#notePlaces(looked, looks, byLane, Math.max(0, searchMs));
     this.#deliver(rows, slots);
     // Reserved during this lease, when its slots seemed taken.
     if (slots.some(({ session }) => session.isReserved)) this.#suspects.wake();
@@ -198,14 +203,13 @@ export class Leaser {
         this.#foundTooFew(lane, looks[index]?.from ?? LANE_HEAD, wakeUps[index] ?? -1);
       });
     }
-    return true;
   }
 
   async #leaseBatches(
     lane: Lane,
     declared: TaskBatch,
     slots: readonly ReservedSlot[],
-  ): Promise<boolean> {
+  ): Promise<void> {
     const { now } = this.#options;
     const startMs = now();
     try {
@@ -215,7 +219,6 @@ export class Leaser {
       return this.#recover(error, [lane], slots);
     }
     if (slots.some(({ session }) => session.isReserved)) this.#suspects.wake();
-    return true;
   }
 
   /** Frees the slots of a lease that failed. @throws its error, unless a bad job was the cause */
@@ -223,10 +226,10 @@ export class Leaser {
     error: unknown,
     lanes: readonly Lane[],
     slots: readonly ReservedSlot[],
-  ): Promise<true> {
+  ): Promise<void> {
     this.#options.workers.unreserve(slots);
     this.failedCount += 1;
-    if (!isOutage(error) && (await this.#bad.findIn(lanes.map(({ id }) => id)))) return true;
+    if (!isOutage(error) && (await this.#bad.findIn(lanes.map(({ id }) => id)))) return;
     throw error;
   }
 
@@ -243,6 +246,7 @@ export class Leaser {
       most: slots.length,
       crashes,
       among: this.#bad.others,
+      fit: slots[0]?.session.deadline?.fit([lane]),
     };
     const { rows } = await this.#lease([share], slots).catch(async (error: unknown) => {
       this.#options.workers.unreserve(slots);
@@ -346,19 +350,21 @@ export class Leaser {
     return { rows: shares, searchMs };
   }
 
-  #notePlaces(looks: readonly LaneShare[], byLane: RowsByLane, searchMs: number): void {
-    const { lanes, now } = this.#options;
-    for (const { laneId, from, most } of looks) {
-      if (from !== LANE_HEAD) continue;
-      const hasMore = leasedCount(byLane, laneId) >= most;
-      lanes.byId(laneId)?.leaseStart.lookedFromHead(searchMs, now(), hasMore);
-    }
-    for (const [laneId, rows] of byLane) {
-      const last = rows.at(-1);
-      if (last !== undefined) {
-        lanes.byId(laneId)?.leaseStart.leased(last.priority, last.queue_position, now());
-      }
-    }
+  /** @param looks in the order of `lanes` */
+  #notePlaces(
+    lanes: readonly Lane[],
+    looks: readonly LaneShare[],
+    byLane: RowsByLane,
+    searchMs: number,
+  ): void {
+    const { now } = this.#options;
+    looks.forEach(({ laneId, from, most }, index) => {
+      const start = lanes[index]?.leaseStart;
+      if (from === LANE_HEAD)
+        start?.lookedFromHead(searchMs, now(), leasedCount(byLane, laneId) >= most);
+      const last = byLane.get(laneId)?.at(-1);
+      if (last !== undefined) start?.leased(last.priority, last.queue_position, now());
+    });
   }
 }
 

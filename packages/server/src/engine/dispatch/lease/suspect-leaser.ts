@@ -7,6 +7,7 @@
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { drainMs, reservedMs, suspectsMax } from "../../domain/suspects.ts";
+import { LANE_HEAD, laneShares } from "../../store/jobs/job-lease.ts";
 import { suspectWaiting, type SuspectRow } from "../../store/jobs/suspect.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
@@ -95,6 +96,18 @@ export class SuspectLeaser {
     }
   }
 
+  /** Reserved for suspects that it has no time for, a worker would run nothing. */
+  async #hasTime({ deadline }: WorkerSession, lane: Lane, crashes: number): Promise<boolean> {
+    const share = {
+      laneId: lane.id,
+      from: LANE_HEAD,
+      most: 1,
+      crashes,
+      fit: deadline?.fit([lane]),
+    };
+    return (await laneShares(this.#options.db, [share], 1)).rows.length > 0;
+  }
+
   /** Starts the suspects of one row where they can start, and reserves workers for the others. */
   async #place(lane: Lane, row: SuspectRow, plan: Plan): Promise<void> {
     const { workers, now, lease } = this.#options;
@@ -106,6 +119,7 @@ export class SuspectLeaser {
     let leftCount = Math.max(1, queuedCount);
     for (const { group, session } of candidates) {
       if (leftCount <= 0) return;
+      if (session.deadline && !(await this.#hasTime(session, lane, crashCount))) continue;
       const room = Math.min(leftCount, roomOf(session, crashCount), LEASE_BATCH_MAX);
       if (room <= 0 || !session.isAvailable || session.isPolling) continue;
       const sinceMs = this.#draining.get(session);

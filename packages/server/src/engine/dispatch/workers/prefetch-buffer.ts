@@ -19,7 +19,7 @@ const REST_MS = 100;
  * spaced would start together. Large jobs keep slots for themselves.
  */
 export function canPrefetch(lane: Lane): boolean {
-  return lane.slots === 1 && !(lane.isLimited && (lane.arePermitsScarce || lane.hasRate()));
+  return lane.slots === 1 && !(lane.isLimited && (lane.whole.arePermitsScarce || lane.hasRate()));
 }
 
 interface Job {

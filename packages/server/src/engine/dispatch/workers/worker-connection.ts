@@ -2,7 +2,7 @@
 import { hasOpaque } from "@baton/sdk/internal";
 
 import { AppError } from "../../../base/errors.ts";
-import { LOG_LINES_PER_ATTEMPT_MAX } from "../../../base/limits.ts";
+import { DELAY_MS_MAX, LOG_LINES_PER_ATTEMPT_MAX } from "../../../base/limits.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
@@ -14,6 +14,7 @@ import { overdueAttemptPut } from "../../store/limits/overdue-attempt.ts";
 import { incidentNote } from "../../store/risk.ts";
 import { secretInputs } from "../../store/secret.ts";
 import { valuesOwn } from "../../store/value-owner.ts";
+import { workerDeadline } from "../../store/worker.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
 import { requireValues } from "../require-values.ts";
@@ -35,6 +36,7 @@ export interface ConnectionParts {
   readonly take: (jobId: string) => Promise<number | undefined>;
   readonly refer: (ref: AttemptRef) => Promise<void>;
   readonly onTransfer: (held: HeldAttempt, isUnderWay: boolean) => void;
+  readonly onDeadline: () => void;
   readonly onDrain: () => void;
   readonly onClosed: (inOrder: boolean) => Promise<void>;
 }
@@ -249,6 +251,18 @@ export class WorkerConnection {
   /** Whether jobs may be ready that the worker can run. */
   get hasBacklog(): boolean {
     return (this.#parts.session.group?.backlogCount ?? 0) > 0;
+  }
+
+  /** Its attempts must time out within this time. @throws AppError invalid_argument */
+  endIn(remainingMs: number): void {
+    const { db, session } = this.#parts;
+    if (session.deadline?.isKnown !== false)
+      throw new AppError("invalid_argument", "Send one deadline, after a hello with has_deadline.");
+    const leftMs = Math.min(DELAY_MS_MAX, Math.max(0, remainingMs));
+    session.deadline.set(leftMs);
+    this.#parts.onDeadline();
+    // Only explanations read the row.
+    void withRetry(db, () => workerDeadline(db, session.id, leftMs)).catch(() => undefined);
   }
 
   /** The worker wants no more jobs. */

@@ -51,6 +51,7 @@ import { admits, referToNewerWorker } from "./opaque-jobs.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 import { WorkerConnection } from "./worker-connection.ts";
+import { WorkerDeadline } from "./worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "./worker-session.ts";
 import type { Workers } from "./workers.ts";
@@ -215,6 +216,14 @@ export class WorkerDoor {
       },
     });
     const inputs = new WorkerInputs(this.#options, secrets, templates, () => session);
+    const deadline =
+      hello.hasDeadline === true
+        ? new WorkerDeadline({
+            now,
+            codeVersions: new Map(Object.entries(hello.codeVersions ?? {})),
+            usualTimeoutMs: (lane) => workers.usualTimeoutMs(lane),
+          })
+        : undefined;
     const session: WorkerSession = new WorkerSession({
       key,
       namespaceId,
@@ -222,7 +231,9 @@ export class WorkerDoor {
       name: hello.name,
       labels,
       slots: hello.slots,
-      prefetch: hello.prefetch,
+      // A job that waits in the worker may no longer fit when a slot is free.
+      prefetch: deadline ? 0 : hello.prefetch,
+      deadline,
       batches: declarationsOf(hello.tasks),
       atMostOnceTasks,
       prefetched: hello.isPrefetchAutomatic === true ? new PrefetchBuffer(now) : undefined,
@@ -422,6 +433,7 @@ export class WorkerDoor {
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       refer: (ref) => referToNewerWorker(this.#options, session, ref),
       onTransfer: (held, isUnderWay) => workers.noteTransfer(held, isUnderWay, now()),
+      onDeadline: () => workers.offer(session),
       onDrain: () => {
         session.isDraining = true;
         session.recall();

@@ -4,6 +4,7 @@ import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../../domain/schedul
 import { hasLabels, type Labels } from "../../domain/wants.ts";
 import type { BacklogCounter, Lane } from "../lane.ts";
 import { canPrefetch } from "./prefetch-buffer.ts";
+import type { WorkerDeadline } from "./worker-deadline.ts";
 import type { SlotCounter, WorkerSession } from "./worker-session.ts";
 
 /** Candidates looked at for one job: enough to spread the load, independent of the number of workers. */
@@ -38,6 +39,8 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   /** Of each of its workers; infinite as long as no lane needs to know. */
   readonly slots: number;
   readonly batches: Declarations;
+  /** Of its only worker. */
+  readonly deadline: WorkerDeadline | undefined;
   readonly lanes: Lane[] = [];
   readonly workers: WorkerSession[] = [];
   /** Whether a lease statement for it is under way. */
@@ -77,7 +80,9 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     policy: SchedulingPolicy = "least-loaded",
     slots = Number.POSITIVE_INFINITY,
     batches: Declarations = NO_DECLARATIONS,
+    deadline?: WorkerDeadline,
   ) {
+    this.deadline = deadline;
     this.batches = structuredClone(batches);
     this.#policy = policy;
     this.slots = slots;
@@ -107,6 +112,8 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   addLane(lane: Lane): void {
     this.lanes.push(lane);
     if (!this.#sizes.includes(lane.slots)) this.#sizes.push(lane.slots);
+    // It keeps no slots for large jobs, which may never fit. So these get the first turn, when all slots are free.
+    if (this.deadline) this.#sizes.sort((a, b) => b - a);
     lane.counters.add(this);
     if (lane.hasBacklog) this.#backlogCount += 1;
   }
@@ -340,7 +347,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
       const workers = this.reserve(jobsMax, slots);
       const ahead = this.#reserveAllAhead(lanes, jobsMax - workers.length);
       if (workers.length + ahead.length === 0) {
-        if (slots > 1) this.#keepSlots(slots);
+        if (slots > 1 && !this.deadline) this.#keepSlots(slots);
         continue;
       }
       this.#nextSize = (index + 1) % this.#sizes.length;

@@ -17,6 +17,7 @@ import type { WorkerKey } from "../../store/worker.ts";
 import type { Lane } from "../lane.ts";
 import { EndingAttempts } from "./ending-attempts.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
+import type { WorkerDeadline } from "./worker-deadline.ts";
 import { StartQueue } from "./start-queue.ts";
 import type { WorkerFigures } from "./worker-tally.ts";
 
@@ -56,6 +57,8 @@ export interface Assignment {
 /** A job on its way down to a worker. */
 export interface JobDelivery extends Assignment {
   readonly input: string;
+  /** For a worker with a deadline. */
+  readonly timeoutMs?: number | undefined;
   /** Values in the input that must not be logged. */
   readonly secrets?: readonly GivenSecret[] | undefined;
 }
@@ -142,6 +145,7 @@ export interface WorkerSessionOptions {
   readonly prefetch: number;
   readonly batches?: Declarations | undefined;
   readonly atMostOnceTasks?: readonly string[] | undefined;
+  readonly deadline?: WorkerDeadline | undefined;
   /** Absent: its prefetch is not automatic. */
   readonly prefetched?: PrefetchBuffer<JobDelivery> | undefined;
   readonly leaseMs: number;
@@ -162,6 +166,7 @@ export class WorkerSession {
   readonly labels: Labels;
   readonly batches: Declarations;
   readonly atMostOnceTasks: readonly string[];
+  readonly deadline: WorkerDeadline | undefined;
   readonly heldBatches = new Map<string, SharedSlots>();
   readonly slots: number;
   readonly leaseMs: number;
@@ -223,6 +228,7 @@ export class WorkerSession {
     this.atMostOnceTasks = options.atMostOnceTasks ?? [];
     this.leaseMs = options.leaseMs;
     this.sink = options.sink;
+    this.deadline = options.deadline;
     this.prefetched = options.prefetched;
     this.accessEnded = options.accessEnded;
     this.#heardAtMs = options.nowMs;
@@ -300,6 +306,7 @@ export class WorkerSession {
       this.isReady &&
       !this.isDraining &&
       !this.isPaused &&
+      this.deadline?.isKnown !== false &&
       !this.isLost &&
       !this.isClosed &&
       !this.sink.isFull &&

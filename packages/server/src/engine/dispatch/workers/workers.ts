@@ -3,7 +3,11 @@ import { Histogram } from "@baton/sdk/metrics";
 
 import { STATEMENT_SECONDS } from "../../../base/batch-measure.ts";
 import { connectionReplaced } from "../../../base/errors.ts";
-import { DELIVERY_MS_MAX, JOBS_PER_MESSAGE_MAX } from "../../../base/limits.ts";
+import {
+  ATTEMPT_TIMEOUT_MS_DEFAULT,
+  DELIVERY_MS_MAX,
+  JOBS_PER_MESSAGE_MAX,
+} from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
@@ -35,6 +39,8 @@ export interface WorkersOptions {
   readonly now: () => number;
   /** @default least-loaded */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
+  /** Of attempts whose job and task have none; 0 is no limit. @default ATTEMPT_TIMEOUT_MS_DEFAULT */
+  readonly usualAttemptTimeoutMs?: (() => number) | undefined;
   readonly onError: (error: unknown) => void;
   /** Absent: nothing is traced. */
   readonly spans?: JobSpans | undefined;
@@ -133,6 +139,16 @@ export class Workers {
     return this.#byId.get(id);
   }
 
+  /** Of the attempts of a task whose jobs have none; 0 is no limit. */
+  usualTimeoutMs({ namespaceId, task }: Pick<Lane, "namespaceId" | "task">): number {
+    const { lanes, usualAttemptTimeoutMs } = this.#options;
+    return (
+      lanes.task(namespaceId, task)?.attemptTimeoutMs ??
+      usualAttemptTimeoutMs?.() ??
+      ATTEMPT_TIMEOUT_MS_DEFAULT
+    );
+  }
+
   /** Groups of connected workers that can run a lane. */
   groupsOf(lane: Lane): readonly WorkerGroup[] {
     return this.#groupsOf.get(lane) ?? NO_GROUPS;
@@ -228,12 +244,17 @@ export class Workers {
     // It may have brought suspects along from another connection.
     session.setReserved(session.suspects.size > 0);
     session.isReady = true;
-    session.wakePrefetcher?.();
-    this.#onSuspects(session);
     // Now that it was welcomed it can be told to end.
     this.#pause(session);
-    session.group?.recount();
+    this.offer(session);
     if (this.#reconcileAgain.delete(session)) this.reconcile(session.id);
+  }
+
+  /** A worker may take jobs from now on. */
+  offer(session: WorkerSession): void {
+    session.wakePrefetcher?.();
+    this.#onSuspects(session);
+    session.group?.recount();
   }
 
   /** Ends a worker's stream and forgets the worker, which reconnects. */
@@ -263,14 +284,15 @@ export class Workers {
   reserveFor(lane: Lane, priority?: number): ReservedSlot | undefined {
     if (lane.hasBacklog) return undefined;
     for (const group of this.groupsOf(lane)) {
-      if (group.backlogCount > 0 || group.takesBatches(lane)) continue;
+      if (group.backlogCount > 0 || group.deadline || group.takesBatches(lane)) continue;
       const session = group.pick(priority, lane.slots);
       if (session === undefined) continue;
       session.reserve(lane.slots);
       return reservedSlot(session, lane.slots);
     }
     for (const group of this.groupsOf(lane)) {
-      const session = group.backlogCount > 0 ? undefined : group.reserveAhead(lane);
+      const session =
+        group.backlogCount > 0 || group.deadline ? undefined : group.reserveAhead(lane);
       if (session !== undefined) return reservedAhead(session);
     }
     return undefined;
@@ -316,7 +338,7 @@ export class Workers {
     if (jobs.length === 0) return;
     for (const job of jobs) this.#hold(session, job);
     this.#options.spans?.leased(jobs, session.name);
-    session.sink.jobs(jobs);
+    session.sink.jobs(session.deadline?.withTimeouts(jobs) ?? jobs);
     if (session.sink.isFull) session.group?.recount();
   }
 
@@ -435,7 +457,8 @@ export class Workers {
           delivered.push({ ...job, input });
         }
       }
-      if (delivered.length > 0) session.sink.jobs(delivered);
+      if (delivered.length > 0)
+        session.sink.jobs(session.deadline?.withTimeouts(delivered) ?? delivered);
     }
   }
 
@@ -455,7 +478,15 @@ export class Workers {
   }
 
   #group(
-    { namespaceId, labels: ownLabels, slots: ownSlots, isPolling, batches }: WorkerSession,
+    {
+      namespaceId,
+      labels: ownLabels,
+      slots: ownSlots,
+      isPolling,
+      batches,
+      deadline,
+      id,
+    }: WorkerSession,
     tasks: readonly string[],
     queues: readonly string[],
   ): WorkerGroup {
@@ -470,7 +501,14 @@ export class Workers {
     // Who polls asks for jobs, whatever these take.
     const isSized = this.#sizedNamespaces.has(namespaceId) && !isPolling;
     const slots = isSized ? ownSlots : Number.POSITIVE_INFINITY;
-    const key = JSON.stringify([namespaceId, ...names, labels, isSized ? slots : 0, [...batches]]);
+    const key = JSON.stringify([
+      namespaceId,
+      ...names,
+      labels,
+      isSized ? slots : 0,
+      [...batches],
+      deadline && id,
+    ]);
     const known = this.#groups.get(key);
     if (known !== undefined) return known;
     const group = new WorkerGroup(
@@ -483,6 +521,7 @@ export class Workers {
       this.#options.schedulingPolicy,
       slots,
       batches,
+      deadline,
     );
     this.#groups.set(key, group);
     for (const lane of this.#options.lanes.all()) {
@@ -493,8 +532,10 @@ export class Workers {
 
   #dropGroup(group: WorkerGroup): void {
     this.#groups.delete(group.key);
-    for (const lane of group.lanes) {
+    for (const seen of group.lanes) {
+      const lane = seen.whole;
       lane.counters.delete(group);
+      lane.closeView(seen);
       this.#groupsOf.set(
         lane,
         this.groupsOf(lane).filter((other) => other !== group),
@@ -503,7 +544,7 @@ export class Workers {
   }
 
   #link(group: WorkerGroup, lane: Lane): void {
-    group.addLane(lane);
+    group.addLane(group.deadline ? lane.openView() : lane);
     const groups = this.groupsOf(lane);
     const { prefers } = lane.wants;
     // The first one with a free slot gets a job.

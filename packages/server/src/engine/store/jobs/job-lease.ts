@@ -25,6 +25,7 @@ import { runsLongWith, runsWith } from "./lease-batch.ts";
 import { jobColumns, leaseTransition } from "./lease-transition.ts";
 import type { OwnerColumns } from "./owner.ts";
 import { hasCode, isSuspect } from "./suspect.ts";
+import { fitsInto, type TimeFit } from "./time-fit.ts";
 
 /** What its worker is told of a job, without its input. */
 interface JobRow {
@@ -85,7 +86,12 @@ export interface LaneShare {
   readonly crashes?: number | "any" | undefined;
   /** The same in all shares of a statement. Absent: all jobs. */
   readonly among?: Among | undefined;
+  /** The same in all shares of a statement. Absent: the workers have no deadline. */
+  readonly fit?: TimeFit | undefined;
 }
+
+/** Which of the ready jobs a lease may take. */
+export type JobChoice = Pick<LaneShare, "among" | "fit">;
 
 /** What a statement found that looks for ready jobs, and what the search cost. */
 export interface Search<Row> {
@@ -324,9 +330,10 @@ export function openLane(shares: readonly LaneShare[]): Statement {
 
 /** The condition that a row called `job` can be leased from {@link openLane}. */
 export function isReadyIn(shares: readonly LaneShare[]): Statement {
-  const { crashes, among } = shares[0] ?? {};
+  const { crashes, among, fit } = shares[0] ?? {};
+  const canStart = fit === undefined ? isReady : sql`${isReady} and ${fitsInto(fit)}`;
   const isTaken =
-    among === undefined ? isReady : sql`${isReady} and ${isAmong(sql`job.id`, among)}`;
+    among === undefined ? canStart : sql`${canStart} and ${isAmong(sql`job.id`, among)}`;
   if (crashes === undefined) return sql`${isTaken} and not ${isSuspect}`;
   if (crashes === "any") return isTaken;
   return sql`${isTaken} and ${isSuspect} and job.crash_count = ${crashes}`;
@@ -334,8 +341,9 @@ export function isReadyIn(shares: readonly LaneShare[]): Statement {
 
 /** The name of a prepared statement that contains {@link isReadyIn}. */
 export function nameFor(shares: readonly LaneShare[], statement: string): string {
-  const { crashes, among } = shares[0] ?? {};
-  const name = among === undefined ? statement : `${statement}_among`;
+  const { crashes, among, fit } = shares[0] ?? {};
+  const stem = fit === undefined ? statement : `${statement}_fit`;
+  const name = among === undefined ? stem : `${stem}_among`;
   if (crashes === undefined) return name;
   return crashes === "any" ? `${name}_any` : `${name}_suspects`;
 }

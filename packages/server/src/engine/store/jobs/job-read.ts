@@ -416,6 +416,7 @@ function toSpec(row: JobRow): JobSpec {
     traceParent: _trace,
     callerTasks: _tasks,
     mapping: _mapping,
+    nextStep: _nextStep,
     effectKey: _key,
     hasStreams: _hasStreams,
     afterIds: _after,

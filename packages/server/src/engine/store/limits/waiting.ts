@@ -12,6 +12,7 @@ import type { Permits } from "../../domain/job-limit.ts";
 import { jobsForBatches } from "../batches/batch-permit.ts";
 import { insertJobEvents } from "../event.ts";
 import { isReadyIn, nameFor, openLane, type LaneShare } from "../jobs/job-lease.ts";
+import { fitsInto, type TimeFit } from "../jobs/time-fit.ts";
 import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
 import type { KeyChange } from "./permit.ts";
 
@@ -53,11 +54,13 @@ export function readyLock(
  * Lets jobs that wait for keys return to their lines, as far as the keys have permits left.
  *
  * @param changes distinct keys
+ * @param fit only jobs that fit into this
  * @returns the lanes of the jobs that returned
  */
 export async function waitingReturn(
   tx: Db,
   changes: readonly Pick<KeyChange, "key" | "wake">[],
+  fit?: TimeFit,
 ): Promise<readonly number[]> {
   const rows = await tx.query<{ readonly lane_id: number }>(
     sql`
@@ -99,7 +102,7 @@ export async function waitingReturn(
        cross join lateral (
                select job.id
                  from baton.job
-                where job.waits_for = room.key and job.lane_id = lane.lane_id
+                where job.waits_for = room.key and job.lane_id = lane.lane_id ${fit ? sql`and ${fitsInto(fit)}` : sql``}
                 order by - job.priority, job.queue_position
                 limit greatest(0, case when room.counts_batches then ${jobsForBatches(sql`room.wake`, sql`lane.lane_id`)} else room.wake end)
                   for update skip locked
@@ -123,7 +126,7 @@ export async function waitingReturn(
     told as (${insertJobEvents(sql`moved`, "queued")}
     )
     select distinct lane_id from moved`,
-    "waiting_return",
+    fit ? "waiting_return_fit" : "waiting_return",
   );
   return rows.map((row) => row.lane_id);
 }

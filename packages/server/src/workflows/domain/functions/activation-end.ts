@@ -1,6 +1,9 @@
 /** What follows when the job that runs a durable function has ended. docs/protocol.md lists its results. */
+import { cutText, storableText } from "../../../base/cut-text.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
+import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
 import type { Ended } from "../decision.ts";
 import { warn } from "../repairs/unresolved.ts";
 import type { WakeUp } from "./checked-record.ts";
@@ -81,6 +84,17 @@ function planProbe({ own, facts, timers }: FunctionDraft): void {
   timers.push({ step: 0, what: "wake", dueMs: own.probe.dueMs });
 }
 
+function nextStepOf(given: unknown): NextStep | undefined {
+  const { name, timeoutMs, codeVersion } = isJsonObject(given) ? given : {};
+  if (typeof name !== "string" || typeof timeoutMs !== "number") return undefined;
+  const storable = (text: string): string => storableText(cutText(text, NAME_CHARACTERS_MAX));
+  return {
+    name: storable(name),
+    timeoutMs,
+    codeVersion: typeof codeVersion === "string" ? storable(codeVersion) : "",
+  };
+}
+
 function returned(run: FunctionDraft, given: unknown): void {
   const { own, state } = run;
   const result = isJsonObject(given) ? given : {};
@@ -95,7 +109,12 @@ function returned(run: FunctionDraft, given: unknown): void {
   const hasReadAll = closing.unread.length === 0 && !closing.isUnsure;
   if (typeof warning === "string") warn(state, warning);
   own.isDurable ||= result["rules"] === "durable" || undefined;
-  if (kind === "held") return;
+  if (kind === "held") {
+    // What the function has not seen yet may cancel that step.
+    if (typeof revision === "number" && own.newsRevision <= revision)
+      run.nextStep = nextStepOf(result["nextStep"]);
+    return;
+  }
   if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
     [own.seenRevision, own.probe] = [revision, undefined];
     own.hasCaught = result["hasCaught"] === true || undefined;

@@ -117,12 +117,14 @@ export function activate(run: FunctionDraft, input: string, generation: number):
   const { action } = program.steps[FUNCTION_STEP] ?? {};
   if (action?.kind !== "job") throw new Error("the program of a function has no job");
   const isFirst = own.jobId === undefined && run.records.length === 0;
+  const nextStep = run.records.length === 0 ? run.nextStep : undefined;
   const job = {
     id: facts.newId(),
     step: run.nextPlace(FUNCTION_STEP),
     revision: facts.revision,
     isFirst,
     isProbe: run.isProbing || undefined,
+    ...(nextStep && { hasNextStep: true }),
   };
   Object.assign(own, { job, jobId: job.id, seenRevision: 0 });
   const told = {
@@ -139,6 +141,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
     ...action.job,
     input: JSON.stringify(told),
     ...(state.mapping && { mapping: currentMapping(state.mapping, input) }),
+    ...(nextStep && { nextStep }),
     resultBytesMax: facts.payloadBytesMax + ENVELOPE_BYTES,
   };
   run.jobs.push({ id: job.id, step: job.step, branch: undefined, job: spec, delayMs: undefined });

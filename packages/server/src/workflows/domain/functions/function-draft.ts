@@ -1,4 +1,5 @@
 /** The run of a durable function during one decision: its state, and what must be written. */
+import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../program.ts";
@@ -80,6 +81,8 @@ export class FunctionDraft {
   readonly plan: PlannedStep[] = [];
   /** A worker checks whether its code fits. */
   isProbing = false;
+  /** For the job that this decision starts. It is not stored, because whatever happens later may change it. */
+  nextStep: NextStep | undefined;
   isResumed = false;
   /** The reason for which the run pauses itself. */
   pause: string | undefined;

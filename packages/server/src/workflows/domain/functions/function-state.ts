@@ -112,6 +112,8 @@ export interface Activation {
   readonly isFirst: boolean;
   /** It only checks whether the code fits the history. */
   readonly isProbe?: boolean | undefined;
+  /** It was made for a worker that has time for a certain step. */
+  readonly hasNextStep?: boolean | undefined;
   /** The run has cancelled the job, and disregards its outcome. */
   isStopping?: boolean;
 }

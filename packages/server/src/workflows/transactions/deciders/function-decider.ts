@@ -1,4 +1,5 @@
 /** Decides about the locked run of a durable function. */
+import { nextStepForget } from "../../../engine/store/jobs/time-fit.ts";
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -93,6 +94,9 @@ export const FUNCTION_DECIDER: Decider = {
     if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
     if (run.own.hasLimits === true && happenings.some(({ kind }) => kind === "woken"))
       turnsCame(run, await claimTakeDue(tx, row.id, row.now_ms));
+    // Any worker may deliver news. A signal that wins a race would otherwise wait for ever behind a step that never fits.
+    if (run.own.job?.hasNextStep === true && run.records.length > 0)
+      await nextStepForget(tx, run.own.job.id);
     const mustRun = isDue(run);
     const mustCheck = updatePin(run);
     if (mustRun || mustCheck) {

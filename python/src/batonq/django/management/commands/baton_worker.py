@@ -10,7 +10,7 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
 
 from batonq import BatonError, Worker
-from batonq.__main__ import add_worker_arguments
+from batonq.__main__ import add_worker_arguments, take_lifetime
 from batonq.dev import watched
 from batonq.dev.watch import Watcher
 from batonq.django import embedded, outbox
@@ -25,6 +25,7 @@ from batonq.django.settings import (
 )
 from batonq.django.worker import discover, queues_of
 from batonq.embed import process
+from batonq.link.lifetime import ENDLESS
 from batonq.middleware import read_around
 from batonq.worker.job_log import log_by_default
 from batonq.worker.settings import WorkerOptions
@@ -35,6 +36,7 @@ _NO_TASKS = "Found no tasks. Put them in an app's tasks.py, or name their module
 class Command(BaseCommand):
     help = "Runs the project's tasks and workflows, and relays its outbox, until it is stopped."
     requires_migrations_checks = True
+    _lifetime = ENDLESS
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         parser.add_argument(
@@ -50,6 +52,10 @@ class Command(BaseCommand):
 
     def execute(self, *args: Any, **flags: Any) -> None:
         process.has_own_worker = True
+        try:
+            self._lifetime = take_lifetime(flags)
+        except BatonError as error:
+            raise CommandError(error.message) from error
         # Before the checks, which import code that may be broken.
         if flags.get("watch") and not watched.is_watched():
             if embed_options() is not None:
@@ -63,7 +69,7 @@ class Command(BaseCommand):
             raise CommandError('With BATON["eager"], tasks run where they are enqueued.')
         tasks = discover(flags["modules"])
         looks_up = has_backend() and not flags["no_path_lookup"]
-        if not tasks and not looks_up:
+        if not tasks and (not looks_up or self._lifetime != ENDLESS):
             raise CommandError(_NO_TASKS)
         try:
             options = _options_of(flags)
@@ -108,7 +114,7 @@ class Command(BaseCommand):
         if lookups:
             Thread(target=lookup.run, args=[add], name="baton-lookup", daemon=True).start()
         watched.report_start(worker._connected, worker.drain)
-        worker.run()
+        worker._run_for(self._lifetime)
 
 
 def _options_of(flags: dict[str, Any]) -> dict[str, Any]:

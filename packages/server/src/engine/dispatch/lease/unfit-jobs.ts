@@ -1,0 +1,32 @@
+/**
+ * A free permit returns one waiting job to its line. If that job is too long for a worker with a deadline, the permit would stay unused
+ * while shorter jobs wait behind it. So one of those returns too. An ordered key is not affected: its jobs wait for turns.
+ */
+import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import { unfitKeys } from "../../store/jobs/time-fit.ts";
+import { waitingReturn } from "../../store/limits/waiting.ts";
+import type { Lane } from "../lane.ts";
+import type { LoopParts } from "../loops/due-batches.ts";
+import type { WorkerDeadline } from "../workers/worker-deadline.ts";
+
+export class UnfitJobs {
+  readonly #parts: LoopParts;
+  /** By view and key. Once for the same jobs: one that returns and still cannot start would go back and forth. */
+  readonly #passed = new WeakMap<Lane, ReadonlyMap<string, string>>();
+
+  constructor(parts: LoopParts) {
+    this.#parts = parts;
+  }
+
+  /** @param views that a lease has just looked at */
+  async passOver(views: readonly Lane[], deadline: WorkerDeadline): Promise<void> {
+    const { db, announce } = this.#parts;
+    for (const view of views.filter(({ isLimited, hasBacklog }) => isLimited && !hasBacklog)) {
+      const fit = deadline.fit([view]);
+      const keys = await unfitKeys(db, view.id, fit, LEASE_BATCH_MAX);
+      const news = keys.filter(({ key, version }) => this.#passed.get(view)?.get(key) !== version);
+      if (news.length > 0) announce({ requeuedLaneIds: await waitingReturn(db, news, fit) });
+      this.#passed.set(view, new Map(keys.map(({ key, version }) => [key, version])));
+    }
+  }
+}

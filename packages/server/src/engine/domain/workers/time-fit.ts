@@ -1,0 +1,45 @@
+/** Whether a job fits into the time of a worker with a deadline. `store/jobs/time-fit.ts` has the same rule for leases. */
+
+/** The step before which a worker has handed a function over, for lack of time. */
+export interface NextStep {
+  readonly name: string;
+  /** 0: none. */
+  readonly timeoutMs: number;
+  /** Of that worker. Other code may have another timeout. */
+  readonly codeVersion: string;
+}
+
+/** What a function needs beyond its next step. Without it, a worker would get back the function that it has just handed over. */
+export const REPLAY_MS = 250;
+
+/** Of the workers of a lane, if none without a deadline takes jobs. */
+export interface WorkerTimes {
+  /** The most that one had in the last day. */
+  readonly longestMs: number;
+  /** The most that one has now. Absent: none is connected. */
+  readonly leftMs: number | undefined;
+}
+
+export interface TimeNeed {
+  /** 0: none. */
+  readonly timeoutMs: number;
+  /** Of a function. */
+  readonly step?: string | undefined;
+}
+
+/** Why no worker has the time for a job, if that is so. */
+export function missingTimeText(
+  { timeoutMs, step }: TimeNeed,
+  { longestMs, leftMs = Infinity }: WorkerTimes,
+): string | undefined {
+  const neededMs = (timeoutMs || Infinity) + (step === undefined ? 0 : REPLAY_MS);
+  const subject = step === undefined ? "The job" : `The step ${JSON.stringify(step)}`;
+  const need = `${subject} has ${timeoutMs === 0 ? "no timeout" : `a timeout of ${timeoutMs} ms`}`;
+  if (neededMs > longestMs)
+    return (
+      `${need}, and never fits: its workers have deadlines, which left them at most ${longestMs} ms. ` +
+      `Set a shorter ${step === undefined ? "attempt timeout" : "timeout"}, or start a worker with more time.`
+    );
+  if (neededMs <= leftMs) return undefined;
+  return `${need}, and the connected workers reach their deadlines before that. It waits for the next worker.`;
+}
