@@ -350,6 +350,16 @@ proves(theGate("generated code"), {
     files: { [`${GENERATED}/admin.ts`]: undefined },
     says: /sdk\/src\/gen\/baton\/v1\/admin\.ts is missing/,
   },
+  "a dependency that the root lacks": {
+    files: {
+      "packages/tasks/package.json": (text) => text.replace('"zod":', '"zz": "1.0.0", "zod":'),
+    },
+    says: /^package\.json differs/m,
+  },
+  "an entry point that an install from git lacks": {
+    files: { "scripts/bundled/sdk/package.json": (text) => text.replace('"./time"', '"./zz"') },
+    says: /bundled\/sdk\/package\.json differs/,
+  },
   "a file without a contract": {
     files: { [`${GENERATED}/zz.ts`]: "export {};\n" },
     says: /sdk\/src\/gen\/baton\/v1\/zz\.ts comes from no contract/,

@@ -1,4 +1,4 @@
-/** `npm run gen`: writes the code generated from proto/; `--check` only compares and names what differs. */
+/** `npm run gen`: writes the generated code and manifests; `--check` only compares and names what differs. */
 import { dirname } from "node:path";
 
 import { generatedDifferences, writeGenerated } from "./gates/generated.ts";

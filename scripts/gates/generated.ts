@@ -1,9 +1,10 @@
-/** The code in the `gen` folders of the packages, generated from proto/, the schemas of REST and the option tables. */
+/** The code in the `gen` folders of the packages, generated from proto/, the schemas of REST and the option tables; and the generated manifests. */
 import { globSync, readFileSync } from "node:fs";
 import { cp, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 
+import { generatedManifests } from "../build/manifests.ts";
 import { runTool } from "./run-tool.ts";
 
 const TEMPLATES = "proto/buf.gen*.yaml";
@@ -19,6 +20,7 @@ const PRINTED = {
 
 /** Writes the generated code of a clone anew; files that no contract gives any more go away. */
 export async function writeGenerated(root: string): Promise<void> {
+  for (const [file, text] of generatedManifests(root)) await writeFile(join(root, file), text);
   await withFresh(root, async (fresh) => {
     for (const folder of globSync(GENERATED, { cwd: fresh })) {
       await rm(join(root, folder), { recursive: true, force: true });
@@ -30,8 +32,9 @@ export async function writeGenerated(root: string): Promise<void> {
 /** Compares the generated code of a clone with what its contracts give. */
 export async function generatedDifferences(root: string): Promise<readonly string[]> {
   return withFresh(root, (fresh) => {
-    const before = generatedFiles(root);
-    const now = generatedFiles(fresh);
+    const manifests = generatedManifests(root);
+    const before = generatedFiles(root, [...manifests.keys()]);
+    const now = new Map([...generatedFiles(fresh), ...manifests]);
     return [...new Set([...before.keys(), ...now.keys()])]
       .filter((file) => before.get(file) !== now.get(file))
       .map((file) => {
@@ -86,7 +89,7 @@ async function print(root: string, script: string, file: string): Promise<void> 
   await writeFile(file, output);
 }
 
-function generatedFiles(root: string): ReadonlyMap<string, string> {
-  const files = globSync(`${GENERATED}/**/*.{ts,py}`, { cwd: root });
+function generatedFiles(root: string, more: readonly string[] = []): ReadonlyMap<string, string> {
+  const files = globSync([`${GENERATED}/**/*.{ts,py}`, ...more], { cwd: root });
   return new Map(files.map((file) => [file, readFileSync(join(root, file), "utf8")]));
 }
