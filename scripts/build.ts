@@ -1,7 +1,8 @@
 /**
  * `npm run build`: compiles the packages into their `dist`, each after those that it imports. `npm run build -- sdk`
  * compiles that package and what it imports; `npm run build -- dashboard` builds the dashboard alone, and `-- site` the manual;
- * `npm run build -- root` also assembles the package that an install from git gets. `server --no-site` leaves out the manual.
+ * `npm run build -- root` also assembles the package that an install from git gets, and `-- light` the light server.
+ * `server --no-site` leaves out the manual.
  */
 import { cp, glob, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -14,10 +15,13 @@ import { vendorLibraries } from "./build/vendor.ts";
 import { runTool } from "./gates/run-tool.ts";
 
 const root = dirname(import.meta.dirname);
-const wanted = process.argv[2] ?? "server";
+const isLight = process.argv[2] === "light";
+const wanted = isLight ? "server" : (process.argv[2] ?? "server");
 const last = [...PACKAGES, "root"].indexOf(wanted);
 if (last === -1 && !["dashboard", "site"].includes(wanted)) {
-  throw new Error(`Expected one of ${PACKAGES.join(", ")}, dashboard, site, root, got ${wanted}`);
+  throw new Error(
+    `Expected one of ${PACKAGES.join(", ")}, dashboard, site, root, light, got ${wanted}`,
+  );
 }
 for (const name of PACKAGES.slice(0, last + 1)) {
   const folder = join("packages", name);
@@ -47,6 +51,11 @@ if (["server", "site", "root"].includes(wanted) && !process.argv.includes("--no-
   console.log(`${BUILT_SITE} is built`);
 }
 if (wanted === "root") assembleRootPackage(root);
+if (isLight) {
+  const { buildLightPackage, LIGHT_PACKAGE } = await import("./build/light-package.ts");
+  await buildLightPackage(root);
+  console.log(`${LIGHT_PACKAGE} is built`);
+}
 
 /** For clients and workers in other languages. */
 async function copyProtos(folder: string): Promise<void> {

@@ -56,17 +56,25 @@ function keepPlaces(dist: string, outdir: string): Plugin {
         // A library that is compiled into another package has the same banner.
         const text = (await readFile(path, "utf8")).replace(BANNER, "");
         if (!path.startsWith(dist)) return { contents: text };
-        const at = (file: string): string =>
-          `process.getBuiltinModule("path").join(__dirname, ${JSON.stringify(relative(outdir, file))})`;
-        const contents = text
-          .replaceAll("import.meta.dirname", at(dirname(path)))
-          .replaceAll("import.meta.filename", at(path))
-          .replaceAll(
-            "import.meta.url",
-            `process.getBuiltinModule("url").pathToFileURL(${at(path)}).href`,
-          );
-        return { contents };
+        return { contents: asModuleAt(relative(outdir, path), text) };
       });
     },
   };
+}
+
+/** Rewrites `import.meta` in a module's code. @param file where the module seems to be, from the folder of its bundle */
+export function asModuleAt(file: string, code: string): string {
+  return code
+    .replaceAll("import.meta.dirname", pathCode(dirname(file)))
+    .replaceAll("import.meta.filename", pathCode(file))
+    .replaceAll("import.meta.url", urlCode(file));
+}
+
+/** An expression for the URL of a file. @param file from the folder of the bundle */
+export function urlCode(file: string): string {
+  return `process.getBuiltinModule("url").pathToFileURL(${pathCode(file)}).href`;
+}
+
+function pathCode(file: string): string {
+  return `process.getBuiltinModule("path").join(__dirname, ${JSON.stringify(file)})`;
 }

@@ -6,7 +6,7 @@
 import { cpSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 
-import { build, type Plugin } from "esbuild";
+import { build, type OnResolveArgs, type Plugin } from "esbuild";
 
 /** By package. */
 const VENDORED: Readonly<Record<string, readonly string[]>> = {
@@ -60,7 +60,7 @@ export async function vendorLibraries(root: string, name: string): Promise<void>
     lineLimit: 200,
     metafile: true,
     logLevel: "error",
-    plugins: [entriesFrom(root)],
+    plugins: [withNamedExports(root, ({ kind }) => kind === "entry-point")],
   });
   writeFileSync(join(dist, "vendor/LICENSES.txt"), licensesOf(root, Object.keys(metafile.inputs)));
   if (libraries.includes("@fastify/swagger-ui")) {
@@ -85,12 +85,15 @@ function redirectImports(file: string, libraries: readonly string[], outdir: str
 }
 
 /** Each entry exports the names that Node finds in its library. esbuild alone gives CommonJS only a default export. */
-function entriesFrom(resolveDir: string): Plugin {
+export function withNamedExports(
+  resolveDir: string,
+  isEntry: (one: OnResolveArgs) => boolean,
+): Plugin {
   return {
     name: "entries",
     setup: (bundler) => {
-      bundler.onResolve({ filter: /^[^.]/ }, ({ kind, path }) =>
-        kind === "entry-point" || path === "ssh2" ? { path, namespace: "made" } : undefined,
+      bundler.onResolve({ filter: /^[^.]/ }, (one) =>
+        isEntry(one) || one.path === "ssh2" ? { path: one.path, namespace: "made" } : undefined,
       );
       bundler.onLoad({ filter: /./, namespace: "made" }, async ({ path }) => {
         // It has native code, and dockerode needs it only for ssh:// addresses, which Baton does not take.

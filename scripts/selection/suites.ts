@@ -29,7 +29,9 @@ export const SUITES: readonly Suite[] = [
     tests: ["test/install/*.slow.test.ts"],
     inputs: [
       ...PACKAGING,
-      "scripts/build/entries.ts",
+      "scripts/build/{entries,light-package,manifests}.ts",
+      "packages/{sdk/src/plugins/left-out-libraries,tasks/src/require-library}.ts",
+      `${SERVER}/startup/server-plugins.ts`,
       "package.json",
       "{packages,scripts/bundled}/*/package.json",
       "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",

@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
+import { LIGHT_PACKAGE } from "../../scripts/build/light-package.ts";
 import { PACKAGES } from "../../scripts/build/root-package.ts";
 import { publishedManifest } from "../../scripts/pack-manifest.mjs";
 import { emptyProject, run, type Project } from "../../scripts/release/project.ts";
@@ -25,12 +26,19 @@ export async function installExamples(folder: string, names: readonly string[]):
 }
 
 /** @returns the paths of the tarballs */
-export async function packInto(project: Project): Promise<readonly string[]> {
+export async function packInto(
+  project: Project,
+  target: "server" | "light" = "server",
+): Promise<readonly string[]> {
   const copy = copyWorkingTree(ROOT);
   try {
-    const build = ["--conditions=source", "scripts/build.ts", "server", "--no-site"];
+    const build = ["--conditions=source", "scripts/build.ts", target, "--no-site"];
     await run({ ...project, cwd: copy }, process.execPath, ...build);
-    const folders = PACKAGES.map((name) => path.join(copy, "packages", name));
+    const places =
+      target === "light"
+        ? ["packages/sdk", LIGHT_PACKAGE]
+        : PACKAGES.map((name) => `packages/${name}`);
+    const folders = places.map((place) => path.join(copy, place));
     // Without their scripts, packing does not build them again.
     for (const file of folders.map((folder) => path.join(folder, "package.json")))
       writeFileSync(file, publishedManifest(readFileSync(file, "utf8")));

@@ -128,3 +128,4 @@ export type { GuestWorker } from "./worker/worker.ts";
 export { resolverOptions } from "./worker/isolate/resolver-options.ts";
 export { batchText, deliveryText } from "./portable/relation-text.ts";
 export { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./transport/web-socket.ts";
+export { leftOutProblem } from "./plugins/left-out-libraries.ts";

@@ -8,6 +8,7 @@ import { containerSpec } from "./container/spec.ts";
 import { sweepOrphans } from "./container/sweep-orphans.ts";
 import type { Runner } from "./container/runner.ts";
 import { fatal } from "./faults.ts";
+import { refuseLeftOut } from "./require-library.ts";
 
 const LEASE_MS_DEFAULT = 60_000;
 const REQUEST_TIMEOUT_MS_DEFAULT = 30_000;
@@ -24,6 +25,8 @@ const CANCEL_GRACE_MS = 30_000;
 export function containerTask(options: ContainerOptions) {
   const { installation = "default", leaseMs = LEASE_MS_DEFAULT } = options;
   const permitted = permissionCheck(options);
+  const client = options.kubernetes === undefined ? "dockerode" : "@kubernetes/client-node";
+  refuseLeftOut("The container task", client);
   let loaded: Runner | undefined;
   const runner = async (): Promise<Runner> => (loaded ??= await loadRunner(options));
   void sweepOrphans(runner, { installation, leaseMs, signal: options.signal });

@@ -12,6 +12,7 @@ import { pathToFileURL } from "node:url";
 import type { TsConfigResult } from "get-tsconfig";
 
 import { isNativeModule } from "./is-native-module.ts";
+import { refuseLeftOut } from "./require-library.ts";
 
 export const TYPESCRIPT = /\.([cm]?ts|tsx)$/;
 
@@ -22,6 +23,7 @@ export async function importFile(path: string): Promise<unknown> {
   const file = await realpath(path);
   const url = pathToFileURL(file).href;
   if (!TYPESCRIPT.test(file)) return importWithoutHooks(url);
+  refuseLeftOut("TypeScript", "tsx");
   const { findTsconfig } = await import("./find-tsconfig.ts");
   let found: TsConfigResult | undefined;
   try {

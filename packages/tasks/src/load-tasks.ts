@@ -170,6 +170,8 @@ async function importProblem(file: string, cause: unknown): Promise<string> {
   }
   const code = "code" in cause ? String(cause.code) : "";
   switch (code) {
+    case "library_missing":
+      return cause.message;
     case "MODULE_NOT_FOUND":
     case "ERR_MODULE_NOT_FOUND": {
       const [missing] = cause.message.replace("\nRequire stack:\n-", " imported from").split("\n");

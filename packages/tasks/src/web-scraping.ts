@@ -8,6 +8,7 @@ import { IsolatedPool, IsolationError, moduleBeside } from "./isolation/isolated
 import { joined, shown, URL_CHARACTERS_MAX, USER_AGENT, type Network } from "./network/network.ts";
 import { fetchedOrThrow } from "./network/response-status.ts";
 import type { Page, PageRequest } from "./page/extract-page.ts";
+import { refuseLeftOut } from "./require-library.ts";
 import { createRobots } from "./robots.ts";
 import { orTestData, TEST_RESULT, TEST_RUN } from "./test-data.ts";
 
@@ -108,6 +109,7 @@ export function webScrapingTask(network: Network) {
     input: orTestData(input, (url) => ({ url })),
     async run(request, ctx) {
       if (request === TEST_RUN) return TEST_RESULT;
+      refuseLeftOut("This task", "cheerio");
       const { signal } = ctx;
       const userAgent = request.userAgent ?? USER_AGENT;
       const response = await network.request({

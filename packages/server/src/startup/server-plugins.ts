@@ -1,6 +1,8 @@
 import type { Plugin } from "@baton/sdk";
+import { leftOutProblem } from "@baton/sdk/internal";
 import type { Logger } from "pino";
 
+import { AppError } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import { incidentNote } from "../engine/store/risk.ts";
 import { kafkaPlugin, type KafkaParts } from "../kafka/kafka-plugin.ts";
@@ -16,6 +18,7 @@ export async function startServerPlugins(
   kafkaParts: () => KafkaParts,
   more: readonly Plugin[] = [],
 ): Promise<Plugins> {
+  requireBrokerClients(config);
   const onUnroutable = async (address: string): Promise<void> =>
     incidentNote(kafkaParts().db, { kind: "publish_unroutable", subjects: [address] });
   const own = [
@@ -26,4 +29,15 @@ export async function startServerPlugins(
     ...(config.nats ? [natsPlugin(config.nats)] : []),
   ];
   return startPlugins(own, config.plugins, logger);
+}
+
+/** A client is loaded with its first connection. A missing one would look like an outage, and messages would wait forever. */
+function requireBrokerClients({ kafka, amqpUrl, nats }: Config): void {
+  const clients = [
+    ...(kafka ? ["@platformatic/kafka"] : []),
+    ...(amqpUrl === undefined ? [] : ["amqplib"]),
+    ...(nats ? ["@nats-io/jetstream", "@nats-io/transport-node"] : []),
+  ];
+  const problem = leftOutProblem("A configured broker", clients, new URL("../..", import.meta.url));
+  if (problem !== undefined) throw new AppError("invalid_config", problem);
 }
