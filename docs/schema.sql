@@ -2031,6 +2031,8 @@ create table baton.worker (
   credential_id text,
   sources jsonb,
   at_most_once_tasks text[],
+  ends_at timestamp with time zone,
+  lifetime_ms bigint,
   constraint worker_pkey PRIMARY KEY (id),
   constraint worker_instance_key UNIQUE (namespace_id, instance)
 );
