@@ -25,8 +25,8 @@ describe("--since", () => {
     "packages/server/test/kafka.slow.test.ts": ["kafka"],
     "packages/server/test/access/a-keycloak.ts": ["keycloak"],
     "deploy/helm/baton/.helmignore": ["image", "manifests"],
-    "package.json": ["git-url", "other-tools"],
-    "scripts/prepare-root.mjs": ["image", "manifests", "git-url", "other-tools", "wheels"],
+    "package.json": ["git-url", "light", "other-tools"],
+    "scripts/prepare-root.mjs": ["image", "manifests", "git-url", "light", "other-tools", "wheels"],
     "node_modules/openid-client": ["keycloak"],
   };
   for (const [file, names] of Object.entries(cases)) {
