@@ -47,7 +47,10 @@ async function behindNginx(t: TestContext, settings: Readonly<Record<string, str
     client: aClient(grpc),
     /** Where the audit log has the first changes from, oldest first. */
     addresses: async (count: number) => {
-      const read = async () => (await direct.audit.list()).items.toReversed();
+      const read = async () =>
+        (await direct.audit.list()).items
+          .filter(({ operation }) => operation !== "settingPut")
+          .toReversed();
       await until(async () => (await read()).length >= count);
       return (await read()).map(({ address }) => address);
     },
