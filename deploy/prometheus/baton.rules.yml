@@ -88,7 +88,7 @@ groups:
         expr: |
           max by (kind) (baton_risks{
             kind!~"attempt_lost|channel_deleted|subscription_gap",
-            kind!~"jobs_dead|queue_behind|step_unresolved|code_version_missing|loop_stalled|item_set_aside|item_given_up"}
+            kind!~"jobs_dead|runs_failed|queue_behind|step_unresolved|code_version_missing|loop_stalled|item_set_aside|item_given_up"}
             or baton_work_at_risk{kind!~"attempt_lost|channel_deleted|subscription_gap"}) > 0
         for: 5m
         labels: { severity: warning }

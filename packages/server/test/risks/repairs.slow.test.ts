@@ -64,6 +64,36 @@ describe("the list of risks", () => {
 
           await until(async () => (await entry()) === undefined);
         });
+
+  it("has each failed run once, where its failure began, and no rejection", async (t) => {
+    const { client, deploy } = await aPlace(baton, t);
+    const fail = () => Promise.reject(new Fatal("no"));
+    await deploy({
+      tasks: [task({ name: "dies", run: fail })],
+      workflows: [
+        durable({ name: "throws", run: fail }),
+        durable({ name: "waits", timeoutMs: 1_000, run: (_input: null, ctx) => ctx.waitFor("go") }),
+      ],
+    });
+    await client.workflows.put({ name: "parent", steps: { a: { workflow: "waits" } } });
+    await client.workflows.put({ name: "dead", steps: { a: { task: "dies" } } });
+    await client.workflows.put({ name: "asks", steps: { a: { approval: {} } } });
+    const start = async (name: string) => (await client.runs.start(name, null)).id;
+    const asking = await start("asks");
+    await client.runs.approve(asking, "a", { isApproved: false });
+
+    for (const id of [asking, ...(await Promise.all(["throws", "parent", "dead"].map(start)))])
+      assert.equal((await client.runs.wait(id)).state, "failed");
+
+    const listed = (await client.risks()).flatMap(({ kind, subjects }) =>
+      subjects.map((one) => `${kind} ${one.workflow ?? one.task}`),
+    );
+    assert.deepEqual(listed.toSorted(), [
+      "jobs_dead dies",
+      "jobs_dead throws",
+      "runs_failed waits",
+    ]);
+  });
 });
 
 /** @returns the job or run to explain */

@@ -1,5 +1,6 @@
 /** How to cause each kind of risk, and what ends it. */
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 
 import { durable, OUTBOX_SQL, task, workflow, type Risk } from "@baton/sdk";
 
@@ -166,6 +167,36 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       );
       repair();
       return { jobId, fix: () => place.client.redrive(jobId) };
+    }),
+  ],
+  cancelled_in_doubt: [
+    trouble([], async ({ client, deploy, query }) => {
+      const begun = Promise.withResolvers<void>();
+      const pay = task({
+        name: "pay",
+        idempotent: false,
+        run: async (_input: unknown, { signal }) => {
+          begun.resolve();
+          await once(signal, "abort");
+          signal.throwIfAborted();
+        },
+      });
+      await deploy({ tasks: [pay] });
+      const job = await client.enqueue("pay", 1);
+      await begun.promise;
+      await job.cancel();
+      return {
+        jobId: job.id,
+        fix: () => query("update baton.incident set at = at - interval '1 day'"),
+      };
+    }),
+  ],
+  runs_failed: [
+    trouble([], async ({ client, deploy }) => {
+      await client.workflows.put({ name: "w", timeoutMs: 2_000, steps: { a: { task: "idle" } } });
+      const { id: runId } = await client.runs.start("w", null);
+      const fix = () => deploy({ tasks: [aTask("idle")] }).then(() => client.runs.retry(runId));
+      return { runId, workflow: "w", fix };
     }),
   ],
   key_blocked: [

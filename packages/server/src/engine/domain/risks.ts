@@ -250,6 +250,16 @@ const RULES = {
       "Redrive each that had no effect, by its id. Then mark the error as known, in the dashboard.",
     ...OF_TASKS,
   },
+  cancelled_in_doubt: {
+    what: "Jobs that run at most once were cancelled, but may have had their effects",
+    remedy: "Check each effect, and undo it if it must not stay.",
+    needs: ["jobs:read"],
+  },
+  runs_failed: {
+    what: "Runs failed during the last day, although none of their jobs died",
+    remedy: "Fix the cause, and retry them.",
+    needs: ["runs:read"],
+  },
   schedule_failing: {
     what: "Schedules are failing",
     remedy: "Fix the cause. The next tick that succeeds ends this.",

@@ -6,7 +6,7 @@ import { SUBJECTS_MAX, type Found } from "../../engine/domain/risk-list.ts";
 import { codeVersionsMissing } from "../../engine/store/code-version.ts";
 import { namespaceNames } from "../../engine/store/namespace.ts";
 import type { UnresolvedStep } from "../domain/repairs/unresolved.ts";
-import { runsDeadlocked, runsPausedByServer } from "../store/run-risk.ts";
+import { runsDeadlocked, runsFailed, runsPausedByServer } from "../store/run-risk.ts";
 import { unresolvedRead, unresolvedRuns } from "../store/run-unresolved.ts";
 import { waitingApprovals } from "./approvals.ts";
 import type { WorkflowContext } from "./context.ts";
@@ -17,6 +17,7 @@ export function runRisks(runs: WorkflowContext["runs"]): readonly RiskSource[] {
     UNRESOLVED,
     MISSING_VERSIONS,
     PAUSED,
+    FAILED,
     DEADLOCKED,
     { ...unread, explains: ["run"] },
     approvals(runs),
@@ -103,6 +104,17 @@ const PAUSED: RiskSource = {
       kind: "runs_paused",
       ...row,
       name: row.runId,
+    })),
+};
+
+const FAILED: RiskSource = {
+  kinds: ["runs_failed"],
+  find: async (db, query) =>
+    (await runsFailed(db, query)).map((row) => ({
+      kind: "runs_failed",
+      ...row,
+      name: `${row.workflow} ${row.runId}`,
+      // No command: whether a retry repeats an effect depends on its steps and its parent, which its page and `explain` show.
     })),
 };
 

@@ -1,7 +1,15 @@
 /** Statements that find the runs which cannot go on by themselves. */
 import { sql, type Db } from "../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
-import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
+import { errorText, isUnrepaired } from "../../engine/store/jobs/error-fingerprint.ts";
+import {
+  dayAgo,
+  incidentInsert,
+  isAsked,
+  isAskedWork,
+  namespaceName,
+  type RiskRow,
+} from "../../engine/store/risk.ts";
 
 /** Bounds of the search for deadlocks. */
 const WAITS_READ_MAX = 100_000;
@@ -48,4 +56,37 @@ export function runsPausedByServer(
       from baton.run
      where paused_at is not null and paused_by = 'baton' and ${isAsked(query)} and ${isAskedWork(query, sql`id`)}
      limit ${FOUND_MAX}`);
+}
+
+/**
+ * Records those of these failed runs that no dead job or failed child stands for. Reading them from the history would need an index on all
+ * finished runs. Send it after the statements that end the runs and their jobs.
+ */
+export async function runsFailedNote(tx: Db, ids: readonly string[]): Promise<void> {
+  const rows = sql`
+    select namespace_id, id::text
+      from baton.run_finished as failed
+     where id = any(${ids}::uuid[]) and finished_at > ${dayAgo}
+       and not exists (select from baton.job_dead as job
+                        where job.run_id = failed.id and job.finished_at > ${dayAgo} and ${isUnrepaired} offset 0)
+       and not exists (select from baton.run_finished as child
+                        where child.parent_id = failed.id and child.finished_at > ${dayAgo} and child.outcome = 'failed' offset 0)`;
+  await tx.query(incidentInsert("runs_failed", rows));
+}
+
+/** Of those runs, the ones that have not been retried or deleted. */
+export function runsFailed(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly RiskRow<"runId" | "workflow" | "detail">[]> {
+  return db.query(sql`
+    select ${namespaceName}, subject as "runId", workflow, at as since, ${errorText(sql`error`)} as detail
+      from (select namespace_id, subject, at from baton.incident
+             where kind = 'runs_failed' and at > ${dayAgo} and ${isAsked(query)}
+             order by at desc
+             limit ${FOUND_MAX}) as noted
+     cross join lateral (
+             select workflow, error from baton.run_finished
+              where id = subject::uuid and finished_at between at - interval '1 hour' and at + interval '1 hour' and outcome = 'failed'
+              limit 1) as run`);
 }

@@ -382,6 +382,10 @@ export async function runReopen(tx: Db, namespaceId: number, id: string): Promis
        where run_id = (select parent_id from back) and child_id = ${id}
       returning (select true from baton.run where run.id = timer.run_id) as is_awaited
     ),
+    unlisted as (
+      delete from baton.incident
+       where kind = 'runs_failed' and namespace_id = ${namespaceId} and subject = (select id::text from back)
+    ),
     -- A cancel that came too late must not stop what follows.
     outdated as (
       delete from baton.timer where run_id = (select id from back)

@@ -15,6 +15,7 @@ import {
   signalWaitInsert,
   type SignalWait,
 } from "../store/run-tree.ts";
+import { runsFailedNote } from "../store/run-risk.ts";
 import { unresolvedPut } from "../store/run-unresolved.ts";
 import { runValueSave } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
@@ -104,6 +105,11 @@ export async function writeRuns(
     events.length === 0 ? undefined : store.runEventInsert(unawaited, events),
     valuesOwn(unawaited, payloadsOf(runs)),
   ]);
+  // A person has decided a rejection.
+  const failedIds = ended
+    .filter(({ outcome, error }) => outcome === "failed" && error?.code !== "rejected")
+    .map(({ id }) => id);
+  if (failedIds.length > 0) await runsFailedNote(unawaited, failedIds);
   if (children.length > 0) await subscribeRuns(tx, parts, children);
   await unsubscribeRuns(tx, endedRuns);
   tx.onCommit(() => parts.feed.publish(runs));

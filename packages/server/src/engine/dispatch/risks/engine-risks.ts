@@ -18,7 +18,7 @@ import type { RiskSource } from "./risk-reader.ts";
 
 export function engineRisks(lanes: Lanes, loopReports: LoopReports): readonly RiskSource[] {
   return [
-    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes), MISMATCHES, POLLED, PAUSES],
+    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes), OF_JOBS, POLLED, PAUSES],
     ...[
       INCIDENTS,
       DECLARATIONS,
@@ -54,9 +54,10 @@ const INCIDENTS = incidentSource({
   subscription_gap: () => ({}),
 });
 
-const MISMATCHES: RiskSource = {
+const OF_JOBS: RiskSource = {
   explains: ["job"],
   ...incidentSource({
+    cancelled_in_doubt: (jobId) => ({ jobId }),
     template_mismatch: (jobId) => ({
       jobId,
       repairs: [

@@ -9,11 +9,13 @@ import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../domain/batches/membership.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import type { FinalState, JobError, Outcome } from "../../domain/job.ts";
+import { isDoubt } from "../../domain/outcomes/at-most-once.ts";
 import { FATAL_TIMEOUT } from "../../domain/retry.ts";
 import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../domain/suspects.ts";
 import { runningBatch } from "../batches/membership.ts";
 import { insertJobEvents } from "../event.ts";
 import { hasTurn } from "../limits/turn.ts";
+import { incidentInsert } from "../risk.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { startByBeforeLease } from "./lease-transition.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "./owner.ts";
@@ -178,8 +180,21 @@ export function jobFinish(
         from gone
     ),
     told as (${insertJobEvents(sql`gone`)}
-    )
+    ) ${withCancelledInDoubt(attempts)}
     ${unmatched}`);
+}
+
+/** Nobody looks for a charge among the cancelled jobs. A run accounts for the doubts of its steps. */
+function withCancelledInDoubt(attempts: readonly FinishedAttempt[]): Statement {
+  const doubted = attempts.filter(({ state, error }) => state === "cancelled" && isDoubt(error));
+  if (doubted.length === 0) return sql``;
+  const rows = sql`
+    select lane.namespace_id, gone.id::text
+      from gone
+      join baton.job using (id)
+      join baton.lane on lane.id = gone.lane_id
+     where job.run_id is null and gone.id = any(${doubted.map(({ jobId }) => jobId)}::uuid[])`;
+  return sql`, noted as (${incidentInsert("cancelled_in_doubt", rows)})`;
 }
 
 /** A job that ended without an attempt. */
