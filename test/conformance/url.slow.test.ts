@@ -20,6 +20,7 @@ import { lacksNginx } from "../a-nginx.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { ACCESS, aPlatform, behindNginx } from "./a-platform.ts";
+import { lacksRuntime, RUNTIME, runtimeCommand } from "./other-runtime.ts";
 import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
 
 const run = promisify(execFile);
@@ -176,6 +177,16 @@ describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
       BATON_KEY_FILE: keyFile,
     };
     assert.equal((await run(pythonEnvironment(), ["-c", PYTHON], { env })).stdout, "900000\n");
+    await t.test(`also on ${RUNTIME}`, { skip: lacksRuntime() }, async () => {
+      const sdk = import.meta.resolve("@baton/sdk");
+      writeFileSync(`${cwd}/script.mjs`, SCRIPT.replace("@baton/sdk", sdk));
+      const [program, ...flags] = runtimeCommand(`${cwd}/script.mjs`);
+      const runWith = (own: object) =>
+        run(program, flags, { env: { ...env, ...own }, timeout: 60_000 });
+
+      assert.equal((await runWith({})).stdout, "1\n");
+      await assert.rejects(runWith({ BATON_CA_FILE: undefined }), /not signed by a CA/);
+    });
   });
 
   it("is at PORT, beside the usual ports or without them, and stops with workers connected", async (t) => {

@@ -1,6 +1,9 @@
 /** The bytes of a gRPC connection in a WebSocket (ADR 29). Clients and servers share this. */
-import { on, once } from "node:events";
-import { connect, createServer, Socket } from "node:net";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { connect, createServer, type Socket } from "node:net";
+
+import { trusted } from "../base/trusted.ts";
 
 /** Below the server's URL. */
 export const TUNNEL_PATH = "/api/v1/grpc";
@@ -26,22 +29,26 @@ interface WebSocket {
  */
 export async function socketPair(): Promise<readonly [Socket, Socket]> {
   const signal = AbortSignal.timeout(PAIR_MS_MAX);
-  const listener = createServer({ noDelay: true }, (socket) => socket.on("error", () => undefined));
+  // Without it, another process of this host could get this connection's identity.
+  const secret = randomUUID();
+  const strangers = new Set<Socket>();
+  const listener = createServer({ noDelay: true }, (socket) => {
+    strangers.add(socket.on("error", () => undefined));
+    socket.once("data", (data) => String(data) === secret && listener.emit("paired", socket));
+  });
+  // Over TCP, a job costs a tenth more CPU time.
+  const named = process.platform === "linux" && { path: `\0baton-${randomUUID()}` };
   try {
-    const arrivals = on(listener, "connection", { signal });
-    await once(listener.listen({ host: "127.0.0.1", port: 0, exclusive: true }), "listening");
+    const own = named || { host: "127.0.0.1", port: 0 };
+    await once(listener.listen({ ...own, exclusive: true }), "listening");
     const port = Number(Reflect.get(Object(listener.address()), "port"));
-    const near = connect({ host: "127.0.0.1", port, noDelay: true }).on("error", () => undefined);
-    await once(near, "connect", { signal });
-    for await (const [far] of arrivals) {
-      if (!(far instanceof Socket)) continue;
-      if (far.remotePort === near.localPort && far.remoteAddress === near.localAddress)
-        return [near, far.unref()];
-      // Another process of this host would get this connection's identity.
-      far.destroy();
-    }
-    throw new Error("no connection on the loopback interface");
+    const near = connect(named || { host: "127.0.0.1", port, noDelay: true });
+    near.on("error", () => undefined).write(secret);
+    const [far]: readonly [Socket] = trusted(await once(listener, "paired", { signal }));
+    strangers.delete(far);
+    return [near, far.unref()];
   } finally {
+    for (const socket of strangers) socket.destroy();
     listener.close();
   }
 }
