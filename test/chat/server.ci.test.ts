@@ -93,6 +93,28 @@ describe("a conversation on a server", () => {
     );
   });
 
+  it("is answered by a worker with a deadline, if the timeouts of its model and tools fit", async (t) => {
+    const chat = durableChat({
+      name: "short",
+      model: provider.model("anthropic"),
+      timeout: 60_000,
+      tools: { look: aTool(() => "found") },
+      steps: { look: { timeout: "1m" } },
+    });
+    const short = createWorker({ address: site.address, ...site.identity, workflows: [chat] });
+    const running = short.run({ until: "5m" });
+    t.after(() => short.stop().then(() => running));
+    await until(() => site.client.workflows.get("short").then(Boolean, () => false));
+    const { url, identity } = site;
+    const { token } = await chatToken(createFetchClient({ url, ...identity }), "short", "a");
+    const [{ page }, said] = [await openPage({ url, token }), [call("look")]];
+    provider.script = () => said.shift() ?? { text: "Hello." };
+
+    await page.sendMessage({ text: "look" });
+
+    assert.match(JSON.stringify(page.lastMessage), /found.*Hello/);
+  });
+
   it("refuses a message above the size of its token", async () => {
     const page = await (await aKey({ messageBytesMax: 2_000_000 })).open();
 

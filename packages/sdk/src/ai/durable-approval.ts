@@ -11,6 +11,7 @@ import type { AgentStream } from "./agent-chunk.ts";
 import { freeName, pastOf } from "./past-rounds.ts";
 import { numbered, toolStepName } from "./step-names.ts";
 import { askApproval, originalOf, type ToolCall } from "./tool-approval.ts";
+import { brief } from "../functions/core/needed-time.ts";
 
 export interface DurableApprovalOptions extends FunctionApprovalOptions {
   /** Gets an `AgentChunk` when an approval is requested, and when it is decided. */
@@ -83,11 +84,12 @@ const GUARD: Telemetry = {
       if (part.type !== "tool-approval-request" || part.isAutomatic) continue;
       const { toolName, toolCallId } = part.toolCall;
       const ctx = contexts.get(trusted(part.toolCall.input));
-      void ctx?.step(numbered(ctx, `allow ${toolStepName(toolName, toolCallId)}`), () => {
+      const fail = brief(() => {
         throw new Fatal(
           `Nothing waits for the approval of ${toolName}. Write toolApproval: durableApproval(ctx, …).`,
         );
       });
+      void ctx?.step(numbered(ctx, `allow ${toolStepName(toolName, toolCallId)}`), fail);
     }
   },
 };

@@ -13,6 +13,7 @@ import {
   type AgentStream,
 } from "./agent-chunk.ts";
 import { toTagged } from "../base/tagged-json.ts";
+import { brief } from "../functions/core/needed-time.ts";
 
 const BEGINNING_CHARACTERS = 4_000;
 
@@ -33,7 +34,10 @@ export async function askApproval(
   const step = uniqueInRun(ctx, name);
   const tell = async (what: string, chunk: AgentChunk): Promise<void> => {
     if (stream !== undefined)
-      await ctx.step(`${step} ${what}`, (own) => writeChunk(own, stream, chunk));
+      await ctx.step(
+        `${step} ${what}`,
+        brief((own) => writeChunk(own, stream, chunk)),
+      );
   };
   // So that a page takes the buttons away.
   const withdraw = async (error: unknown): Promise<never> => {
@@ -49,7 +53,11 @@ export async function askApproval(
   const isShort = JSON.stringify(json).length <= CHUNK_CHARACTERS_MAX;
   const { title = `Call ${toolName}?`, details: whole = json } = options;
   const details = detailsOf(title, whole, `${step} details`);
-  if (details !== whole) await ctx.step(`${step} details`, () => whole);
+  if (details !== whole)
+    await ctx.step(
+      `${step} details`,
+      brief(() => whole),
+    );
   // The runtime commits the approval before it starts the step beside it, so a reader can decide at once.
   const [refusal] = await Promise.all([
     ctx

@@ -15,6 +15,7 @@ import type { Workflow } from "../workflows/typed-workflow.ts";
 import { AGENT_OPTIONS, type ChatAgent, type Prepare } from "./agent.ts";
 import { Chat } from "./chat-function.ts";
 import type { CarriedInput, ChatInput } from "./conversation.ts";
+import { timeoutsOf } from "./library-settings.ts";
 
 export interface ChatOptions<Context>
   extends
@@ -74,7 +75,8 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
     if (agent.model === undefined) refuse("durableChat needs a model");
     checkOptionNames(agent.steps ?? {}, Object.keys(agent.tools ?? {}));
   }
-  const policy = { maxAttempts, limit, retry: readRetryPolicy(retry) };
+  const { totalMs } = timeoutsOf(agent.timeout);
+  const policy = { maxAttempts, limit, totalMs, retry: readRetryPolicy(retry) };
   const chat = durable<CarriedInput | null>({
     ...settings,
     run: (input, ctx) => new Chat(ctx, input, { agent, prepare, policy, idleMs }).run(),

@@ -36,6 +36,10 @@ interface CallFacts {
 const TIMEOUTS = { firstChunkMs: 180_000, chunkMs: 120_000, totalMs: 1_800_000 };
 const DOWNLOAD_BYTES_MAX = 8 * 1024 * 1024;
 
+export function timeoutsOf(timeout: ChatAgent["timeout"]): typeof TIMEOUTS {
+  return { ...TIMEOUTS, ...(typeof timeout === "number" ? { totalMs: timeout } : timeout) };
+}
+
 export function librarySettings(
   agent: ChatAgent,
   model: LanguageModel,
@@ -59,7 +63,7 @@ export function librarySettings(
     ...others,
     model,
     tools: trusted(Object.fromEntries(declared)),
-    timeout: { ...TIMEOUTS, ...(typeof timeout === "number" ? { totalMs: timeout } : timeout) },
+    timeout: timeoutsOf(timeout),
     experimental_download: downloadOnce(
       download ?? createDownload({ maxBytes: DOWNLOAD_BYTES_MAX }),
       facts,

@@ -18,6 +18,7 @@ import {
   type ToolResult,
 } from "./run-tool.ts";
 import type { Attempted, TurnSteps } from "./turn-steps.ts";
+import { brief } from "../functions/core/needed-time.ts";
 
 const STOPPED =
   "The call was not run, because the user has stopped the answer or has sent another message.";
@@ -187,7 +188,12 @@ export class ToolCall {
     const [call, plan, given] = [this.#call, this.#plan, this.#pageOutput];
     if (given !== undefined) {
       this.mayHaveEffect = plan.readOnly !== true;
-      return this.#end(await steps.attempt(this.#name, (step) => acceptOutput(step, call, given)));
+      return this.#end(
+        await steps.attempt(
+          this.#name,
+          brief((step) => acceptOutput(step, call, given)),
+        ),
+      );
     }
     if (plan.runsIn === "page") {
       if (!steps.signal.aborted) return;
@@ -245,7 +251,10 @@ export class ToolCall {
     // A deployment may have changed the tool since the call was shown.
     const checked =
       runsIn !== "provider"
-        ? await steps.attempt(`check ${this.#name}`, (step) => checkTool(step, this.#call))
+        ? await steps.attempt(
+            `check ${this.#name}`,
+            brief((step) => checkTool(step, this.#call)),
+          )
         : undefined;
     const error = checked?.error?.message ?? checked?.result?.error;
     await steps.show(`allow ${this.#name}`, [

@@ -11,6 +11,7 @@ import type {
   WorkflowContext,
 } from "../functions/workflow-context.ts";
 import { piecesOf, TURN, TURNS, type TurnEntry } from "./protocol.ts";
+import { brief } from "../functions/core/needed-time.ts";
 
 /** How long a stop waits for a step, also for one that only waits for a retry or a permit. */
 const STOP_GRACE_MS = 30_000;
@@ -98,7 +99,7 @@ export class TurnSteps {
   ): Promise<void> {
     this.count += 1;
     this.chunks.push(...chunks);
-    await this.ctx.step(name, async (step) => {
+    const code = brief(async (step: StepContext) => {
       // First, so that a page which has seen the end of a response finds it in the history.
       if (entry !== undefined) {
         const answer = entry.state === "running" ? undefined : await this.#answer();
@@ -107,6 +108,7 @@ export class TurnSteps {
       }
       await this.write(step, chunks);
     });
+    await this.ctx.step(name, code);
   }
 
   write(step: StepContext, chunks: readonly UIMessageChunk[]): Promise<void> {

@@ -18,8 +18,12 @@ import {
 } from "./protocol.ts";
 import { ToolCall } from "./tool-call.ts";
 import { TurnSteps } from "./turn-steps.ts";
+import { needing } from "../functions/core/needed-time.ts";
 
-export interface ModelPolicy extends RetryRule, Pick<FunctionStepOptions<unknown>, "limit"> {}
+export interface ModelPolicy extends RetryRule, Pick<FunctionStepOptions<unknown>, "limit"> {
+  /** The timeout of one call, as far as it is known before `prepare`. */
+  readonly totalMs: number;
+}
 
 interface TurnFacts {
   readonly ctx: WorkflowContext;
@@ -276,7 +280,7 @@ export class Turn {
       };
       const { result, error } = await steps.attempt(
         `model ${name}`,
-        (step) => callModel(step, withAgent, call),
+        needing(policy.totalMs, (step) => callModel(step, withAgent, call)),
         { maxAttempts: 1, limit: policy.limit },
       );
       if (error !== undefined)

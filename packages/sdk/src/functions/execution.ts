@@ -18,6 +18,7 @@ import type { FunctionEnd } from "./core/undoing.ts";
 import { keyOf, type Program, type ProgramOptions } from "./program.ts";
 import { OVERDUE_MS_MAX } from "../base/limits.ts";
 import { StepAttempt } from "./step-attempt.ts";
+import { neededMs } from "./core/needed-time.ts";
 
 /** A step that runs this long is recorded as running, for the timeline. */
 const NOTE_MS = 1_000;
@@ -168,8 +169,9 @@ export class Execution {
     const { fits } = this.host;
     if (fits === undefined || intent !== "start" || step.state !== "ready") return intent;
     const { work } = step.spec;
-    if (!("run" in work) || work.isInstant || fits(work.timeoutMs)) return intent;
-    const { timeoutMs } = work;
+    if (!("run" in work)) return intent;
+    const timeoutMs = neededMs(work);
+    if (fits(timeoutMs)) return intent;
     if ((timeoutMs || Infinity) <= (this.#nextStep?.timeoutMs || Infinity))
       this.#nextStep = { name: step.name, timeoutMs, codeVersion: this.#options.codeVersion };
     return "hold";

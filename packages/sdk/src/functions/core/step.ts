@@ -5,6 +5,7 @@ import type { NewStepRecord, StepRecord } from "../../gen/baton/v1/function.ts";
 import type { RetryPolicy } from "../../gen/options.ts";
 import type { FatalErrors } from "../../jobs/fatal-errors.ts";
 import type { StepContext } from "../workflow-context.ts";
+import { brief } from "./needed-time.ts";
 
 /** The state that each event leads to. Any other event is a bug in Baton. */
 export const TRANSITIONS = {
@@ -82,8 +83,6 @@ export interface StepCode {
   readonly retry?: RetryPolicy | undefined;
   /** 0: none. */
   readonly timeoutMs: number;
-  /** It takes no time, so it fits before any deadline. */
-  readonly isInstant?: true;
   /** JSON, see `NewStepRecord`. */
   readonly limits?: string | undefined;
   readonly fatal?: FatalErrors | undefined;
@@ -171,7 +170,7 @@ export class Step implements Position {
 
 /** Code of the SDK that only gives a value. */
 export function instantly(run: StepCode["run"]): StepCode {
-  return { run, maxAttempts: 1, timeoutMs: 0, isInstant: true };
+  return { run: brief(run), maxAttempts: 1, timeoutMs: 0 };
 }
 
 /** The work of a step that only records a value. */
