@@ -156,7 +156,7 @@ const TRANSPORT_REASONS: readonly (readonly [RegExp, string])[] = [
     "the server does not use TLS, but this client does",
   ],
   [
-    /unable to verify the first certificate|self-signed certificate|unable to get (local )?issuer/,
+    /unable to verify the first certificate|self.signed certificate|unable to get (local )?issuer/,
     "the server's certificate is not signed by a CA that this client trusts. Set `tls.caFile` or BATON_CA_FILE",
   ],
   [/certificate has expired/, "the server's certificate has expired"],
