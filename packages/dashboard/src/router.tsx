@@ -10,7 +10,6 @@ import { auditFilterOf } from "./api/audit.ts";
 import { PAGES } from "./api/client.ts";
 import { filterOf, parseSearch, searchText } from "./job-filter.ts";
 import { runFilterOf, runViewOf, textsOf } from "./run/run-address.ts";
-import { JobScreen } from "./screens/jobs/job.tsx";
 import { Jobs } from "./screens/jobs/jobs.tsx";
 import { NotFound } from "./screens/not-found.tsx";
 import { Home } from "./screens/overview.tsx";
@@ -47,7 +46,11 @@ const routes = [
     component: lazy(() => import("./screens/jobs/new-job.tsx"), "NewJobScreen"),
     validateSearch: texts("task", "from"),
   }),
-  createRoute({ getParentRoute, path: "/jobs/$id", component: JobScreen }),
+  createRoute({
+    getParentRoute,
+    path: "/jobs/$id",
+    component: lazy(() => import("./screens/jobs/job.tsx"), "JobScreen"),
+  }),
   createRoute({
     getParentRoute,
     path: "/bulk",
