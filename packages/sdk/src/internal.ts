@@ -129,3 +129,14 @@ export { resolverOptions } from "./worker/isolate/resolver-options.ts";
 export { batchText, deliveryText } from "./portable/relation-text.ts";
 export { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./transport/web-socket.ts";
 export { leftOutProblem } from "./plugins/left-out-libraries.ts";
+export { PLATFORM, platformOf, windowsProgram, type Platform } from "./platform/platform.ts";
+export {
+  addressOfSocket,
+  connectPrivately,
+  isPortFile,
+  listenPrivately,
+  originalOfPortFile,
+  portFileOf,
+  socketFile,
+} from "./platform/private-socket.ts";
+export { AS_TREE, signalTree } from "./platform/process-tree.ts";

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 
 import { trusted } from "../base/trusted.ts";
+import { PLATFORM } from "../platform/platform.ts";
 
 /** Below the server's URL. */
 export const TUNNEL_PATH = "/api/v1/grpc";
@@ -37,7 +38,7 @@ export async function socketPair(): Promise<readonly [Socket, Socket]> {
     socket.once("data", (data) => String(data) === secret && listener.emit("paired", socket));
   });
   // Over TCP, a job costs a tenth more CPU time.
-  const named = process.platform === "linux" && { path: `\0baton-${randomUUID()}` };
+  const named = PLATFORM.hasAbstractSockets && { path: `\0baton-${randomUUID()}` };
   try {
     const own = named || { host: "127.0.0.1", port: 0 };
     await once(listener.listen({ ...own, exclusive: true }), "listening");
