@@ -7,9 +7,11 @@ import type { ChannelCredentials, ClientOptions } from "@grpc/grpc-js";
 import { BatonError } from "../base/errors.ts";
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
+import { portFileOf } from "../platform/private-socket.ts";
 import { readCodec, type Codec } from "../values/codec.ts";
 import { VALUES_HEADER } from "../values/opaque.ts";
 import { resolveTls, tlsCredentials, type TlsOptions } from "./client-tls.ts";
+import { loopbackTo } from "./loopback.ts";
 import { grpcTarget } from "./several-servers.ts";
 import { tunnelTo } from "./tunnel.ts";
 
@@ -54,7 +56,7 @@ export interface Connection {
 /** @throws BatonError invalid_argument: an address that is neither a URL nor `host:port`, a namespace that is no name, a key or token that no header can carry */
 export function resolveConnection(options: ConnectionOptions): Connection {
   const address = options.address ?? process.env["BATON_ADDRESS"] ?? DEFAULT_ADDRESS;
-  const tunnel = /^https?:\/\//i.test(address) ? tunnelTo(address, options) : undefined;
+  const tunnel = tunnelOf(address, options);
   if (tunnel === undefined && !ADDRESS.test(address) && !SOCKET.test(address)) {
     throw new BatonError(
       "invalid_argument",
@@ -105,6 +107,12 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   };
 }
 
+function tunnelOf(address: string, options: ConnectionOptions): Partial<Connection> | undefined {
+  if (/^https?:\/\//i.test(address)) return tunnelTo(address, options);
+  const file = portFileOf(address);
+  return file === undefined ? undefined : loopbackTo(file, CHANNEL_OPTIONS);
+}
+
 /** Without the brackets of IPv6. */
 function firstHost(address: string): string {
   return (address.split(",", 1)[0] ?? "").replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
@@ -136,7 +144,7 @@ const DEFAULT_NAMESPACE = "default";
 const NAMESPACE = /^[A-Za-z0-9][A-Za-z0-9_.:/-]{0,127}$/;
 /** A name, an IPv4 address or an IPv6 address in brackets, and a port; up to 100 of them. */
 const ADDRESS = /^(?:(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\]):\d{1,5}(?:,(?!$)|$)){1,100}$/;
-/** The socket, or named pipe on Windows, by which a server reaches its own worker. */
+/** A Unix socket, or a named pipe of Windows. */
 const SOCKET = /^unix:(?:\/|\\\\\.\\pipe\\).+$/;
 
 const CHANNEL_OPTIONS: Partial<ClientOptions> = {

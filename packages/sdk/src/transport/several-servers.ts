@@ -7,6 +7,7 @@ import { lookup } from "node:dns/promises";
 import { type ChannelOptions, experimental, Metadata, status as Rpc } from "@grpc/grpc-js";
 
 import { brand } from "../base/brand.ts";
+import { isPortFile, readPortFile } from "../platform/private-socket.ts";
 
 const SCHEME = "baton";
 
@@ -31,6 +32,11 @@ export function grpcTarget(address: string): string {
   if (!address.includes(",")) return address;
   register();
   return `${SCHEME}:${address}`;
+}
+
+export function portFileTarget(file: string): string {
+  register();
+  return `${SCHEME}:${encodeURIComponent(file)}`;
 }
 
 let isRegistered = false;
@@ -77,7 +83,7 @@ class SeveralServers implements experimental.Resolver {
 
   /** With TLS, the name that all certificates must have. */
   static getDefaultAuthority(target: experimental.GrpcUri): string {
-    return target.path.split(",")[0] ?? "";
+    return isPortFile(target.path) ? "localhost" : (target.path.split(",")[0] ?? "");
   }
 
   updateResolution(): void {
@@ -124,7 +130,9 @@ class SeveralServers implements experimental.Resolver {
   #notFound(): experimental.StatusOr<experimental.Endpoint[]> {
     return experimental.statusOrFromError({
       code: Rpc.UNAVAILABLE,
-      details: `Name resolution failed for ${this.#servers.join(",")}`,
+      details: this.#servers.some(isPortFile)
+        ? "no server listens there"
+        : `Name resolution failed for ${this.#servers.join(",")}`,
       metadata: new Metadata(),
     });
   }
@@ -146,6 +154,10 @@ function hasAddress({ addresses }: experimental.Endpoint, peer: unknown): boolea
 }
 
 async function endpointOf(server: string): Promise<experimental.Endpoint> {
+  if (isPortFile(server)) {
+    const { host, port } = readPortFile(decodeURIComponent(server));
+    return { addresses: [{ host, port }] };
+  }
   const colon = server.lastIndexOf(":");
   const host = server.slice(0, colon).replace(/^\[|\]$/g, "");
   const port = Number(server.slice(colon + 1));

@@ -35,7 +35,7 @@ export function tunnelTo(
   };
 }
 
-class TunnelCredentials extends ChannelCredentials {
+export class TunnelCredentials extends ChannelCredentials {
   readonly #open: (socket: Socket) => Promise<Socket>;
 
   constructor(opener: (socket: Socket) => Promise<Socket>) {
