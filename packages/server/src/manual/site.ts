@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { AS_TREE, signalTree } from "@baton/sdk/internal";
 import { z } from "zod";
 
 import { CLONE } from "./pages.ts";
@@ -40,7 +41,6 @@ export function readManifest(directory: string): SiteManifest | undefined {
 }
 
 async function buildInClone(signal: AbortSignal): Promise<void> {
-  const hasGroups = process.platform !== "win32";
   const child = spawn(process.execPath, ["--conditions=source", "scripts/build.ts", "site"], {
     cwd: CLONE,
     // The server's keys are no business of npm and the tools.
@@ -49,11 +49,9 @@ async function buildInClone(signal: AbortSignal): Promise<void> {
     ),
     stdio: ["ignore", "ignore", "pipe"],
     // A process group, so that its tools end with it.
-    detached: hasGroups,
+    ...AS_TREE,
   });
-  const stop = (): void => {
-    if (child.pid !== undefined) process.kill(hasGroups ? -child.pid : child.pid);
-  };
+  const stop = (): void => signalTree(child, "SIGTERM");
   signal.addEventListener("abort", stop);
   child.once("exit", () => signal.removeEventListener("abort", stop));
   const [output] = await Promise.all([text(child.stderr), once(child, "close")]);

@@ -1,9 +1,11 @@
 import { createReadStream } from "node:fs";
-import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { copyFile, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { createGunzip, createZstdDecompress } from "node:zlib";
+
+import { PLATFORM } from "@baton/sdk/internal";
 
 import { fatal } from "../faults.ts";
 import { existingFile, type AllowedFolder } from "../files/allowed-folder.ts";
@@ -41,7 +43,8 @@ export async function placeSource(
     // The end of the name tells DuckDB about compression.
     const compression = /\.(gz|zst)$/i.exec(original ?? "")?.[0].toLowerCase() ?? "";
     const path = join(directory, `data${compression}`);
-    if (original !== undefined) await symlink(original, path, "file");
+    if (original !== undefined)
+      await (PLATFORM.hasSymbolicLinks ? symlink(original, path) : copyFile(original, path));
     else if (text !== undefined) await writeFile(path, text);
     else await writeFile(path, base64 ?? "", "base64");
     const bytes = (): AsyncIterable<Uint8Array> => decompressed(path, compression);

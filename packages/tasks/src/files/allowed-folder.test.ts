@@ -4,6 +4,8 @@ import { mkdir, readdir, readFile, stat, symlink, writeFile } from "node:fs/prom
 import { join } from "node:path";
 import { describe, it } from "node:test";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
 import { endsForGood } from "../../test/refusals.ts";
 import { temporaryFolder } from "../../test/temporary-folder.ts";
 import {
@@ -47,6 +49,8 @@ const PATHS_REFUSED = [
   "x".repeat(1_025),
 ];
 
+const POSIX = { skip: !PLATFORM.hasSymbolicLinks && "needs Linux or macOS" };
+
 describe("existingFile", () => {
   for (const path of ["a.txt", "sub/b.txt", "./sub/b.txt", "sub//b.txt"]) {
     it(`finds ${path}`, async () => {
@@ -68,7 +72,7 @@ describe("existingFile", () => {
   }
 
   for (const target of ["../outside/secret.txt", "../inside-too/secret.txt", "/etc/passwd"]) {
-    it(`refuses a symbolic link to ${target}`, async () => {
+    it(`refuses a symbolic link to ${target}`, POSIX, async () => {
       await using tree = await aTree();
       await symlink(target, join(tree.inside, "link"));
 
@@ -79,7 +83,7 @@ describe("existingFile", () => {
     });
   }
 
-  it("refuses a file below a symbolic link to a folder outside", async () => {
+  it("refuses a file below a symbolic link to a folder outside", POSIX, async () => {
     await using tree = await aTree();
     await symlink("../outside", join(tree.inside, "link"));
 
@@ -89,14 +93,14 @@ describe("existingFile", () => {
     );
   });
 
-  it("follows a symbolic link that stays inside", async () => {
+  it("follows a symbolic link that stays inside", POSIX, async () => {
     await using tree = await aTree();
     await symlink("sub/b.txt", join(tree.inside, "link"));
 
     assert.equal(await existingFile(tree.folder, "link"), join(tree.inside, "sub", "b.txt"));
   });
 
-  it("works when the folder itself is reached by a symbolic link", async () => {
+  it("works when the folder itself is reached by a symbolic link", POSIX, async () => {
     await using tree = await aTree();
     await symlink("inside", join(tree.path, "alias"));
 
@@ -117,7 +121,7 @@ describe("existingFile", () => {
     );
   });
 
-  it("refuses links that go round in circles", async () => {
+  it("refuses links that go round in circles", POSIX, async () => {
     await using tree = await aTree();
     await symlink("loop", join(tree.inside, "loop"));
 
@@ -127,7 +131,7 @@ describe("existingFile", () => {
     );
   });
 
-  it("refuses a folder and a named pipe, which would never end", async () => {
+  it("refuses a folder and a named pipe, which would never end", POSIX, async () => {
     await using tree = await aTree();
     execFileSync("mkfifo", [join(tree.inside, "pipe")]);
 
@@ -228,7 +232,7 @@ describe("writeFileBelow", () => {
     });
   }
 
-  it("makes no folder outside through a symbolic link", async () => {
+  it("makes no folder outside through a symbolic link", POSIX, async () => {
     await using tree = await aTree();
     await symlink("../outside", join(tree.inside, "link"));
 
@@ -239,7 +243,7 @@ describe("writeFileBelow", () => {
     assert.deepEqual(await readdir(join(tree.path, "outside")), ["secret.txt"]);
   });
 
-  it("makes no folder where a dangling symbolic link points to", async () => {
+  it("makes no folder where a dangling symbolic link points to", POSIX, async () => {
     await using tree = await aTree();
     await symlink("../made", join(tree.inside, "link"));
 
@@ -247,7 +251,7 @@ describe("writeFileBelow", () => {
     assert.deepEqual((await readdir(tree.path)).sort(), ["inside", "inside-too", "outside"]);
   });
 
-  it("replaces a symbolic link instead of writing through it", async () => {
+  it("replaces a symbolic link instead of writing through it", POSIX, async () => {
     await using tree = await aTree();
     await symlink("../outside/secret.txt", join(tree.inside, "link"));
 

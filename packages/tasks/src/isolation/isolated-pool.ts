@@ -117,6 +117,8 @@ function start(options: IsolatedPoolOptions): Isolated {
           env: resolverOptions(),
           execArgv: [`--max-old-space-size=${heapMegabytesMax}`],
           serialization: "advanced",
+          // `fork` passes it on, although its type lacks it.
+          ...{ windowsHide: true },
           stdio: ["ignore", "ignore", "ignore", "ipc"],
         });
   // Seen by the call that waits for an answer; one in between must not end the worker.

@@ -3,13 +3,15 @@
  * started share a process group of their own, which gets SIGTERM, then SIGKILL. (A descendant that makes itself a group
  * of its own has left; only a container could hold it.)
  */
-import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+
+import { AS_TREE, signalTree } from "@baton/sdk/internal";
 
 import { fatal } from "../faults.ts";
 import { untilAborted } from "../until-aborted.ts";
@@ -46,8 +48,6 @@ export interface ProcessOutcome {
 const OUTPUT_GRACE_MS = 500;
 /** A process that the kernel holds does not end at SIGKILL; the job is not held by it. */
 const KILL_GRACE_MS = 2_000;
-/** Windows has no process groups. */
-const HAS_GROUPS = process.platform !== "win32";
 const SPAWN_FAULTS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such command on this worker",
   EACCES: "the worker may not execute it",
@@ -77,8 +77,7 @@ async function runIn(cwd: string, request: ProcessRequest): Promise<ProcessOutco
     cwd,
     env: request.env,
     stdio: ["pipe", "pipe", "pipe"],
-    detached: HAS_GROUPS,
-    windowsHide: true,
+    ...AS_TREE,
   });
   await once(child, "spawn").catch(refuseToStart(request.command));
   const stdout = collect(child.stdout, request);
@@ -116,10 +115,10 @@ async function untilEnded(
     () => false,
   );
   if (!hasEndedByItself) {
-    signalGroup(child, "SIGTERM");
+    signalTree(child, "SIGTERM");
     await within(killAfterMs, exited);
   }
-  signalGroup(child, "SIGKILL");
+  signalTree(child, "SIGKILL");
   await within(KILL_GRACE_MS, exited);
   await within(OUTPUT_GRACE_MS, closed);
   child.stdout.destroy();
@@ -132,17 +131,6 @@ async function within(limitMs: number, event: Promise<unknown>): Promise<void> {
   const limit = sleep(limitMs, undefined, { signal: timer.signal }).catch(() => {});
   await Promise.race([event, limit]);
   timer.abort();
-}
-
-function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
-  if (child.pid === undefined) return;
-  try {
-    if (HAS_GROUPS) process.kill(-child.pid, signal);
-    else child.kill(signal);
-  } catch (error) {
-    // Nobody of the group is left: that is what was wanted.
-    if (!(error instanceof Error && "code" in error && error.code === "ESRCH")) throw error;
-  }
 }
 
 /** Reads a stream to its end, so that the command never blocks, and keeps its start. */

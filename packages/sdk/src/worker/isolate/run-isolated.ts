@@ -2,7 +2,7 @@
  * Runs one attempt in a process of its own. The process, and all that it has started, is killed when the attempt is over for any
  * reason. If the worker is killed, the process kills itself.
  */
-import { fork, type ChildProcess } from "node:child_process";
+import { fork } from "node:child_process";
 import { existsSync, realpathSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,6 +12,7 @@ import { shown } from "../../base/shown.ts";
 import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import type { Task } from "../../jobs/task.ts";
 import type { Middleware } from "../../middleware/middleware.ts";
+import { AS_TREE, signalTree } from "../../platform/process-tree.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
 import type { ReportSink } from "../attempt-context.ts";
 import type { Attempt, Ending } from "../attempt.ts";
@@ -76,10 +77,10 @@ export function runIsolated(
       ),
       serialization: "advanced",
       // A group of its own: Ctrl-C drains the worker, and must not end its jobs.
-      detached: process.platform !== "win32",
+      ...AS_TREE,
       stdio: ["ignore", "inherit", "inherit", "ipc"],
     });
-    attempt.onEnd = () => kill(child);
+    attempt.onEnd = () => signalTree(child, "SIGKILL");
     child.on("error", reject);
     child.on("close", (code, signal) => {
       reject(new Error(signal === null ? `exited with code ${code}` : `was killed by ${signal}`));
@@ -126,13 +127,4 @@ export function runIsolated(
         : endingOfStop(attempt.stopReason, message);
     })
     .then((ending) => ({ kind: "ended", ending }));
-}
-
-function kill(child: ChildProcess): void {
-  try {
-    if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
-  } catch {
-    // The group has ended already, or this is Windows.
-    child.kill("SIGKILL");
-  }
 }

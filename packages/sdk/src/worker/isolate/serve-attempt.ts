@@ -5,6 +5,7 @@ import { Worker } from "node:worker_threads";
 import { BatonError } from "../../base/errors.ts";
 import { BatonClient } from "../../create-client.ts";
 import { collectTasks, type Task } from "../../jobs/task.ts";
+import { PLATFORM } from "../../platform/platform.ts";
 import { ChunkSource, type ChunkBatch } from "../../streams/chunk-source.ts";
 import { AttemptContext, type ReportSink } from "../attempt-context.ts";
 import { Attempt } from "../attempt.ts";
@@ -26,7 +27,9 @@ export function serveAttempt(): void {
   new Worker(KILL_ORPHAN, { eval: true, workerData, execArgv: [] }).unref();
   // Service managers signal all processes of a service. The worker decides when its jobs stop.
   for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, () => undefined);
-  process.on("disconnect", () => process.kill(-process.pid, "SIGKILL"));
+  process.on("disconnect", () =>
+    process.kill(PLATFORM.hasSignals ? -process.pid : process.pid, "SIGKILL"),
+  );
   let attempt: Attempt | undefined;
   process.on("message", (told: ToProcess) => {
     if (told.kind === "room") return;

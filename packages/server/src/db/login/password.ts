@@ -2,6 +2,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 
+import { AS_TREE, signalTree } from "@baton/sdk/internal";
+
 import { asConnectionError } from "../errors.ts";
 
 /** Connections come in bursts, and a cloud's command takes a second or two. Tokens last for minutes. */
@@ -64,15 +66,10 @@ export function passwordByCommand(command: string | undefined): CurrentPassword 
 
 async function run(command: string, signal: AbortSignal): Promise<string> {
   // In a process group of its own, so that a timeout also ends the shell's children.
-  const detached = process.platform !== "win32";
-  const child = spawn(command, { shell: true, detached, stdio: ["ignore", "pipe", "ignore"] });
+  const child = spawn(command, { shell: true, ...AS_TREE, stdio: ["ignore", "pipe", "ignore"] });
   const kill = (): void => {
     child.stdout.destroy();
-    try {
-      if (child.pid !== undefined) process.kill(detached ? -child.pid : child.pid, "SIGKILL");
-    } catch {
-      // It has just ended.
-    }
+    signalTree(child, "SIGKILL");
   };
   let output = "";
   child.stdout.setEncoding("utf8").on("data", (chunk: string) => {
