@@ -1,14 +1,17 @@
 /** PostgreSQL servers for tests. */
 import { execFile } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
-import { chmod, mkdtemp, rename, rm, statfs } from "node:fs/promises";
+import { chmod, cp, mkdtemp, rm, statfs } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
 
+import { PLATFORM } from "@baton/sdk/internal";
 import pg from "pg";
 
 import { startEmbeddedPostgres, type EmbeddedPostgres } from "../src/db/embedded/embedded.ts";
+import { renameFolder } from "../src/db/embedded/initialise.ts";
+import { signalPostmaster } from "../src/db/embedded/postmaster.ts";
 import { until } from "./until.ts";
 
 /** The variable that names the folder of a run. It has the prepared data, and the data of all servers of the run. */
@@ -38,13 +41,16 @@ export async function startTestPostgres(
   const dataDirectory = path.join(folder, "data");
   if (run !== undefined) {
     await until(() => existsSync(path.join(run, PREPARED)));
+    const prepared = path.join(run, PREPARED);
     // Node's own copy does not keep the owner.
-    await promisify(execFile)("cp", ["-a", path.join(run, PREPARED), dataDirectory]);
+    if (PLATFORM.hasFileModes) await promisify(execFile)("cp", ["-a", prepared, dataDirectory]);
+    else await cp(prepared, dataDirectory, { recursive: true });
   }
   const server = await startOn(dataDirectory, settings);
   const kill = (): void => {
-    process.kill(server.pid, "SIGQUIT");
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    signalPostmaster(server.pid, "SIGQUIT");
+    // Windows removes no open files. The run does that at its end.
+    if (PLATFORM.hasSignals) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   };
   process.on("exit", kill);
   void server.exited.then(() => process.off("exit", kill));
@@ -52,7 +58,7 @@ export async function startTestPostgres(
     connection: server.connection,
     stop: async () => {
       await server.stop();
-      await rm(folder, { recursive: true, force: true });
+      await rm(folder, { recursive: true, force: true, maxRetries: 5 });
     },
   };
 }
@@ -77,9 +83,9 @@ export async function prepareData(
   } finally {
     await server.stop();
   }
-  await rm(server.logFile);
+  await rm(server.logFile, { recursive: true, maxRetries: 5 });
   await rm(path.join(draft, "socket"), { recursive: true });
-  await rename(draft, path.join(run, PREPARED));
+  await renameFolder(draft, path.join(run, PREPARED));
 }
 
 function startOn(

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
 import { aDatabaseConnection } from "../../test/database.ts";
 import { aTcpProxy } from "../torture/tcp-proxy.ts";
 import { hostsOf } from "./connection-string.ts";
@@ -34,7 +36,7 @@ describe("hostsOf", () => {
 describe("a database with several servers", () => {
   it("goes to another one when its own is gone", async (t) => {
     const connection = await aDatabaseConnection(t);
-    const socket = `${connection.host}/.s.PGSQL.${connection.port}`;
+    const socket = `${connection.host}${PLATFORM.hasUnixSockets ? "/.s.PGSQL." : ":"}${connection.port}`;
     const [first, second] = await Promise.all([aTcpProxy(t, socket), aTcpProxy(t, socket)]);
     const user = `${connection.user}:${String(connection.password)}`;
     const hosts = `${first.address},${second.address}`;

@@ -139,7 +139,7 @@ async function backendsOf({ pid, connection }: EmbeddedPostgres): Promise<readon
   const mark = ` ${connection.user} ${connection.database} [local]`;
   for (const deadlineMs = performance.now() + CONNECT_MS_MAX; performance.now() < deadlineMs;) {
     const children = await childrenOf(pid);
-    const titles = await Promise.all(children.map(commandLine));
+    const titles = await Promise.all(children.map((one) => commandLine(one)));
     const backends = children.filter((_, index) => titles[index]?.join(" ").includes(mark));
     if (backends.length > 0) return backends;
     await sleep(POLL_MS);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
-import os from "node:os";
+import { chmod, mkdir, mkdtemp, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
+import { POSIX } from "../../../test/platforms.ts";
 import { parseNobody, postgresAccount, unreachablePart } from "./account.ts";
 
 const STRANGER = { uid: 54_321, gid: 54_321 };
@@ -50,7 +50,7 @@ describe("postgresAccount", () => {
   });
 });
 
-describe("unreachablePart", () => {
+describe("unreachablePart", POSIX, () => {
   it("names the first closed directory on the way", async (t) => {
     const root = await aTree(t, "open/closed/inner");
     await chmod(path.join(root, "open/closed"), 0o750);
@@ -102,7 +102,8 @@ describe("unreachablePart", () => {
 });
 
 async function aTree(t: TestContext, below: string): Promise<string> {
-  const root = await mkdtemp(path.join(os.tmpdir(), "baton-account-"));
+  // On macOS, TMPDIR is closed to other users, and /tmp is a link.
+  const root = await mkdtemp(path.join(await realpath("/tmp"), "baton-account-"));
   t.after(() => rm(root, { recursive: true }));
   await chmod(root, 0o755);
   await mkdir(path.join(root, below), { recursive: true });

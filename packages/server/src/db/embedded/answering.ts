@@ -6,19 +6,27 @@ import pg from "pg";
 import { AppError } from "../../base/errors.ts";
 import { ignoringCodes } from "../error-code.ts";
 import { POSTGRES_USER, type DataDirectory } from "./data-directory.ts";
+import { LOOPBACK } from "./loopback-port.ts";
 import { isAlive } from "./postmaster.ts";
 
 /** Long, because a machine that is busy swapping or reading its programs from a slow disk is not a hung server. */
 export const SILENCE_MS_MAX_DEFAULT = 60_000;
 const CONNECT_TIMEOUT_MS_MAX = 10_000;
 
-/** How to connect to a server on this data directory. */
-export function connectionOf(directory: DataDirectory, database: string): pg.ClientConfig {
+/** The process of a server, and where it listens. */
+export interface Postmaster {
+  readonly directory: DataDirectory;
+  readonly pid: number;
+  /** On loopback. Absent: it has a Unix socket. */
+  readonly port?: number | undefined;
+}
+
+export function connectionOf({ directory, port }: Postmaster, database: string): pg.ClientConfig {
   return {
-    host: directory.socketDirectory,
+    host: port === undefined ? directory.socketDirectory : LOOPBACK,
     // All named, because pg would take what is missing from PGPORT, PGSSLMODE and the like.
-    port: 5432,
-    ssl: false,
+    port: port ?? 5432,
+    ssl: directory.trust ?? false,
     user: POSTGRES_USER,
     password: directory.password,
     // PostgreSQL's default path begins with the user's name, which here is that of our schema: statements that forget
@@ -32,12 +40,11 @@ export function connectionOf(directory: DataDirectory, database: string): pg.Cli
  * Connects until it works and Baton's database is there, the server is gone, or nothing has been heard from it for
  * too long.
  *
- * @param server the pid of the server, and the data directory that it runs on
  * @param options `silenceMsMax`: being busy with recovery or shutdown is no silence
  * @throws AppError data_directory_unusable, postgres_start_failed when the server refuses Baton
  */
 export async function untilAnswering(
-  server: { readonly directory: DataDirectory; readonly pid: number },
+  server: Postmaster,
   options: {
     readonly silenceMsMax: number;
     readonly signal?: AbortSignal | undefined;
@@ -47,7 +54,7 @@ export async function untilAnswering(
   const timeoutMs = Math.min(silenceMsMax, CONNECT_TIMEOUT_MS_MAX);
   let silentSince = Date.now();
   for (let waitMs = 10; ; waitMs = Math.min(waitMs * 2, 200)) {
-    const answer = await connectOnce(server.directory, timeoutMs);
+    const answer = await connectOnce(server, timeoutMs);
     if (answer === "ready") return "ready";
     if (answer === "busy") silentSince = Date.now();
     if (!(await isAlive(server.pid))) return "gone";
@@ -57,11 +64,11 @@ export async function untilAnswering(
 }
 
 async function connectOnce(
-  directory: DataDirectory,
+  server: Postmaster,
   timeoutMs: number,
 ): Promise<"ready" | "busy" | "silent"> {
   const client = new pg.Client({
-    ...connectionOf(directory, "postgres"),
+    ...connectionOf(server, "postgres"),
     application_name: "baton start",
     connectionTimeoutMillis: timeoutMs,
   });
@@ -71,7 +78,7 @@ async function connectOnce(
     await ensureDatabase(client);
     return "ready";
   } catch (error) {
-    return classify(error, directory);
+    return classify(error, server.directory);
   } finally {
     await client.end().catch(() => undefined);
   }
@@ -109,8 +116,19 @@ async function ensureDatabase(client: pg.Client): Promise<void> {
 }
 
 /** A result of {@link connectionOf} as a URL for pg and libpq. */
-export function socketUrlOf({ user, password, database, host, options }: pg.ClientConfig): string {
+export function socketUrlOf({
+  user,
+  password,
+  database,
+  host,
+  port,
+  ssl,
+  options,
+}: pg.ClientConfig): string {
   const text = (value: unknown): string => encodeURIComponent(String(value));
-  const query = `host=${text(host)}&sslmode=disable&options=${text(options)}`;
-  return `postgresql://${user}:${text(password)}@localhost:5432/${database}?${query}`;
+  const tls = ssl
+    ? `verify-full&sslrootcert=${text(Reflect.get(Object(ssl), "sslrootcert"))}`
+    : "disable";
+  const query = `host=${text(host)}&sslmode=${tls}&options=${text(options)}`;
+  return `postgresql://${user}:${text(password)}@${host === LOOPBACK ? host : "localhost"}:${port}/${database}?${query}`;
 }

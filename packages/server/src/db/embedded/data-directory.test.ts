@@ -4,6 +4,9 @@ import os from "node:os";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
+import { platformOf } from "@baton/sdk/internal";
+
+import { POSIX } from "../../../test/platforms.ts";
 import { defaultDataDirectory, openDataDirectory } from "./data-directory.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
@@ -43,7 +46,7 @@ describe("defaultDataDirectory", () => {
 });
 
 describe("openDataDirectory", () => {
-  it("makes all that is missing, closed to other users' eyes", async (t) => {
+  it("makes all that is missing, closed to other users' eyes", POSIX, async (t) => {
     const directory = path.join(await aBase(t), "made/here");
 
     const opened = await openDataDirectory(directory);
@@ -70,18 +73,22 @@ describe("openDataDirectory", () => {
     assert.match(again.password, /^[\w-]{32}$/);
   });
 
-  it("keeps its secrets out of git, and hides no file of a directory that was there", async (t) => {
-    const base = await aBase(t);
-    await writeFile(path.join(base, "own.txt"), "");
+  it(
+    "keeps its secrets out of git, and hides no file of a directory that was there",
+    POSIX,
+    async (t) => {
+      const base = await aBase(t);
+      await writeFile(path.join(base, "own.txt"), "");
 
-    await openDataDirectory(path.join(base, ".baton"));
-    await openDataDirectory(base);
+      await openDataDirectory(path.join(base, ".baton"));
+      await openDataDirectory(base);
 
-    assert.equal(await readFile(path.join(base, ".baton/.gitignore"), "utf8"), "*\n");
-    await assert.rejects(lstat(path.join(base, ".gitignore")), { code: "ENOENT" });
-  });
+      assert.equal(await readFile(path.join(base, ".baton/.gitignore"), "utf8"), "*\n");
+      await assert.rejects(lstat(path.join(base, ".gitignore")), { code: "ENOENT" });
+    },
+  );
 
-  it("keeps the mode of a directory that was there", async (t) => {
+  it("keeps the mode of a directory that was there", POSIX, async (t) => {
     const directory = path.join(await aBase(t), "data");
     await mkdir(directory);
     await chmod(directory, 0o755);
@@ -91,21 +98,36 @@ describe("openDataDirectory", () => {
     assert.equal((await lstat(directory)).mode & 0o777, 0o755);
   });
 
-  it("puts the socket elsewhere when the path has 108 bytes or more, whatever the letters", async (t) => {
-    const base = await aBase(t);
-    const room = 107 - Buffer.byteLength(path.join(base, "x/socket/.s.PGSQL.5432")) + 1;
-    const short = path.join(base, "x".repeat(room));
-    const long = path.join(base, "ü".repeat(Math.ceil((room + 1) / 2)));
+  for (const [system, bytes] of [
+    ["linux", 108],
+    ["darwin", 104],
+  ] as const)
+    it(
+      `puts the socket elsewhere when the path has ${bytes} bytes or more on ${system}, whatever the letters`,
+      POSIX,
+      async (t) => {
+        const platform = platformOf(system, "arm64");
+        const base = await aBase(t);
+        const room = bytes - Buffer.byteLength(path.join(base, "x/socket/.s.PGSQL.5432"));
+        const short = path.join(base, "x".repeat(room));
+        const long = path.join(base, "ü".repeat(Math.ceil((room + 1) / 2)));
 
-    const [fits, moved] = [await openDataDirectory(short), await openDataDirectory(long)];
-    t.after(() => rm(moved.socketDirectory, { recursive: true }));
+        const [fits, moved] = [
+          await openDataDirectory(short, platform),
+          await openDataDirectory(long, platform),
+        ];
+        t.after(() => rm(moved.socketDirectory, { recursive: true }));
 
-    assert.equal(fits.socketDirectory, path.join(short, "socket"));
-    assert.ok(!moved.socketDirectory.startsWith(base));
-    assert.equal((await openDataDirectory(long)).socketDirectory, moved.socketDirectory);
-  });
+        assert.equal(fits.socketDirectory, path.join(short, "socket"));
+        assert.ok(!moved.socketDirectory.startsWith(base));
+        assert.equal(
+          (await openDataDirectory(long, platform)).socketDirectory,
+          moved.socketDirectory,
+        );
+      },
+    );
 
-  it("does not trust a linked socket directory that others can enter", async (t) => {
+  it("does not trust a linked socket directory that others can enter", POSIX, async (t) => {
     const directory = path.join(await aBase(t), "deep".repeat(30));
     const first = await openDataDirectory(directory);
     t.after(() => rm(first.socketDirectory, { recursive: true }));
@@ -118,7 +140,7 @@ describe("openDataDirectory", () => {
     assert.equal((await lstat(second.socketDirectory)).mode & 0o777, 0o700);
   });
 
-  it("gives a copy of a deep directory a socket of its own", async (t) => {
+  it("gives a copy of a deep directory a socket of its own", POSIX, async (t) => {
     const base = await aBase(t);
     const original = await openDataDirectory(path.join(base, "deep".repeat(30)));
     t.after(() => rm(original.socketDirectory, { recursive: true }));
@@ -134,7 +156,7 @@ describe("openDataDirectory", () => {
     );
   });
 
-  it("agrees on one socket when two open a deep directory first at once", async (t) => {
+  it("agrees on one socket when two open a deep directory first at once", POSIX, async (t) => {
     const directory = path.join(await aBase(t), "deep".repeat(30));
 
     const opened = await Promise.all([openDataDirectory(directory), openDataDirectory(directory)]);
@@ -142,6 +164,13 @@ describe("openDataDirectory", () => {
 
     assert.equal(opened[0].socketDirectory, opened[1].socketDirectory);
     await lstat(opened[0].socketDirectory);
+  });
+
+  it("refuses a directory with other files on Windows, where it would change their access lists", async (t) => {
+    const base = await aBase(t);
+    await writeFile(path.join(base, "own.txt"), "");
+
+    await assert.rejects(openDataDirectory(base, platformOf("win32", "x64")), /has other files/);
   });
 
   it("refuses a file in its place", async (t) => {

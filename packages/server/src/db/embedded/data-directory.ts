@@ -8,16 +8,22 @@
  *   baton.conf      Baton's settings for PostgreSQL, written at each start
  *   postgres/       PostgreSQL's own data, owned by the account that runs it
  *   socket/         its unix socket; a link, where the path is too long for one
+ *   loopback.pem    on Windows, its certificate and key
  *   postgres.log    what it says
  * ```
  */
 import { createHash } from "node:crypto";
-import { chmod, lstat, mkdir, writeFile } from "node:fs/promises";
+import { chmod, lstat, mkdir, readdir, writeFile } from "node:fs/promises";
 import path from "node:path";
+
+import { PLATFORM, type Platform } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
+import { restrictAccessList } from "../../base/host/private-folder.ts";
 import { postgresAccount, unreachablePart, type Account } from "./account.ts";
+import { pathForPostgres } from "./ascii-path.ts";
+import { trustIn, type Trust } from "./certificate.ts";
 import { readPassword } from "./password.ts";
 import { exists, socketDirectoryOf } from "./socket-directory.ts";
 
@@ -49,7 +55,11 @@ export interface DataDirectory {
   readonly path: string;
   /** PostgreSQL's own directory; may not exist yet. */
   readonly pgdata: string;
+  readonly platform: Platform;
+  /** Stays empty on a platform without Unix sockets. */
   readonly socketDirectory: string;
+  /** Only on such a platform. */
+  readonly trust: Trust | undefined;
   readonly settingsFile: string;
   readonly logFile: string;
   readonly password: string;
@@ -63,10 +73,13 @@ export interface DataDirectory {
  * @throws AppError data_directory_unusable when it cannot be made, read, or reached by the account that must run
  *   PostgreSQL
  */
-export async function openDataDirectory(directory: string): Promise<DataDirectory> {
+export async function openDataDirectory(
+  directory: string,
+  platform = PLATFORM,
+): Promise<DataDirectory> {
   const absolute = path.resolve(directory);
   try {
-    return await open(absolute);
+    return await open(absolute, platform);
   } catch (error) {
     if (error instanceof AppError) throw error;
     throw new AppError(
@@ -79,12 +92,14 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
   }
 }
 
-async function open(directory: string): Promise<DataDirectory> {
+async function open(given: string, platform: Platform): Promise<DataDirectory> {
   const isRoot = process.getuid?.() === 0;
   // An existing directory of another name may hold the user's files, which git must not ignore.
-  const isOwn = path.basename(directory) === NAME_DEFAULT || !(await exists(directory));
+  const isOwn = path.basename(given) === NAME_DEFAULT || !(await exists(given));
   // Below a root directory PostgreSQL's account must be able to pass; what it must not read is protected by itself.
-  await makeDirectory(directory, isRoot ? 0o711 : 0o700);
+  await makeDirectory(given, isRoot ? 0o711 : 0o700);
+  if (!platform.hasFileModes) await restrict(given, isOwn);
+  const directory = await pathForPostgres(given);
   const ignoreFile = path.join(directory, ".gitignore");
   if (isOwn && !(await exists(ignoreFile))) await writeFile(ignoreFile, "*\n");
 
@@ -105,12 +120,22 @@ async function open(directory: string): Promise<DataDirectory> {
   return {
     path: directory,
     pgdata,
-    socketDirectory: await socketDirectoryOf(directory, account),
+    platform,
+    socketDirectory: await socketDirectoryOf(directory, account, platform),
+    trust: platform.hasUnixSockets ? undefined : await trustIn(directory, account),
     settingsFile: path.join(directory, "baton.conf"),
     logFile: path.join(directory, "postgres.log"),
     password,
     account,
   };
+}
+
+/** At each start, because a copy of the directory has the access list of its new place. */
+async function restrict(directory: string, isOwn: boolean): Promise<void> {
+  const names = (await readdir(directory)).filter((name) => name !== ".gitignore");
+  if (!isOwn && names.length > 0 && !names.some((name) => /^(?:baton\.json|postgres$)/.test(name)))
+    throw new Error("it has other files, and on Windows Baton closes all of it to other users");
+  await restrictAccessList(directory);
 }
 
 /** Existing data are run by their owner: by root too, when an ordinary user made them. */

@@ -4,12 +4,10 @@
  * It runs in a session of its own, so that Ctrl-C reaches Baton first, and it survives a Baton that is killed: the
  * next start takes it over. It writes to a log file rather than a pipe for the same reason.
  */
-import { spawn, type ChildProcess } from "node:child_process";
-import { once } from "node:events";
-import { chmod, open, readFile, rm, stat, writeFile } from "node:fs/promises";
-import path from "node:path";
+import { readFile, stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import type { Platform } from "@baton/sdk/internal";
 import type pg from "pg";
 
 import { AppError } from "../../base/errors.ts";
@@ -17,20 +15,15 @@ import { connectionOf, SILENCE_MS_MAX_DEFAULT, untilAnswering } from "./answerin
 import { postgresBinaries, type PostgresBinaries } from "./binaries.ts";
 import { openDataDirectory, POSTGRES_USER, type DataDirectory } from "./data-directory.ts";
 import { initialiseData } from "./initialise.ts";
-import { boundLogFile } from "./log-file.ts";
-import { disownPidFile, runningPostmaster, stopPostmaster, waitUntilGone } from "./postmaster.ts";
-import { settingsFile } from "./settings.ts";
+import { findLaunched, launch, type Launched, type LaunchOptions } from "./launch.ts";
+import { runningPostmaster, stopPostmaster } from "./postmaster.ts";
 
 /** What to start. */
-export interface EmbeddedPostgresOptions {
+export interface EmbeddedPostgresOptions extends LaunchOptions {
   /** Made if missing. See data-directory.ts for what is in it. */
   readonly dataDirectory: string;
-  /** For tests: never waits for the disk, so a power failure may take the data. @default false */
-  readonly isThrowAway?: boolean;
-  /** For tests: further variables of the server's environment. */
-  readonly environment?: Readonly<Record<string, string>>;
-  /** For tests: settings of PostgreSQL that win over all others. */
-  readonly settings?: Readonly<Record<string, string>>;
+  /** Whose mechanisms it uses. @default this one */
+  readonly platform?: Platform;
   /** For tests: another installation of PostgreSQL, as the directory that has its `bin`. */
   readonly installed?: string | undefined;
   /** Told what takes time: one sentence each. */
@@ -46,7 +39,7 @@ export interface EmbeddedPostgresOptions {
 
 /** A server that answers. */
 export interface EmbeddedPostgres {
-  /** For the database `baton`, by unix socket. Stays the same over restarts of the server. */
+  /** For the database `baton`. Stays the same over restarts of the server with the same `port`. */
   readonly connection: pg.ClientConfig;
   readonly pid: number;
   readonly logFile: string;
@@ -71,7 +64,7 @@ const LOG_TAIL_CHARACTERS = 2_000;
 export async function startEmbeddedPostgres(
   options: EmbeddedPostgresOptions,
 ): Promise<EmbeddedPostgres> {
-  const directory = await openDataDirectory(options.dataDirectory);
+  const directory = await openDataDirectory(options.dataDirectory, options.platform);
   const binaries = await postgresBinaries(directory.account, options.installed);
   options.signal?.throwIfAborted();
   if (await initialiseData(directory, binaries, options))
@@ -85,8 +78,8 @@ export async function startEmbeddedPostgres(
     const started = await startServer(directory, binaries, options);
     if (started !== undefined) return started;
     const log = await logSince(directory.logFile, logStart);
-    const isOthers = (await runningPostmaster(directory.pgdata)) !== undefined;
-    if (attempt === START_ATTEMPTS_MAX || !(isOthers || isPassing(log))) {
+    const isOthers = (await runningPostmaster(directory.pgdata, directory.platform)) !== undefined;
+    if (attempt === START_ATTEMPTS_MAX || !(isOthers || isPassing(log, directory.platform))) {
       throw startFailed(directory, log);
     }
     await sleep(START_RETRY_MS, undefined, { ...(options.signal && { signal: options.signal }) });
@@ -95,9 +88,10 @@ export async function startEmbeddedPostgres(
 
 /**
  * Whether a start may succeed when it is repeated: another server was faster and has ended meanwhile, or backends of
- * one that was killed hold its memory for a moment.
+ * one that was killed hold its memory for a moment. On Windows they hold its log too, and another program can take a port that was free.
  */
-function isPassing(log: string): boolean {
+function isPassing(log: string, platform: Platform): boolean {
+  if (!platform.hasUnixSockets && /could not bind|^$/.test(log)) return true;
   return /lock file .* already exists|pre-existing shared memory block/.test(log);
 }
 
@@ -115,21 +109,19 @@ async function adopt(
   directory: DataDirectory,
   options: EmbeddedPostgresOptions,
 ): Promise<EmbeddedPostgres | undefined> {
-  const pid = await runningPostmaster(directory.pgdata);
-  if (pid === undefined) return undefined;
-  const exited = Promise.withResolvers<void>();
-  void waitUntilGone(pid, { isBackground: true }).then(() => exited.resolve());
-  const server = { directory, pid, isAdopted: true, exited };
+  const server = await findLaunched(directory);
+  if (server === undefined) return undefined;
+  const { pid } = server;
   const { signal, silenceMsMax = SILENCE_MS_MAX_DEFAULT } = options;
   switch (await untilAnswering(server, { signal, silenceMsMax })) {
     case "ready":
       options.onLog?.(`Found PostgreSQL running on ${directory.path} (pid ${pid}).`);
-      return running(server);
+      return running(server, true);
     case "gone":
       return undefined;
     case "silent":
       options.onLog?.(`PostgreSQL (pid ${pid}) does not answer; stopping it.`);
-      await stopPostmaster(pid, directory.pgdata);
+      await stopPostmaster(pid, directory.pgdata, directory);
       return undefined;
   }
 }
@@ -140,88 +132,38 @@ async function startServer(
   binaries: PostgresBinaries,
   options: EmbeddedPostgresOptions,
 ): Promise<EmbeddedPostgres | undefined> {
-  await prepare(directory);
-  const child = await spawnPostgres(directory, binaries, options);
-  const { pid } = child;
-  if (pid === undefined) throw new Error("A process that was spawned has no pid.");
-  const exited = Promise.withResolvers<void>();
-  child.once("exit", () => exited.resolve());
-  const server = { directory, pid, isAdopted: false, exited };
+  const server = await launch(directory, binaries, options);
+  if (server === undefined) return undefined;
+  const { pid } = server;
   try {
     const { signal } = options;
     switch (await untilAnswering(server, { signal, silenceMsMax: SILENCE_MS_MAX_DEFAULT })) {
       case "ready":
         // Another Baton's server may have been faster: then it is the one that answers, and this one ends.
-        return (await runningPostmaster(directory.pgdata)) === pid ? running(server) : undefined;
+        return (await runningPostmaster(directory.pgdata, directory.platform)) === pid
+          ? running(server, false)
+          : undefined;
       case "gone":
         return undefined;
       case "silent":
         throw startFailed(directory, "It runs, but does not answer.");
     }
   } catch (error) {
-    await stopPostmaster(pid, directory.pgdata);
+    await stopPostmaster(pid, directory.pgdata, directory);
     throw error;
   }
 }
 
-/** Writes the settings, and clears what a dead server left that could keep a new one from starting. */
-async function prepare(directory: DataDirectory): Promise<void> {
-  await writeFile(directory.settingsFile, settingsFile());
-  // Nothing secret, and PostgreSQL's account must read it whatever the umask is.
-  await chmod(directory.settingsFile, 0o644);
-  await disownPidFile(directory.pgdata);
-  // Like the pid file it names a process, whose number may belong to a stranger by now.
-  await rm(path.join(directory.socketDirectory, ".s.PGSQL.5432.lock"), { force: true });
-}
-
-async function spawnPostgres(
-  directory: DataDirectory,
-  binaries: PostgresBinaries,
-  { isThrowAway = false, environment, settings = {} }: EmbeddedPostgresOptions,
-): Promise<ChildProcess> {
-  await boundLogFile(directory.logFile);
-  const log = await open(directory.logFile, "a", 0o600);
-  try {
-    const child = spawn(
-      binaries.postgres,
-      [
-        ...["-D", directory.pgdata, "-k", directory.socketDirectory],
-        ...(isThrowAway ? ["-F", "-c", "full_page_writes=off"] : []),
-        ...Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`]),
-      ],
-      {
-        ...directory.account,
-        cwd: directory.pgdata,
-        detached: true,
-        env: { ...environment, LC_ALL: "C", TZ: "UTC" },
-        stdio: ["ignore", log.fd, log.fd],
-      },
-    );
-    await once(child, "spawn");
-    child.unref();
-    return child;
-  } finally {
-    await log.close();
-  }
-}
-
-interface Server {
-  readonly directory: DataDirectory;
-  readonly pid: number;
-  readonly isAdopted: boolean;
-  /** A stop resolves it at once, before the system tells. */
-  readonly exited: PromiseWithResolvers<void>;
-}
-
-function running({ directory, pid, isAdopted, exited }: Server): EmbeddedPostgres {
+function running(server: Launched, isAdopted: boolean): EmbeddedPostgres {
+  const { directory, pid, exited } = server;
   return {
-    connection: connectionOf(directory, POSTGRES_USER),
+    connection: connectionOf(server, POSTGRES_USER),
     pid,
     logFile: directory.logFile,
     isAdopted,
     exited: exited.promise,
     stop: async () => {
-      await stopPostmaster(pid, directory.pgdata);
+      await stopPostmaster(pid, directory.pgdata, directory);
       exited.resolve();
     },
   };

@@ -10,16 +10,20 @@ import {
   writeFile,
 } from "node:fs/promises";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
-import { ignoringCodes } from "../error-code.ts";
-import type { PostgresBinaries } from "./binaries.ts";
+import { errorCode, ignoringCodes } from "../error-code.ts";
+import { surroundings, type PostgresBinaries } from "./binaries.ts";
 import { POSTGRES_USER, type DataDirectory } from "./data-directory.ts";
 import { isAlive } from "./postmaster.ts";
+import { exists } from "./socket-directory.ts";
 
 const DRAFT_PREFIX = "initialising-";
+const RENAME_TRIES = 50;
+const RENAME_PAUSE_MS = 200;
 
 export interface InitialiseOptions {
   readonly signal?: AbortSignal;
@@ -50,7 +54,7 @@ export async function initialiseData(
   const draft = await mkdtemp(path.join(directory.path, `${DRAFT_PREFIX}${process.pid}-`));
   try {
     await runInitdb(draft, directory, binaries, isThrowAway);
-    await rename(draft, directory.pgdata);
+    await renameFolder(draft, directory.pgdata);
     return true;
   } catch (error) {
     // Ctrl-C reaches initdb, too, and its end is no fault of the directory.
@@ -67,6 +71,19 @@ export async function initialiseData(
     );
   } finally {
     await rm(draft, { recursive: true, force: true });
+  }
+}
+
+/** Windows refuses while a file in it is open, and virus scanners open new files. */
+export async function renameFolder(from: string, to: string): Promise<void> {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await rename(from, to);
+    } catch (error) {
+      const isBusy = errorCode(error) === "EPERM" || errorCode(error) === "EBUSY";
+      if (!isBusy || tries === RENAME_TRIES || (await exists(to))) throw error;
+      await sleep(RENAME_PAUSE_MS);
+    }
   }
 }
 
@@ -102,7 +119,7 @@ async function runInitdb(
           : ["--locale-provider=builtin", "--builtin-locale=C.UTF-8"]),
         ...(isThrowAway ? ["--no-sync"] : []),
       ],
-      { ...account, cwd: pgdata, env: { LC_ALL: "C", TZ: "UTC" } },
+      { ...account, cwd: pgdata, ...surroundings() },
     );
   } finally {
     await rm(passwordFile, { force: true });

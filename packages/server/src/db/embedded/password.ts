@@ -26,7 +26,8 @@ export async function readPassword(directory: string, pgdata: string): Promise<s
       { directory },
     );
   }
-  await writeOnce(file, { password: randomBytes(24).toString("base64url") });
+  const password = randomBytes(24).toString("base64url");
+  await writeOnce(file, `${JSON.stringify({ password }, undefined, 2)}\n`);
   return parsePassword(await readFile(file, "utf8"), file);
 }
 
@@ -42,9 +43,8 @@ function parsePassword(text: string, file: string): string {
 }
 
 /** Writes the file whole, and only if it is not there: a link is refused where a file is. */
-async function writeOnce(file: string, content: object): Promise<void> {
+export async function writeOnce(file: string, text: string): Promise<void> {
   const draft = `${file}.${process.pid}.${randomBytes(4).toString("hex")}`;
-  const text = `${JSON.stringify(content, undefined, 2)}\n`;
   await writeFile(draft, text, { mode: 0o600, flush: true });
   try {
     await link(draft, file).catch(ignoringCodes("EEXIST"));

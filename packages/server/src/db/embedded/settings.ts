@@ -2,6 +2,11 @@
  * The settings of the embedded PostgreSQL: a queue on one machine, beside other programs, that must lose nothing and
  * be back within seconds after a crash.
  */
+import type { Platform } from "@baton/sdk/internal";
+
+import { CERTIFICATE_FILE } from "./certificate.ts";
+import { LOOPBACK } from "./loopback-port.ts";
+
 interface Setting {
   readonly value: string;
   readonly why: string;
@@ -78,9 +83,18 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   cluster_name: { value: "'baton'", why: "Shows in ps." },
 };
 
+const ON_LOOPBACK: typeof SETTINGS = {
+  listen_addresses: { value: `'${LOOPBACK}'`, why: "Nothing to reach from outside." },
+  ssl: { value: "on", why: "Clients can tell this server from another program on its port." },
+  ssl_cert_file: { value: `'../${CERTIFICATE_FILE}'`, why: "Made by Baton." },
+  ssl_key_file: { value: `'../${CERTIFICATE_FILE}'`, why: "The same file." },
+  unix_socket_directories: { value: "''", why: "Node cannot use them on Windows." },
+  client_connection_check_interval: { value: "0", why: "Windows refuses any other value." },
+};
+
 /** The text of `baton.conf`: every setting with its reason. */
-export function settingsFile(): string {
-  const lines = Object.entries(SETTINGS).map(
+export function settingsFile({ hasUnixSockets }: Platform): string {
+  const lines = Object.entries({ ...SETTINGS, ...(!hasUnixSockets && ON_LOOPBACK) }).map(
     ([name, { value, why }]) => `# ${why}\n${name} = ${value}\n`,
   );
   return [

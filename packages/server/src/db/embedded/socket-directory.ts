@@ -3,11 +3,11 @@ import { lchown, lstat, mkdir, mkdtemp, readlink, rm, symlink } from "node:fs/pr
 import os from "node:os";
 import path from "node:path";
 
+import type { Platform } from "@baton/sdk/internal";
+
 import { errorCode } from "../error-code.ts";
 import type { Account } from "./account.ts";
 
-// The address of a unix socket holds 108 bytes on Linux and 104 on macOS, one of them a zero.
-const SOCKET_PATH_BYTES_MAX = process.platform === "darwin" ? 103 : 107;
 const SOCKET_FILE = ".s.PGSQL.5432";
 
 /**
@@ -20,16 +20,21 @@ const SOCKET_FILE = ".s.PGSQL.5432";
 export async function socketDirectoryOf(
   directory: string,
   account: Account | undefined,
+  platform: Platform,
 ): Promise<string> {
   const inside = path.join(directory, "socket");
-  if (!isShortEnough(inside)) return linkedDirectory(inside, account);
+  if (!isShortEnough(inside, platform)) return linkedDirectory(inside, account, platform);
   await mkdir(inside, { recursive: true, mode: 0o700 });
   await giveTo(inside, account);
   return inside;
 }
 
-async function linkedDirectory(link: string, account: Account | undefined): Promise<string> {
-  const parent = isShortEnough(path.join(os.tmpdir(), "baton-01234567-abcdef"))
+async function linkedDirectory(
+  link: string,
+  account: Account | undefined,
+  platform: Platform,
+): Promise<string> {
+  const parent = isShortEnough(path.join(os.tmpdir(), "baton-01234567-abcdef"), platform)
     ? os.tmpdir()
     : "/tmp";
   // Names the place, so that a copy of the data directory does not share the socket of the original.
@@ -52,8 +57,8 @@ async function linkedDirectory(link: string, account: Account | undefined): Prom
   return readlink(link);
 }
 
-function isShortEnough(directory: string): boolean {
-  return Buffer.byteLength(path.join(directory, SOCKET_FILE)) <= SOCKET_PATH_BYTES_MAX;
+function isShortEnough(directory: string, platform: Platform): boolean {
+  return Buffer.byteLength(path.join(directory, SOCKET_FILE)) <= platform.socketPathBytesMax;
 }
 
 async function isPrivate(directory: string, account: Account | undefined): Promise<boolean> {

@@ -56,7 +56,8 @@ export async function superviseEmbeddedPostgres(
   const stopping = new AbortController();
   const failed = Promise.withResolvers<AppError>();
 
-  const supervision = keepRunning(owned, options, stopping.signal, (next) => {
+  const samePort = { ...options, port: connection.port };
+  const supervision = keepRunning(owned, samePort, stopping.signal, (next) => {
     owned = next;
   }).catch((error: unknown) => {
     failed.resolve(asAppError(error));
