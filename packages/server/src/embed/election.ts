@@ -3,13 +3,22 @@
  *
  * Each candidate listens on a socket of its own. The leader is the target of the link `term-N` with the highest N. If that refuses
  * connections, its process has ended, and the candidate that creates the next link succeeds it. The highest link is never removed,
- * so a candidate that was suspended, and then creates a lower one, sees that it has lost.
+ * so a candidate that was suspended, and then creates a lower one, sees that it has lost. Port files get hard links, which need no
+ * privilege on Windows.
  */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { readdir, readlink, rm, symlink } from "node:fs/promises";
-import { connect, type Server } from "node:net";
-import path from "node:path";
+import { link as hardLink, readdir, readlink, rm, symlink } from "node:fs/promises";
+import type { Server } from "node:net";
+
+import {
+  connectPrivately,
+  isPortFile,
+  listenPrivately,
+  originalOfPortFile,
+  socketFile,
+  type Platform,
+} from "@baton/sdk/internal";
 
 import { errorCode } from "../db/error-code.ts";
 
@@ -21,10 +30,14 @@ export interface Election {
 }
 
 /** @param candidate listens from now on; a leader must not close it while it uses the directory */
-export async function elect(directory: string, candidate: Server): Promise<Election> {
-  const own = path.join(directory, randomBytes(6).toString("hex"));
-  const linkOf = (term: number): string => path.join(directory, `term-${term}`);
-  await once(candidate.listen(own), "listening");
+export async function elect(
+  directory: string,
+  candidate: Server,
+  platform?: Platform,
+): Promise<Election> {
+  const own = socketFile(directory, randomBytes(6).toString("hex"), platform);
+  const linkOf = (term: number): string => socketFile(directory, `term-${term}`, platform);
+  await listenPrivately(candidate, own);
   for (;;) {
     const term = Math.max(0, ...(await termsIn(directory)));
     const link = linkOf(term);
@@ -35,7 +48,7 @@ export async function elect(directory: string, candidate: Server): Promise<Elect
     }
     if (socket === own || (await isListening(socket)))
       return { isWon: socket === own, socket, link };
-    await symlink(own, linkOf(term + 1)).catch((error: unknown) => {
+    await (isPortFile(own) ? hardLink : symlink)(own, linkOf(term + 1)).catch((error: unknown) => {
       if (errorCode(error) !== "EEXIST") throw error;
     });
   }
@@ -43,18 +56,27 @@ export async function elect(directory: string, candidate: Server): Promise<Elect
 
 async function termsIn(directory: string): Promise<readonly number[]> {
   const names = await readdir(directory);
-  return names.flatMap((name) => /^term-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
+  return names.flatMap((name) => /^term-(\d+)(?:\.port)?$/.exec(name)?.[1] ?? []).map(Number);
 }
 
-function targetOf(link: string): Promise<string> {
-  return readlink(link).catch(() => link);
+async function targetOf(link: string): Promise<string> {
+  try {
+    return isPortFile(link) ? originalOfPortFile(link) : await readlink(link);
+  } catch {
+    return link;
+  }
 }
 
 async function isListening(file: string): Promise<boolean> {
-  const socket = connect(file);
+  const socket = connectPrivately(file);
   try {
     await once(socket, "connect");
-    return true;
+    if (!isPortFile(file)) return true;
+    // Another program can have the port by now. A leader that is busy or suspended only stays silent.
+    return await once(socket, "secureConnect").then(
+      () => true,
+      (error: unknown) => errorCode(error) === "ETIMEDOUT",
+    );
   } catch (error) {
     return errorCode(error) !== "ENOENT" && errorCode(error) !== "ECONNREFUSED";
   } finally {

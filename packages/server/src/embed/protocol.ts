@@ -1,5 +1,5 @@
 /** What an application and `baton embed` tell each other, each as one line of JSON. See docs/protocol.md. */
-import path from "node:path";
+import { socketFile, type Platform } from "@baton/sdk/internal";
 
 /** On standard input, because other users can read a command line. */
 export interface EmbedRequest {
@@ -40,6 +40,9 @@ export interface Refusal {
 
 export type Sockets = Readonly<Record<"grpc" | "http", string>>;
 
-export function socketsIn(directory: string): Sockets {
-  return { grpc: path.join(directory, "grpc"), http: path.join(directory, "http") };
+export function socketsIn(directory: string, platform?: Platform): Sockets {
+  return {
+    grpc: socketFile(directory, "grpc", platform),
+    http: socketFile(directory, "http", platform),
+  };
 }

@@ -11,6 +11,8 @@ import { addAbortListener, once, setMaxListeners } from "node:events";
 import net, { type Socket } from "node:net";
 import tls from "node:tls";
 
+import { connectPrivately, listenPrivately } from "@baton/sdk/internal";
+
 import { runEvery } from "../base/loop.ts";
 import type { Sockets } from "./protocol.ts";
 import type { Peer } from "./store/seat.ts";
@@ -65,7 +67,7 @@ export async function acceptGuests(
       await sendHeartbeats(socket);
       if (controlOf.get(guest) === socket) controlOf.delete(guest);
     } else if (channel !== undefined && channel !== "control" && controlOf.has(guest)) {
-      join(socket, net.connect(sockets[channel]));
+      join(socket, connectPrivately(sockets[channel]));
     } else socket.destroy();
   };
   const server = tls.createServer({
@@ -122,7 +124,7 @@ export async function forwardTo(peer: Peer, end: TunnelEnd): Promise<AbortSignal
   await once(control, "data", { signal });
   for (const channel of ["grpc", "http"] as const) {
     const listener = net.createServer((socket) => join(socket, open(channel)));
-    await once(listener.listen({ path: end.sockets[channel], signal }), "listening", { signal });
+    await listenPrivately(listener, end.sockets[channel], signal);
   }
   return signal;
 }

@@ -1,7 +1,8 @@
-/** The APIs of an embedded server, on Unix sockets. */
+/** The APIs of an embedded server, on private sockets. */
 import { once } from "node:events";
 import type { Server } from "node:http";
 
+import { listenPrivately } from "@baton/sdk/internal";
 import type { FastifyInstance } from "fastify";
 
 import { createNodeServer } from "../api/http/node-server.ts";
@@ -38,7 +39,7 @@ export async function serveHttpOnDemand(
   server.on("connection", (one) =>
     Object.defineProperty(one, "remoteAddress", { value: LOOPBACK }),
   );
-  await once(server.listen(socket), "listening");
+  await listenPrivately(server, socket);
   shutdown.add("HTTP", async () => {
     const closed = once(server.close(), "close");
     if (loading === undefined) server.closeAllConnections();

@@ -3,6 +3,7 @@ import type { Server } from "node:http";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { addressOfSocket } from "@baton/sdk/internal";
 import type { FastifyInstance } from "fastify";
 
 import { CallTally } from "../api/call-tally.ts";
@@ -92,7 +93,7 @@ export async function startApis(
     config.grpcPort !== 0 &&
     [config.httpPort, config.platformPort].includes(config.grpcPort);
   const address = sockets
-    ? `unix:${sockets.grpc}`
+    ? addressOfSocket(sockets.grpc)
     : `${hostInAddress(config.host)}:${config.grpcPort}`;
   const ownPort = isShared ? undefined : await grpc.listen(address);
   grpc.start();

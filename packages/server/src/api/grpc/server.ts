@@ -2,7 +2,7 @@
  * The gRPC server: the native services `baton.v1.*`, those of compatibility APIs, health and reflection. See docs/grpc.md.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { Server, ServerCredentials, setLogger } from "@grpc/grpc-js";
+import { Server, setLogger } from "@grpc/grpc-js";
 import * as contract from "@baton/sdk/contract";
 import type { Entrance } from "../../app/entrance.ts";
 import { AppError } from "../../base/errors.ts";
@@ -18,6 +18,7 @@ import { CallTally } from "../call-tally.ts";
 import type { CompatibilityApis, CompatibilitySettings } from "../compatibility.ts";
 import type { ServerTls } from "../server-tls.ts";
 import { accessMethods } from "./access.ts";
+import { bind } from "./bind.ts";
 import { channelMethods } from "./channels.ts";
 import { streamMethods } from "../streams/stream-methods.ts";
 import { valueMethods } from "./values.ts";
@@ -38,7 +39,6 @@ import { calendarMethods, scheduleMethods } from "./schedules/schedules.ts";
 import { secretMethods } from "./secrets.ts";
 import { serverMethods } from "./servers.ts";
 import { taskMethods } from "./tasks.ts";
-import { listenWithTls } from "./tls-listener.ts";
 import { type WorkerConnect, workerMethods } from "./workers/workers.ts";
 import { runMethods, workflowMethods } from "./workflows.ts";
 import { appEventMethods } from "./app-events/app-events.ts";
@@ -235,36 +235,6 @@ function logThrough(logger: Logger): void {
     if (!message.startsWith("No address added")) logger.warn({ from: "grpc-js" }, message);
   };
   setLogger({ error: say, info: say, debug: say });
-}
-
-/** @param closing ends what accepts TLS connections; grpc-js ends its own listener */
-async function bind(
-  server: Server,
-  address: string,
-  tls: ServerTls | undefined,
-  closing: AbortSignal,
-): Promise<number> {
-  if (tls !== undefined) {
-    return listenWithTls(server, address, tls, closing).catch((error: unknown) => {
-      throw error instanceof Error ? bindError(address, error) : error;
-    });
-  }
-  const { promise, resolve, reject } = Promise.withResolvers<number>();
-  server.bindAsync(address, ServerCredentials.createInsecure(), (error, port) => {
-    if (error === null) resolve(port);
-    else reject(bindError(address, error));
-  });
-  return promise;
-}
-
-function bindError(address: string, error: Error): Error {
-  if (!error.message.includes("EADDRINUSE")) return error;
-  return new AppError(
-    "address_in_use",
-    `gRPC cannot listen on ${address}: another program uses this address. Stop it or choose another port.`,
-    { address },
-    { cause: error },
-  );
 }
 
 async function close(server: Server, deadlineMs: number, logger: Logger): Promise<void> {

@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { aborted } from "node:util";
 
+import { addressOfSocket } from "@baton/sdk/internal";
 import type { Logger } from "pino";
 
 import { AppError } from "../../base/errors.ts";
@@ -49,7 +50,8 @@ export async function runEmbedded(): Promise<ExitCode> {
     const embedding = readRequest(await text(process.stdin), process.env);
     const directory = await privateDirectory(embedding.identity, embedding.directory);
     const holders = new Holders(stopping);
-    process.once("exit", () => holders.listener.close());
+    // The event removes a port file, and would come too late.
+    process.once("exit", () => holders.listener.close().emit("close"));
     const election = await elect(directory, holders.listener);
     print({ directory, hold: election.socket });
     if (!election.isWon) return EXIT.ok;
@@ -64,7 +66,7 @@ export async function runEmbedded(): Promise<ExitCode> {
     const onReady: Host["onReady"] = (databaseUrl, proof) => {
       const outboxProof = config.outbox.isOn === false ? undefined : proof;
       holders.tell({
-        address: `unix:${sockets.grpc}`,
+        address: addressOfSocket(sockets.grpc),
         httpSocket: sockets.http,
         databaseUrl,
         outboxProof,

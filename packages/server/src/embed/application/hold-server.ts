@@ -1,14 +1,16 @@
 /** Starts or finds this host's embedded server, and restarts it while the application holds it. Runs on Node 20 too. */
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { connect, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { BatonError, type WorkerLogger } from "@baton/sdk";
-import { resolverOptions, setOutboxProof } from "@baton/sdk/internal";
+import { connectPrivately, resolverOptions, setOutboxProof } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
+import { outputTo, relayOutput } from "../../base/host/detached-output.ts";
 import { supportedNode } from "../../cli/run/supported-node.ts";
 import {
   PASSWORD_QUESTION,
@@ -68,7 +70,7 @@ export async function holdServer(
   const launch: Launch = async (directory) => {
     const located = await locate(directory);
     if (located === undefined) return undefined;
-    const socket = connect(located.hold);
+    const socket = connectPrivately(located.hold);
     if (databasePassword !== undefined) answerPasswords(socket, databasePassword, logger);
     return { ...located, socket };
   };
@@ -159,18 +161,21 @@ function launcherOf(program: string, request: EmbedRequest): Launch<Located> {
     const child = spawn(node, words, {
       ...surroundings,
       detached: true,
-      stdio: ["pipe", "pipe", "inherit"],
+      stdio: ["pipe", "pipe", outputTo(2)],
     });
     await once(child, "spawn").catch((cause: unknown) => {
       const message = `cannot start Node for the embedded server: ${reasonOf(cause)}`;
       throw new BatonError("connection_failed", message, {}, { cause });
     });
+    const { stdin, stdout, stderr } = child;
+    assert(stdin !== null && stdout !== null, "both are pipes");
+    relayOutput(stderr, process.stderr);
     child.unref();
-    child.stdin.on("error", () => undefined).end(JSON.stringify({ ...request, directory }));
+    stdin.on("error", () => undefined).end(JSON.stringify({ ...request, directory }));
     const timer = setTimeout(() => child.kill("SIGKILL"), LAUNCH_MS_MAX);
-    return answerOn<Located>(child.stdout).finally(() => {
+    return answerOn<Located>(stdout).finally(() => {
       clearTimeout(timer);
-      child.stdout.destroy();
+      stdout.destroy();
     });
   };
 }

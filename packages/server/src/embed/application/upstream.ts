@@ -4,6 +4,7 @@ import path from "node:path";
 import { urlToHttpOptions } from "node:url";
 
 import type { Client, ConnectionOptions } from "@baton/sdk";
+import { connectPrivately, portFileOf } from "@baton/sdk/internal";
 
 import { socketsIn } from "../protocol.ts";
 import type { Upstream } from "./proxy.ts";
@@ -21,6 +22,9 @@ export function upstreamOf(
   return async () => {
     const given = typeof token === "function" ? token() : token;
     const credential = given ?? apiKey ?? (env["BATON_API_KEY"] || undefined);
+    const portFile = portFileOf(address)?.replace(/grpc(?=\.port$)/, "http");
+    if (portFile !== undefined)
+      return { credential, defaultPort: 80, createConnection: () => connectPrivately(portFile) };
     if (address.startsWith("unix:"))
       return { credential, socketPath: socketsIn(path.dirname(address.slice(5))).http };
     return {

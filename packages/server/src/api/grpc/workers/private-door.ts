@@ -2,17 +2,18 @@
  * A door for workers that this server starts itself: a socket in a folder that only its own account can open. So it needs no
  * certificates and no key, whatever the public doors ask for.
  */
-import { randomUUID } from "node:crypto";
 import { access, constants, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import path from "node:path";
-import { Server, ServerCredentials } from "@grpc/grpc-js";
+import { addressOfSocket, PLATFORM, socketFile } from "@baton/sdk/internal";
+import { Server } from "@grpc/grpc-js";
 
 import type { Entrance } from "../../../app/entrance.ts";
 import { AppError } from "../../../base/errors.ts";
+import { restrictAccessList } from "../../../base/host/private-folder.ts";
 import { MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { CallTally } from "../../call-tally.ts";
+import { bind } from "../bind.ts";
 import { valueMethods } from "../values.ts";
 import { workerStream, type WorkerStreamOptions } from "./worker-stream.ts";
 import { workerMethods } from "./workers.ts";
@@ -44,17 +45,16 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
   const methods = workerMethods(context, workerStream({ ...options, entrance }));
   for (const method of [...Object.values(methods), ...valueMethods(context)]) method(server);
   const directory = await mkdtemp(path.join(await socketFolder(), "baton-"));
-  const address = privateAddress(directory, process.platform);
+  const address = addressOfSocket(socketFile(directory, "system"));
+  const closing = new AbortController();
   const close = async (): Promise<void> => {
+    closing.abort();
     server.forceShutdown();
     await rm(directory, { recursive: true, force: true });
   };
   try {
-    await new Promise<void>((resolve, reject) => {
-      server.bindAsync(address, ServerCredentials.createInsecure(), (error) =>
-        error === null ? resolve() : reject(error),
-      );
-    });
+    if (!PLATFORM.hasFileModes) await restrictAccessList(directory);
+    await bind(server, address, undefined, closing.signal);
   } catch (error) {
     await close();
     throw error;
@@ -63,14 +63,15 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
 }
 
 /**
- * Where the door's folder can be made. Containers with a read-only root still have /dev/shm.
+ * Where the door's folder can be made.
  *
  * @throws AppError invalid_config
  */
 export async function socketFolder(
-  candidates: readonly string[] = [tmpdir(), "/dev/shm"],
+  candidates: readonly string[] = PLATFORM.socketFolders(),
 ): Promise<string> {
   for (const folder of candidates) {
+    if (Buffer.byteLength(`${folder}/baton-012345/system`) > PLATFORM.socketPathBytesMax) continue;
     const writable = access(folder, constants.W_OK | constants.X_OK);
     if (
       await writable.then(
@@ -85,13 +86,6 @@ export async function socketFolder(
     `Workflow steps with script, jq or http cannot run: the system worker needs a socket, and ${candidates.join(" and ")} ` +
       "cannot be written. Set TMPDIR to a writable folder, or BATON_SYSTEM_WORKER=off.",
   );
-}
-
-/** Node has no socket files on Windows. A named pipe is writable only by its creator and administrators. */
-export function privateAddress(directory: string, platform: NodeJS.Platform): string {
-  return platform === "win32"
-    ? `unix:\\\\.\\pipe\\baton-${randomUUID()}`
-    : `unix:${path.join(directory, "system")}`;
 }
 
 /** Everyone who comes in is the system worker. It leaves definitions of tasks as users have made them. */
