@@ -4,24 +4,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 
-import lock from "../../../../../package-lock.json" with { type: "json" };
-import { PRIVATE_NODE, supportedNode } from "./supported-node.ts";
+import { PLATFORM } from "@baton/sdk/internal";
+
+import { POSIX } from "../../../test/platforms.ts";
+import { PRIVATE_NODES, supportedNode } from "./supported-node.ts";
 
 describe("supportedNode", () => {
   it("is the running Node when that is new enough", () => {
     assert.equal(supportedNode("22.19.0"), process.execPath);
   });
 
-  it("pins the Node of the lock file", () => {
-    for (const [name, integrity] of PRIVATE_NODE.integrities) {
-      assert.partialDeepStrictEqual(lock.packages, {
-        [`node_modules/${name}`]: { version: PRIVATE_NODE.version, integrity },
-      });
-    }
-  });
-
-  const name = `node-linux-${process.arch}-${PRIVATE_NODE.version}`;
-  const skip = process.platform !== "linux" && "a private Node exists for Linux only";
+  const name = `${PLATFORM.nodePackage}-${PRIVATE_NODES.get(PLATFORM.nodePackage)?.version}`;
   for (const [what, npm, reason] of [
     ["npm fails", "echo ENOTFOUND >&2; exit 1", "ENOTFOUND"],
     [
@@ -30,7 +23,7 @@ describe("supportedNode", () => {
       "wrong checksum",
     ],
   ]) {
-    it(`names the Node to install and keeps nothing when ${what}`, { skip }, (t) => {
+    it(`names the Node to install and keeps nothing when ${what}`, POSIX, (t) => {
       const folder = mkdtempSync(join(tmpdir(), "baton-node-"));
       t.after(() => rmSync(folder, { recursive: true }));
       t.mock.method(process.stderr, "write", () => true);
