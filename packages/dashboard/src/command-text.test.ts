@@ -2,10 +2,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 
+import { POSIX } from "../../server/test/platforms.ts";
 import { cliText } from "./command-text.ts";
 
 describe("a copied command", () => {
-  it("gives a shell exactly the user's text", () => {
+  it("gives a shell exactly the user's text", POSIX, () => {
     const tag = `it's $(echo x) \`y\` "z" *;\n`;
     const text = cliText(
       ["list"],

@@ -19,6 +19,7 @@ import {
 } from "@baton/sdk";
 import { DURATION_EXAMPLES, readDuration } from "@baton/sdk/time";
 
+import { outputTo, relayOutput } from "./base/host/detached-output.ts";
 import { compileCacheDirectory } from "./cli/run/compile-cache.ts";
 import { supportedNode } from "./cli/run/supported-node.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/domain/new-job.ts";
@@ -117,14 +118,16 @@ function hasFunctions({ workflows = [] }: StartBatonOptions): boolean {
 /** In a session of its own, so that neither Ctrl-C nor the end of a process group keeps it from cleaning up. */
 function startServerProcess(options: readonly string[]): ChildProcess {
   const program = `cli/run/throw-away-server${path.extname(import.meta.filename)}`;
-  return fork(path.join(import.meta.dirname, program), [...options], {
+  const server = fork(path.join(import.meta.dirname, program), [...options], {
     execPath: supportedNode(),
     detached: true,
     env: { NODE_COMPILE_CACHE: compileCacheDirectory(), ...process.env },
     // Of this process's own options only those that say where modules are: a debugger's port is taken, for example.
     execArgv: process.execArgv.filter((option) => option.startsWith("--conditions")),
-    stdio: ["ignore", "ignore", "inherit", "ipc"],
+    stdio: ["ignore", "ignore", outputTo(2), "ipc"],
   });
+  relayOutput(server.stderr, process.stderr);
+  return server;
 }
 
 interface Ports {

@@ -8,6 +8,8 @@ import { closeSync, fstatSync, openSync } from "node:fs";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
 import type { Account } from "../../db/embedded/account.ts";
 import { commandLine, isAlive, waitUntilGone } from "../../db/embedded/postmaster.ts";
 import { CliError } from "../failure.ts";
@@ -30,6 +32,12 @@ export interface BackgroundProcess {
 }
 
 const LOG_TAIL_CHARACTERS = 2_000;
+
+/** Without signals, such a process could only be killed. @throws CliError start_failed */
+export function requireSignals(what: string): void {
+  if (!PLATFORM.hasSignals)
+    throw new CliError("start_failed", `${what} needs Linux or macOS. On Windows, use WSL.`);
+}
 
 /** Starts a program in a session of its own. Its output is appended to `NAME.log`. */
 export async function startInBackground(

@@ -16,6 +16,7 @@ import { countText } from "../output/count-text.ts";
 import {
   logFileOf,
   pidInBackground,
+  requireSignals,
   startInBackground,
   stopInBackground,
   type BackgroundProcess,
@@ -74,6 +75,7 @@ export async function readPlan(directory: string): Promise<ClusterPlan | undefin
 export async function startCluster(
   options: StartClusterOptions,
 ): Promise<readonly ClusterProcess[]> {
+  requireSignals("A local cluster");
   const { directory, plan, onStep } = options;
   await mkdir(path.join(directory, "logs"), { recursive: true });
   await writeFile(planFileOf(directory), `${JSON.stringify(plan, undefined, 2)}\n`);

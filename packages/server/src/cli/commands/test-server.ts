@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 
 import { Command } from "commander";
 
+import { outputTo, relayOutput } from "../../base/host/detached-output.ts";
 import { EXIT } from "../exit-codes.ts";
 import { writeJsonLine } from "../output/output.ts";
 import { compileCacheDirectory } from "../run/compile-cache.ts";
@@ -27,8 +28,9 @@ async function serve(): Promise<void> {
   const server = fork(path.join(import.meta.dirname, program), {
     detached: true,
     env: { NODE_COMPILE_CACHE: compileCacheDirectory(), ...process.env },
-    stdio: ["ignore", "ignore", "inherit", "ipc"],
+    stdio: ["ignore", "ignore", outputTo(2), "ipc"],
   });
+  relayOutput(server.stderr, process.stderr);
   const exit = once(server, "exit");
   const answer = () =>
     Promise.race([

@@ -1,6 +1,7 @@
 import { createClient } from "@baton/sdk";
 import { Command } from "commander";
 
+import { requireSignals } from "../cluster/background-process.ts";
 import { EXIT } from "../exit-codes.ts";
 import { usageError } from "../failure.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
@@ -47,6 +48,7 @@ export function createCommand(): Command {
         if (process.env["BATON_PROFILE"] === "production") {
           throw usageError("Cannot inject faults: BATON_PROFILE is production.");
         }
+        requireSignals("Fault injection");
         note(`Seed ${seed}. Starting ${address === undefined ? "a cluster" : "workers"} …`);
         const site = await openTortureSite(address);
         for (const what of site.impossible) note(`skipped: ${what}`);

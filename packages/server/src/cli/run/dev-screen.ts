@@ -1,4 +1,6 @@
 /** What `baton dev` tells the person who typed it, on standard error; logs go to standard output. */
+import { join } from "node:path";
+
 import { redrawNote } from "../output/output.ts";
 import { commandName, paint } from "../output/terminal.ts";
 import { durationText } from "../output/time-text.ts";
@@ -75,7 +77,7 @@ export function welcomeText(facts: DevFacts): string {
   }
   if (facts.dataDirectory !== undefined) {
     places.push(["data", facts.dataDirectory]);
-    places.push(["log", `${facts.dataDirectory}/postgres.log`]);
+    places.push(["log", join(facts.dataDirectory, "postgres.log")]);
   }
   if (facts.filesDirectory !== undefined) {
     places.push(["files", `${facts.filesDirectory} (jobs may read them)`]);

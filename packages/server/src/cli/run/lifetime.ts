@@ -5,11 +5,14 @@
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
 import { TIMER_MS_MAX } from "../../base/limits.ts";
 import { outliveReader } from "../output/output.ts";
 import { onParentExit } from "./parent.ts";
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/** The last is Ctrl-Break of Windows. */
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const;
 /**
  * One request can come several times at once: from the terminal, and passed on by npm or a service manager. What comes
  * within so long is the same request.
@@ -50,7 +53,7 @@ export function openLifetime(onHard: () => void, onReload?: () => void): Lifetim
   };
   const hadTerminal = hasTerminal();
   const onSignal = (signal: NodeJS.Signals) => {
-    const isClosed = hadTerminal && !hasTerminal();
+    const isClosed = !PLATFORM.hasSignals || (hadTerminal && !hasTerminal());
     if (signal === "SIGHUP" && onReload !== undefined && !isClosed) return onReload();
     request(signal === "SIGINT" ? "Ctrl-C" : signal);
   };

@@ -2,6 +2,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
 import { onParentExit } from "./parent.ts";
 import { supportedNode } from "./supported-node.ts";
 
@@ -12,8 +14,9 @@ export async function relaunch(): Promise<number> {
     const child = spawn(supportedNode(), [...process.execArgv, ...process.argv.slice(1)], {
       stdio: ["inherit", "inherit", "inherit", "ipc"],
     });
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-      process.on(signal, () => child.kill(signal));
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const) {
+      // A console of Windows tells the child itself.
+      process.on(signal, () => PLATFORM.hasSignals && child.kill(signal));
     }
     child.on("message", (message) => process.connected && process.send?.(message));
     onParentExit(() => child.connected && child.disconnect());

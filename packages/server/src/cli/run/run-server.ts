@@ -10,7 +10,7 @@ import type { AppError } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
 import { keyOf, settingDocs } from "../../config/settings.ts";
 import type { LoadedConfig } from "../../config/load-config.ts";
-import { runningPostmaster } from "../../db/embedded/postmaster.ts";
+import { runningPostmaster, signalPostmaster } from "../../db/embedded/postmaster.ts";
 import { isOutage } from "../../db/errors.ts";
 import { startServer, type RunningServer } from "../../main.ts";
 import { explainingDatabaseErrors } from "../database-error.ts";
@@ -183,6 +183,6 @@ export async function endHard(dataDirectory: string | undefined): Promise<never>
     dataDirectory === undefined
       ? undefined
       : await runningPostmaster(path.join(dataDirectory, "postgres")).catch(() => undefined);
-  if (pid !== undefined) process.kill(pid, "SIGQUIT");
+  if (pid !== undefined) signalPostmaster(pid, "SIGQUIT");
   process.exit(EXIT.interrupted);
 }

@@ -3,6 +3,9 @@ import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
+import { outputTo, relayOutput } from "../../base/host/detached-output.ts";
 import { EXIT } from "../exit-codes.ts";
 import { endsWithin } from "./lifetime.ts";
 
@@ -82,8 +85,8 @@ export async function stopWorker(
   ended: Promise<unknown>,
   drainMs: number,
 ): Promise<boolean> {
-  // Windows has no SIGTERM, and would end the worker at once. A worker also drains when its channel closes.
-  if (process.platform === "win32" && child?.connected === true) child.disconnect();
+  // A worker also drains when its channel closes.
+  if (!PLATFORM.hasSignals && child?.connected === true) child.disconnect();
   else child?.kill("SIGTERM");
   if (await endsWithin(drainMs, ended)) return true;
   child?.kill("SIGTERM");
@@ -94,12 +97,15 @@ export async function stopWorker(
 
 /** In a session of its own, so that Ctrl-C reaches the parent only, which then stops it in the right order. */
 export function forkWorker(options: WorkerProgram): ChildProcess {
-  const output = options.output ?? "inherit";
-  return fork(options.program, [...options.arguments], {
+  const { output } = options;
+  const child = fork(options.program, [...options.arguments], {
     env: options.environment,
     detached: true,
-    stdio: ["ignore", output, output, "ipc"],
+    stdio: ["ignore", outputTo(output ?? 1), outputTo(output ?? 2), "ipc"],
   });
+  relayOutput(child.stdout, process.stdout);
+  relayOutput(child.stderr, process.stderr);
+  return child;
 }
 
 function startWorker(options: SupervisedWorkerOptions): ChildProcess {
