@@ -8,6 +8,7 @@ import { spec, type TestEvent } from "node:test/reporters";
 
 import { Command, InvalidArgumentError, Option } from "commander";
 
+import { outputTo, relayOutput } from "../packages/server/src/base/host/detached-output.ts";
 import { compileCacheDirectory } from "../packages/server/src/cli/run/compile-cache.ts";
 import { onParentExit } from "../packages/server/src/cli/run/parent.ts";
 import { SEED } from "../packages/server/test/seed.ts";
@@ -52,7 +53,7 @@ const command = new Command("npm test --")
   .option("--rounds <count>", "rounds of --long", Number, 10)
   .option("--verbose", "list every test, with its output")
   .parse();
-const parts = command.args.map((part) => part.replace(/^\.\//, ""));
+const parts = command.args.map((part) => part.replaceAll("\\", "/").replace(/^\.\//, ""));
 const options = command.opts<Flags>();
 if (!Number.isSafeInteger(SEED)) command.error("BATON_TEST_SEED must be an integer.");
 if (!Number.isInteger(options.rounds) || options.rounds < 1) {
@@ -118,7 +119,11 @@ async function chooseFiles(): Promise<readonly string[]> {
 async function runWithPostgres(): Promise<number> {
   // Tests start many processes: compiled code that is kept saves a quarter of their work.
   process.env["NODE_COMPILE_CACHE"] ??= compileCacheDirectory();
-  const holder = fork(join(ROOT, "scripts/test-postgres.ts"), { detached: true });
+  const holder = fork(join(ROOT, "scripts/test-postgres.ts"), {
+    detached: true,
+    stdio: ["ignore", "ignore", outputTo(2), "ipc"],
+  });
+  relayOutput(holder.stderr, process.stderr);
   const exit = once(holder, "exit").then(() => {
     if (holder.exitCode !== 0)
       console.error("PostgreSQL for the tests failed; the reason is above.");

@@ -43,7 +43,9 @@ function keepPlaces(dist: string, outdir: string): Plugin {
   return {
     name: "places",
     setup: (bundler) => {
-      bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {
+      bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer, kind }) => {
+        // On Windows its path begins with a letter, as the name of a package does.
+        if (kind === "entry-point") return undefined;
         const isOfLibrary = relative(dist, importer).includes("node_modules");
         return BUNDLED.test(path) || isOfLibrary ? undefined : { path, external: true };
       });

@@ -9,6 +9,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { thisPlatform } from "./platform.mjs";
+
 /**
  * @typedef {object} LockedPackage
  * @property {string} [version]
@@ -75,23 +77,6 @@ function allows(list, value) {
   const names = [list].flat();
   if (value === undefined || names.includes(`!${value}`)) return false;
   return names.includes(value) || names.every((name) => name.startsWith("!"));
-}
-
-/** The machine in the words of package.json's `os`, `cpu` and `libc`. */
-function thisPlatform() {
-  return { os: process.platform, cpu: process.arch, libc: libc() };
-}
-
-/** The way npm finds it, because npm decides what it installs: by the text of ldd, else by the running Node. */
-function libc() {
-  if (process.platform !== "linux") return undefined;
-  const ldd = existsSync("/usr/bin/ldd") ? readFileSync("/usr/bin/ldd", "utf8") : "";
-  if (ldd.includes("musl")) return "musl";
-  if (ldd.includes("GNU C Library")) return "glibc";
-  const report = /** @type {{ header?: { glibcVersionRuntime?: string } }} */ (
-    process.report.getReport()
-  );
-  return report.header?.glibcVersionRuntime === undefined ? "musl" : "glibc";
 }
 
 /**

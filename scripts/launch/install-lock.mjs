@@ -22,6 +22,8 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { processExists, processFacts } from "./platform.mjs";
+
 const POLL_MS = 250;
 /** An owner touches its lock every second, though a busy disk can hold it up for minutes. */
 const UNTOUCHED_MS_MAX = 5 * 60 * 1_000;
@@ -103,34 +105,12 @@ function isAbandoned(owner, untouchedMs) {
 /** @param {Process | undefined} known */
 function isAlive(known) {
   if (known === undefined) return false;
-  try {
-    process.kill(known.pid, 0);
-  } catch (error) {
-    // EPERM: it lives and belongs to another user.
-    if (errorCode(error) !== "EPERM") return false;
-  }
-  return startOf(known.pid) === known.startedAt;
+  return processExists(known.pid) && processFacts(known.pid).startedAt === known.startedAt;
 }
 
 /** @param {number} pid @returns {Process} */
 export function processOf(pid) {
-  return { pid, startedAt: startOf(pid) };
-}
-
-/**
- * When a process started, in ticks since boot.
- *
- * @param {number} pid
- * @returns {string} empty where the system does not tell
- */
-function startOf(pid) {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // "pid (name) state …": the name may contain spaces and brackets; the start is field 22.
-    return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? "";
-  } catch {
-    return "";
-  }
+  return { pid, startedAt: processFacts(pid).startedAt };
 }
 
 /**

@@ -1,11 +1,12 @@
 // @ts-check
 /** Installs what is missing, with a line on the terminal that shows that something happens. */
 import { spawn } from "node:child_process";
-import { statfsSync } from "node:fs";
-import { basename } from "node:path";
+import { renameSync, statfsSync } from "node:fs";
+import { basename, join } from "node:path";
 
 import { missingDependencies } from "./dependencies.mjs";
 import { errorCode, takeInstallLock } from "./install-lock.mjs";
+import { IS_WINDOWS, raise } from "./platform.mjs";
 import { openProgress } from "./progress.mjs";
 
 /** Measured: 910 MB of packages on Linux x64. */
@@ -44,7 +45,7 @@ export async function ensureInstalled(root) {
     lock.release();
     progress.end();
     // With the handlers gone this ends the process the way the signal would have.
-    if (interruption.signal.aborted) process.kill(process.pid, interruption.signal.reason);
+    if (interruption.signal.aborted) raise(interruption.signal.reason);
   }
 }
 
@@ -128,13 +129,29 @@ function spawnNpm(root) {
   args.push("--include=dev", "--include=optional");
   const npm = process.env["npm_execpath"] ?? "";
   const isNpm = /^npm-cli\.c?js$/.test(basename(npm));
-  return spawn(isNpm ? process.execPath : "npm", isNpm ? [npm, ...args] : args, {
+  const node = nodeOutsidePackages(root);
+  return spawn(isNpm ? node : "npm", isNpm ? [npm, ...args] : args, {
     cwd: root,
     // Set while npm packs. Inherited, it would make this install build too: see prepare-root.mjs.
     env: { ...process.env, npm_package_resolved: undefined },
     stdio: ["ignore", "pipe", "pipe"],
-    shell: !isNpm && process.platform === "win32",
+    shell: !isNpm && IS_WINDOWS,
   });
+}
+
+/**
+ * npm runs scripts on the packaged Node once that is installed. Windows cannot delete it then, but can move it away.
+ *
+ * @param {string} root
+ */
+function nodeOutsidePackages(root) {
+  const isPackaged = process.execPath
+    .toLowerCase()
+    .startsWith(join(root, "node_modules").toLowerCase());
+  if (!IS_WINDOWS || !isPackaged) return process.execPath;
+  const aside = join(root, ".baton-node.exe");
+  renameSync(process.execPath, aside);
+  return aside;
 }
 
 /** @type {readonly { pattern: RegExp, advice: string }[]} */

@@ -3,7 +3,7 @@
  * Stops with npm. npm that is killed with -9 tells nobody, and npm that gets SIGTERM passes it only to the shell in between,
  * which dies of it alone.
  */
-import { readFileSync } from "node:fs";
+import { processExists, processFacts, processFile, raise } from "./platform.mjs";
 
 const LOOK_MS = 500;
 
@@ -14,29 +14,14 @@ const LOOK_MS = 500;
 export function stopWithNpm() {
   if (process.env["npm_lifecycle_event"] === undefined) return;
   // Some shells replace themselves by their last command, then the parent is npm itself.
-  const hasShellBetween = !/^(npm|node)/.test(procFile(process.ppid, "comm"));
-  const ancestors = () => `${process.ppid} ${hasShellBetween ? parentOf(process.ppid) : ""}`;
+  const hasShellBetween = !/^(npm|node)/.test(processFile(process.ppid, "comm"));
+  const ancestors = () =>
+    `${process.ppid} ${processExists(process.ppid)} ${hasShellBetween ? processFacts(process.ppid).parent : ""}`;
   const before = ancestors();
   const timer = setInterval(() => {
     if (ancestors() === before) return;
     clearInterval(timer);
-    process.kill(process.pid, "SIGTERM");
+    raise("SIGTERM");
   }, LOOK_MS);
   timer.unref();
-}
-
-/** @param {number} pid */
-function parentOf(pid) {
-  const stat = procFile(pid, "stat");
-  // "pid (name) state ppid …": the name may contain spaces and brackets.
-  return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[1] ?? "";
-}
-
-/** @param {number} pid @param {string} name @returns {string} empty where the system does not tell */
-function procFile(pid, name) {
-  try {
-    return readFileSync(`/proc/${pid}/${name}`, "utf8");
-  } catch {
-    return "";
-  }
 }

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 import { LaunchError } from "./install.mjs";
+import { packagedNode, thisPlatform } from "./platform.mjs";
 
 /** Type stripping is stable from here on. */
 const VERSION_MIN = { major: 24, minor: 12 };
@@ -14,15 +15,8 @@ const VERSION_MIN = { major: 24, minor: 12 };
  * @throws {LaunchError} when there is none
  */
 export function findNode(root) {
-  const platform = process.platform === "win32" ? "win" : process.platform;
-  const name = `node-${platform}-${process.arch}`;
-  const packaged = join(
-    root,
-    "node_modules",
-    name,
-    "bin",
-    platform === "win" ? "node.exe" : "node",
-  );
+  const { name, file } = packagedNode(thisPlatform());
+  const packaged = join(root, "node_modules", name, file);
   if (existsSync(packaged)) return packaged;
   if (isNewEnough(process.versions.node)) return process.execPath;
   throw new LaunchError(

@@ -3,13 +3,15 @@
  * Runs the command as a child and ends as it ends.
  *
  * - Ctrl-C: the terminal sends SIGINT to the whole process group, so the child has it already; here it is ignored.
- * - SIGTERM and SIGHUP are passed on.
+ * - SIGTERM and SIGHUP are passed on. On Windows that would kill the child, so its channel is closed.
  * - When this process is killed with -9, the child sees its IPC channel close; `onParentExit` of
  *   packages/server/src/cli/run/parent.ts tells it.
  */
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+
+import { IS_WINDOWS, raise } from "./platform.mjs";
 
 /**
  * @param {string} node
@@ -33,8 +35,10 @@ export async function supervise(node, command) {
   process.once("disconnect", () => child.connected && child.disconnect());
   process.channel?.unref();
   process.on("SIGINT", () => undefined);
-  for (const signal of /** @type {const} */ (["SIGTERM", "SIGHUP"])) {
-    process.on(signal, () => child.kill(signal));
+  for (const signal of /** @type {const} */ (["SIGTERM", "SIGHUP", "SIGBREAK"])) {
+    process.on(signal, () =>
+      IS_WINDOWS ? child.connected && child.disconnect() : child.kill(signal),
+    );
   }
   /** @type {{ code: number | null, signal: NodeJS.Signals | null }} */
   const end = await new Promise((resolve, reject) => {
@@ -47,6 +51,6 @@ export async function supervise(node, command) {
     process.removeAllListeners(end.signal);
     // For a signal whose default action is not to end the process, and until it is delivered.
     process.exitCode = 128 + constants.signals[end.signal];
-    process.kill(process.pid, end.signal);
+    raise(end.signal);
   }
 }
