@@ -1,10 +1,11 @@
 """What JSON costs in memory, by the server's estimate, and how much memory there is."""
 
-import os
 import sys
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
+
+from .operating_system import memory_limits
 
 _NESTED_BYTES = 128
 _ITEM_BYTES = 48
@@ -29,12 +30,7 @@ def parsed_bytes_of(text: bytes) -> int:
 @cache
 def memory_bytes() -> int:
     """The least of the limits of the machine, the container and the process."""
-    limits = [sys.maxsize]
-    if sys.platform != "win32":
-        import resource
-
-        limits.append(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
-        limits += [resource.getrlimit(one)[0] for one in (resource.RLIMIT_AS, resource.RLIMIT_DATA)]
+    limits = [sys.maxsize, *memory_limits()]
     for name in _CONTAINER_LIMITS:
         with suppress(OSError, ValueError):  # There is no container, or it has no limit.
             limits.append(int(Path(name).read_text("ascii")))

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
+from ..operating_system import require_posix
 from ..worker.signals import handling
 from .sources import Sources
 from .watched import VARIABLE
@@ -28,6 +29,7 @@ def say(text: str) -> None:
 
 class Watcher:
     def __init__(self, welcome: str = "The worker is ready, and reloads changed code.") -> None:
+        require_posix("a worker")
         self._ready_text = welcome
         self._sources = Sources()
         self._current: _WorkerProcess | None = None

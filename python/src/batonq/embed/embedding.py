@@ -11,6 +11,7 @@ from urllib.parse import parse_qsl
 from ..client.defaults import configure, worker_options
 from ..client.settings import ClientOptions
 from ..errors import refuse
+from ..operating_system import IS_POSIX, require_posix
 from ..secret_text import read_secrets_in_text
 from ..worker.settings import WorkerOptions
 from ..worker.worker import Worker
@@ -68,6 +69,7 @@ class Embedding:
             return Place(address, url, given.get("database_url"))
         if given.get("url") or os.environ.get("BATON_URL"):
             refuse("url or BATON_URL names a separate server; set BATON_ADDRESS too, or neither")
+        require_posix("embed_baton without an address")
         self._hold = Hold(server_request(given), given.get("database_password"))
         ready = self._hold.ready
         return Place(ready["address"], f"unix:{ready['httpSocket']}", ready["databaseUrl"])
@@ -146,7 +148,7 @@ def _before_exit() -> None:
 
 
 process.at_exit(_before_exit)
-if os.name == "posix":
+if IS_POSIX:
     os.register_at_fork(after_in_child=_after_fork)
 
 

@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from ..operating_system import IS_POSIX
+
 _observers: list[Callable[[], None]] = []
 _signalled_pids: set[int] = set()
 
@@ -32,7 +34,7 @@ def watch_signals() -> None:
     """Wraps the present handlers. Python allows that only in the main thread."""
     is_main = threading.current_thread() is threading.main_thread()
     # Without this handler there is no graceful shutdown, and Ctrl-C may only interrupt a cell.
-    if not is_main or os.name != "posix" or not callable(signal.getsignal(signal.SIGTERM)):
+    if not is_main or not IS_POSIX or not callable(signal.getsignal(signal.SIGTERM)):
         return
     for number in (signal.SIGTERM, signal.SIGINT):
         earlier = signal.getsignal(number)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from ..loop_state import LoopState
+from ..operating_system import is_suspended
 from ..pipe import now
 
 _LOOK_INTERVAL_S = 0.5
@@ -51,11 +52,10 @@ class Parent:
 
     def cannot_run(self) -> bool:
         """Whether it is suspended or deadlocked."""
-        if now() >= self._looked_at + _LOOK_INTERVAL_S:
-            self._looked_at, self._is_suspended = now(), False
-            with suppress(OSError), open(f"/proc/{self._pid}/stat", "rb") as file:
-                self._is_suspended = file.read().rpartition(b") ")[2].startswith(b"T")
         blocked_s = now() - self._asked_at
+        if now() >= self._looked_at + _LOOK_INTERVAL_S:
+            self._is_suspended = is_suspended(self._pid, blocked_s > _LOOK_INTERVAL_S)
+            self._looked_at = now()
         return self._is_suspended or blocked_s > _BLOCKED_LEASES_MAX * self._lease_s()
 
     def clean_up(self) -> None:

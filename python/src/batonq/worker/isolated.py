@@ -4,7 +4,6 @@ import asyncio
 import faulthandler
 import logging
 import os
-import resource
 import signal
 import sys
 import threading
@@ -21,6 +20,7 @@ from ..client.guards import Waiter
 from ..discovery import members_of
 from ..embed import process
 from ..gen import wire
+from ..operating_system import resident_bytes
 from ..tasks import Task
 from .attempt import Attempt
 from .executor import JobExecutor
@@ -101,7 +101,7 @@ class _IsolatedHost(Host):
         # The process may be killed without a flush.
         with suppress(OSError, ValueError, AttributeError):
             sys.stdout.flush()
-        self.pipe.send("outcome", outcome.SerializeToString(), is_reported, _memory_bytes())
+        self.pipe.send("outcome", outcome.SerializeToString(), is_reported, resident_bytes())
 
     def _load(self, module: str, name: str) -> Task[..., Any]:
         setup = self._setup
@@ -120,10 +120,3 @@ class _IsolatedHost(Host):
             log_to_console()
         capture_logs()
         return {one.name: one for one in members if isinstance(one, Task)}[name]
-
-
-def _memory_bytes() -> int:
-    """Resident now; without /proc, at its peak."""
-    with suppress(OSError), open("/proc/self/statm", "rb") as file:
-        return int(file.read().split()[1]) * resource.getpagesize()
-    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss

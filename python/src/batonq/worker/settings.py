@@ -23,6 +23,7 @@ from ..json_text import to_json
 from ..link.lifetime import ENDLESS
 from ..middleware import read_around, read_code
 from ..network import USER_AGENT
+from ..operating_system import require_posix
 from ..options import read_options
 from ..secret_text import read_secrets_in_text
 from ..tasks import Task
@@ -96,8 +97,7 @@ class Settings:
     """Raises `invalid_argument`."""
 
     def __init__(self, given: Iterable[object], options: WorkerOptions) -> None:
-        if os.name != "posix":
-            refuse("a worker needs Linux or macOS; on Windows, use WSL or a container")
+        require_posix("a worker")
         if f"{__package__}.isolated" in sys.modules:
             refuse(
                 'isolated tasks import this file; put its worker under `if __name__ == "__main__":`'

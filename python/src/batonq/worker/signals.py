@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from ..operating_system import IS_POSIX
+
 _earlier: dict[int, Any] = {}
 _forking = threading.local()
 
@@ -42,6 +44,6 @@ def _unblock() -> None:
     signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
 
 
-if os.name == "posix":
+if IS_POSIX:
     os.register_at_fork(after_in_child=_restore)
     os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_unblock)

@@ -1,0 +1,50 @@
+"""How operating systems differ. Only this module asks which one runs; a house rule keeps it so."""
+
+import os
+import subprocess
+import sys
+from contextlib import suppress
+
+from .errors import refuse
+
+IS_POSIX = os.name == "posix"
+"""Whether there are signals, forks and Unix sockets."""
+
+_PS_SECONDS_MAX = 1
+
+
+def require_posix(what: str) -> None:
+    if not IS_POSIX:
+        refuse(f"{what} needs Linux or macOS; on Windows, use WSL or a container")
+
+
+def is_suspended(pid: int, is_silent: bool, system: str = sys.platform) -> bool:
+    """Without /proc the question costs a process, so only a silent one is looked at."""
+    with suppress(OSError, subprocess.TimeoutExpired):
+        if system == "linux":
+            with open(f"/proc/{pid}/stat", "rb") as file:
+                return file.read().rpartition(b") ")[2].startswith(b"T")
+        if is_silent:
+            command = ["/bin/ps", "-o", "state=", "-p", str(pid)]
+            state = subprocess.run(command, capture_output=True, timeout=_PS_SECONDS_MAX).stdout
+            return state.strip().startswith(b"T")
+    return False
+
+
+def memory_limits() -> list[int]:
+    """Of the machine and the process, in bytes. Negative: none."""
+    if not IS_POSIX:
+        return []
+    import resource
+
+    limits = [resource.getrlimit(one)[0] for one in (resource.RLIMIT_AS, resource.RLIMIT_DATA)]
+    return [os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"), *limits]
+
+
+def resident_bytes() -> int:
+    """Now; on macOS, at its peak."""
+    import resource
+
+    with suppress(OSError), open("/proc/self/statm", "rb") as file:
+        return int(file.read().split()[1]) * resource.getpagesize()
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
