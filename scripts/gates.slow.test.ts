@@ -624,6 +624,10 @@ proves(theGate("house rules"), {
     },
     says: /zz-lease\.ts: only lease-transition\.ts/,
   },
+  "a question for the operating system outside its module": {
+    files: { [`${SERVER}/base/zz-system.ts`]: "export const system = process.platform;\n" },
+    says: /zz-system\.ts: line 1: only .* may ask for the operating system/,
+  },
   "a file name that says nothing": {
     files: { [`${SERVER}/api/utils.ts`]: "export {};\n" },
     says: /api\/utils\.ts: name the file/,

@@ -15,6 +15,14 @@ const EMPTY_NAMES =
 /** Of a source folder, besides tests and styles. */
 const FOLDER_FILES_MAX = 30;
 
+const PLATFORM_FILES = [
+  "packages/sdk/src/platform/platform.ts",
+  "scripts/launch/platform.mjs",
+  "python/src/batonq/operating_system.py",
+];
+const PLATFORM_QUESTION =
+  /\b(?:process|os|sys)\.(?:platform|arch)\b|\bos\.(?:name|uname|type)\b|\bplatform\.system\b|"(?:win32|darwin)"|\b(?:platform|arch)\b.*\} (?:from "node:(?:os|process)"|= process;)/;
+
 type Rule = (file: string, text: string) => readonly string[];
 
 const RULES: readonly Rule[] = [
@@ -62,6 +70,16 @@ const RULES: readonly Rule[] = [
       );
   },
 
+  function platform(file, text) {
+    const isProduct = /^(?:packages\/\w+\/src|python\/src|scripts\/launch)\b(?!.*\.test\.ts$)/.test(
+      file,
+    );
+    if (!isProduct || PLATFORM_FILES.includes(file)) return [];
+    return lines(text, PLATFORM_QUESTION).map(
+      (line) => `line ${line}: only ${PLATFORM_FILES.join(", ")} may ask for the operating system`,
+    );
+  },
+
   function todo(_file, text) {
     return lines(text, /\b(TO[D]O|FIX[M]E)\b(?!.*#\d)/).map(
       (line) => `line ${line}: name the issue of what is to be done, as #123`,
@@ -105,7 +123,9 @@ const root = dirname(import.meta.dirname);
 const files = globSync(["**/*", ".ci/*", ".github/**/*", ".*.json"], {
   cwd: root,
   exclude: (path) => EXCLUDED.test(basename(path)),
-}).filter((file) => TEXT.test(file));
+})
+  .map((file) => file.replaceAll("\\", "/"))
+  .filter((file) => TEXT.test(file));
 
 const problems = files.sort().flatMap((file) => {
   const text = readFileSync(join(root, file), "utf8");
