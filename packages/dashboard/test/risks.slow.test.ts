@@ -54,7 +54,7 @@ describe("the overview", { skip: whyNoBrowser() }, () => {
     await list.getByText(`baton dlq skip ${dead.id} --namespace default`).waitFor();
     await checkScreen(page, "risks");
     for (const [link, button] of [
-      ["acme of book/accounts", "Skip"],
+      ["key acme of book/accounts", "Skip"],
       ["placed order 7", "Dismiss"],
       ["book", "Mark as known"],
     ] as const) {
