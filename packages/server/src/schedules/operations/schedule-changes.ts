@@ -93,7 +93,12 @@ export const SCHEDULE_CHANGES = {
       { source, version, schedules: requests, isPruning }: ApplyOptions,
     ) => {
       refuse(checkName("source", source));
-      const { manifests } = context;
+      const { db, manifests, namespaceId, schedules } = context;
+      const program = { name: source, version };
+      // The manifest of a refused call could be elected, and replace the schedules in force.
+      await withRetry(db, () =>
+        change.checkSchedules({ ...schedules, db, namespaceId }, program, requests),
+      );
       const governed = await manifests.noteCall(context, {
         ...{ part: "schedule", source, version },
         tasks: requests.flatMap(({ job }) => (workflowOf(job) === undefined ? job.task : [])),
@@ -107,7 +112,7 @@ export const SCHEDULE_CHANGES = {
       const inForce = new Set(governed?.values().flatMap(({ hashes }) => Object.keys(hashes)));
       const isElected = (name: string): boolean => inForce.has(keyOf({ kind: "schedule", name }));
       const { applied } = await apply(context, withRetry, (scope) =>
-        change.applySchedules(scope, { name: source, version }, requests, isPruning, isElected),
+        change.applySchedules(scope, program, requests, isPruning, isElected),
       );
       for (const [index, { name, result }] of applied.entries())
         if (result === "updated" || result === "removed")
@@ -115,9 +120,7 @@ export const SCHEDULE_CHANGES = {
       for (const [index, request] of governed ? requests.entries() : []) {
         const isStored = ["created", "updated", "unchanged"].includes(applied[index]?.result ?? "");
         if (isStored && !isElected(request.job.task))
-          await withRetry(context.db, () =>
-            scheduleTemplateSet(context.db, context.namespaceId, request),
-          );
+          await withRetry(db, () => scheduleTemplateSet(db, namespaceId, request));
       }
       return applied;
     },

@@ -109,21 +109,14 @@ export interface ScheduleProgram {
   readonly version: string;
 }
 
-/**
- * Brings the schedules of a program up to what it says. What it said before and a user has edited since stays edited,
- * until the program says something new. Pauses stay. May be repeated.
- *
- * @param isPruning whether schedules of this program that are not among the given ones are deleted
- * @param isElected whether a manifest in force has a schedule, so this call must leave it
- * @throws AppError invalid_argument: then nothing was changed
- */
-export async function applySchedules(
+/** Only these are checked: a schedule that an earlier release stored may break a later rule. */
+async function changedAmong(
   scope: ScheduleScope,
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
-  isPruning: boolean,
-  isElected: (name: string) => boolean = () => false,
-): Promise<{ readonly applied: readonly AppliedSchedule[]; readonly effects: Effects }> {
+): Promise<
+  readonly { readonly request: ScheduleRequest; readonly source: store.ScheduleSource }[]
+> {
   const sent = requests.map((request) => ({ request, source: sourceOf(program, request) }));
   // Most programs say the same as the last time they started: that takes two statements, and no lock.
   const found = await store.scheduleFind(
@@ -144,14 +137,47 @@ export async function applySchedules(
       row.source_version === source.version
     );
   };
-  const news = sent.filter((one) => !isKnown(one) && !isElected(one.request.name));
+  return sent.filter((one) => !isKnown(one));
+}
+
+/** @throws AppError invalid_argument, if {@link applySchedules} would */
+export async function checkSchedules(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+): Promise<void> {
+  const changed = await changedAmong(scope, program, requests);
+  await checkAll(
+    scope.db,
+    scope,
+    changed.map(({ request }) => request),
+  );
+}
+
+/**
+ * Brings the schedules of a program up to what it says. What it said before and a user has edited since stays edited,
+ * until the program says something new. Pauses stay. May be repeated.
+ *
+ * @param isPruning whether schedules of this program that are not among the given ones are deleted
+ * @param isElected whether a manifest in force has a schedule, so this call must leave it
+ * @throws AppError invalid_argument: then nothing was changed
+ */
+export async function applySchedules(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+  isPruning: boolean,
+  isElected: (name: string) => boolean = () => false,
+): Promise<{ readonly applied: readonly AppliedSchedule[]; readonly effects: Effects }> {
+  const changed = await changedAmong(scope, program, requests);
+  const news = changed.filter((one) => !isElected(one.request.name));
   const checked = await checkAll(
     scope.db,
     scope,
     news.map(({ request }) => request),
   );
 
-  const outvoted = sent.filter((one) => !isKnown(one) && isElected(one.request.name));
+  const outvoted = changed.filter((one) => isElected(one.request.name));
   const results = new Map<string, ApplyResult>(
     outvoted.map(({ request }) => [request.name, "newer"]),
   );
