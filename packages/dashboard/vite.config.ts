@@ -1,10 +1,12 @@
 import react from "@vitejs/plugin-react";
 import { defineConfig } from "vite";
 
+import { licensesPlugin } from "../../scripts/build/notices.ts";
+
 export default defineConfig({
   // Relative addresses: the pages work below any path of a proxy.
   base: "./",
-  plugins: [react()],
+  plugins: [react(), licensesPlugin],
   build: {
     outDir: "../server/ui/dist",
     emptyOutDir: true,

@@ -7,7 +7,8 @@ import { dirname, join, relative } from "node:path";
 
 import { build, type Plugin } from "esbuild";
 
-import { BANNER, licensesOf } from "./vendor.ts";
+import { licensesOf } from "./notices.ts";
+import { BANNER } from "./vendor.ts";
 
 /** They have many modules, and no state that another copy needs. Drivers and cryptography stay dependencies, which users can update. */
 const BUNDLED =
@@ -34,7 +35,12 @@ export async function bundleEmbeddedServer(root: string, dist: string): Promise<
     logLevel: "error",
     plugins: [keepPlaces(dist, outdir)],
   });
-  await writeFile(join(outdir, "LICENSES.txt"), licensesOf(root, Object.keys(metafile.inputs)));
+  // Libraries that are compiled into @baton/tasks come along, and are no longer known by their folders.
+  const ofTasks = await readFile(join(root, "packages/tasks/dist/vendor/LICENSES.txt"), "utf8");
+  await writeFile(
+    join(outdir, "LICENSES.txt"),
+    `${licensesOf(root, Object.keys(metafile.inputs))}\n${ofTasks}`,
+  );
   await writeFile(entry, 'export * from "../../vendor/embed/run-embedded.js";\n');
 }
 

@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { build } from "esbuild";
 
 import sdk from "../../packages/sdk/package.json" with { type: "json" };
+import { licensesOf } from "./notices.ts";
 
 const PROVIDE_REQUIRE = `// For bundlers only. @grpc/grpc-js loads Node's modules with require, which a bundle in ESM format lacks.
 import { createRequire } from "node:module";
@@ -19,16 +20,19 @@ const WEB_ENTRIES: ReadonlySet<string> = new Set(["./browser", "./chat", "./fetc
 export async function writeSdkEntries(dist: string): Promise<void> {
   await writeFile(join(dist, "package.json"), '{ "type": "commonjs" }\n');
   await writeFile(join(dist, "provide-require.mjs"), PROVIDE_REQUIRE);
+  const bundled: string[] = [];
   for (const [path, entry] of Object.entries(sdk.exports)) {
     if (WEB_ENTRIES.has(path)) {
-      await build({
+      const { metafile } = await build({
         entryPoints: [join(dist, "..", entry.source)],
         outfile: join(dist, basename(entry.module)),
         bundle: true,
         external: ["react"],
         platform: "neutral",
         target: "es2022",
+        metafile: true,
       });
+      bundled.push(...Object.keys(metafile.inputs));
       continue;
     }
     await writeFile(
@@ -36,6 +40,8 @@ export async function writeSdkEntries(dist: string): Promise<void> {
       `import "./provide-require.mjs";\nexport * from "./${basename(entry.default)}";\n`,
     );
   }
+  const notices = licensesOf(".", bundled);
+  if (notices !== "") await writeFile(join(dist, "LICENSES.txt"), notices);
 }
 
 /** An entry of `@baton/server` for programs that load only CommonJS, such as Jest. */

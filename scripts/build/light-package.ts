@@ -13,7 +13,8 @@ import { LEFT_OUT_FILE } from "../../packages/sdk/src/plugins/left-out-libraries
 import { asModuleAt, urlCode } from "./embedded-bundle.ts";
 import { writeServerEntry } from "./entries.ts";
 import { jsonText, librariesOf, publishedManifestOf } from "./manifests.ts";
-import { BANNER, licensesOf, withNamedExports } from "./vendor.ts";
+import { licensesOf } from "./notices.ts";
+import { BANNER, withNamedExports } from "./vendor.ts";
 
 export const LIGHT_PACKAGE = "dist/light";
 
@@ -40,13 +41,15 @@ const PROGRAMS = [
 ];
 const COPIED =
   "{LICENSE,README.md,migrations,schemas,site,ui/dist,dist/{index.d.ts,testing.d.ts,vendor/static}}";
+/** The dashboard keeps gzip, which every browser takes. No page loads that build of Swagger UI. */
+const NOT_COPIED = /\.map$|\.(?:css|js|svg)\.br$|swagger-ui\.js$/;
 const BUNDLE = "dist/vendor/lib";
 
 /** The server must be built. */
 export async function buildLightPackage(root: string): Promise<void> {
   const [server, light] = [join(root, "packages/server"), join(root, LIGHT_PACKAGE)];
   rmSync(light, { recursive: true, force: true });
-  const filter = (file: string): boolean => !file.endsWith(".map");
+  const filter = (file: string): boolean => !NOT_COPIED.test(file);
   for (const file of globSync(COPIED, { cwd: server }))
     cpSync(join(server, file), join(light, file), { recursive: true, filter });
   writeManifests(root, light);
@@ -97,7 +100,9 @@ async function bundlePrograms(root: string, light: string): Promise<readonly str
       "jq-wasm": "jq-wasm/inline",
     },
     banner: { js: BANNER },
-    minifyWhitespace: true,
+    minify: true,
+    // Logs show the names of functions and of errors.
+    keepNames: true,
     lineLimit: 200,
     metafile: true,
     logLevel: "error",

@@ -3,10 +3,12 @@
  * install never sees them. Either their `engines` exclude Node 20, from which `baton` starts a newer Node, or most of their
  * size is unused. See docs/adr/0015-some-libraries-are-compiled-in.md.
  */
-import { cpSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 
 import { build, type OnResolveArgs, type Plugin } from "esbuild";
+
+import { licensesOf } from "./notices.ts";
 
 /** By package. */
 const VENDORED: Readonly<Record<string, readonly string[]>> = {
@@ -104,18 +106,4 @@ export function withNamedExports(
       });
     },
   };
-}
-
-/** The name, version and licence of each package that has a file among the inputs. */
-export function licensesOf(root: string, inputs: readonly string[]): string {
-  const folders = inputs.flatMap((file) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
-  const sections = [...new Set(folders)].sort().map((folder) => {
-    const read = (file: string): string => readFileSync(join(root, folder, file), "utf8");
-    const { name, version, license }: Record<string, string> = JSON.parse(read("package.json"));
-    const files = readdirSync(join(root, folder)).filter((file) =>
-      /^(?:licen[sc]e|notice)\b/i.test(file),
-    );
-    return [`==== ${name}@${version} (${license})`, ...files.map(read)].join("\n\n");
-  });
-  return sections.join("\n\n");
 }

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { defineConfig, type DefaultTheme, type MarkdownRenderer } from "vitepress";
 
 import { slugOf } from "../../packages/server/src/manual/sections.ts";
+import { licensesPlugin } from "../../scripts/build/notices.ts";
 
 const facts: { readonly version: string; readonly sidebar: DefaultTheme.SidebarItem[] } =
   JSON.parse(readFileSync("dist/build/facts.json", "utf8"));
@@ -32,6 +33,7 @@ export default defineConfig({
     theme: { light: "github-light-default", dark: "github-dark-default" },
     config: keepTextFromVue,
   },
+  vite: { plugins: [licensesPlugin] },
   vue: { template: { transformAssetUrls: false } },
   themeConfig: {
     logo: "/icon.svg",
