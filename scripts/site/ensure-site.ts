@@ -5,13 +5,13 @@
 import { createHash, hash } from "node:crypto";
 import { globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { gzipSync } from "node:zlib";
 
 import { VERSION } from "../../packages/server/src/base/version.ts";
 import { readPages } from "../../packages/server/src/manual/pages.ts";
 import { passagesOf } from "../../packages/server/src/manual/passages.ts";
 import type { Passage } from "../../packages/server/src/manual/search.ts";
 import { sectionsOf } from "../../packages/server/src/manual/sections.ts";
+import { packSite } from "../../packages/server/src/manual/site-blocks.ts";
 import { readManifest, type SiteManifest } from "../../packages/server/src/manual/site.ts";
 import { mustRun } from "../gates/run-tool.ts";
 import { takeInstallLock } from "../launch/install-lock.mjs";
@@ -85,15 +85,18 @@ function apiPassages(): readonly Passage[] {
   });
 }
 
-/** The package has only compressed files, and the server sends them as they are. */
 function compress(digest: string): void {
   const read = (file: string): Buffer => readFileSync(join(WORK, "html", file));
-  const files = globSync("**/*.{html,js,css,json,md,txt,sql,png,svg}", { cwd: join(WORK, "html") });
-  for (const file of files) write(join(WORK, "compressed", `${file}.gz`), gzipSync(read(file)));
+  const names = globSync("**/*.{html,js,css,json,md,txt,sql,png,svg}", { cwd: join(WORK, "html") });
+  const { blocks, files } = packSite(
+    new Map(names.map((name) => [name.replaceAll("\\", "/"), read(name)])),
+  );
+  for (const [name, content] of Object.entries({ ...blocks, "LICENSES.txt": read("LICENSES.txt") }))
+    write(join(WORK, "compressed", name), content);
   const scripts = String(read("index.html")).matchAll(/<script[^>]*>([^<][^]*?)<\/script>/g);
   const manifest: SiteManifest = {
     digest,
-    files: files.map((file) => file.replaceAll("\\", "/")),
+    files,
     scriptHashes: [...scripts].map(([, code = ""]) => hash("sha256", code, "base64")),
   };
   write(join(WORK, "compressed/manifest"), JSON.stringify(manifest));

@@ -12,8 +12,8 @@ import { CLONE } from "./pages.ts";
 const MANIFEST = z.object({
   /** Of all that it was built from. */
   digest: z.string(),
-  /** Each is stored with `.gz` after its name. */
-  files: z.array(z.string()),
+  /** Where each is in its block, after decompression. */
+  files: z.array(z.object({ name: z.string(), block: z.string(), start: z.int(), end: z.int() })),
   /** SHA-256 of the inline scripts, in Base64. */
   scriptHashes: z.array(z.string()),
 });

@@ -1,18 +1,25 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import { gzipSync } from "node:zlib";
 import fastify, { type FastifyInstance } from "fastify";
 
 import { aDirectory } from "../../../test/a-directory.ts";
 import { anHttpApp } from "../../../test/http-app.ts";
+import { packSite } from "../../manual/site-blocks.ts";
 import type { Site } from "../../manual/site.ts";
 import { manual } from "./manual.ts";
 
 const PAGE = '<a href="/docs/">';
+const SITE = packSite(
+  new Map([
+    ["index.html", Buffer.from(PAGE)],
+    ["icon.svg", Buffer.from("<svg/>")],
+    ["big.js", Buffer.alloc(2_000_000)],
+    ["404.html", Buffer.from("Not found")],
+  ]),
+);
 const BUILT = {
-  manifest: JSON.stringify({ digest: "1", files: ["index.html"], scriptHashes: [] }),
-  "index.html.gz": gzipSync(PAGE),
-  "404.html.gz": gzipSync("Not found"),
+  ...SITE.blocks,
+  manifest: JSON.stringify({ digest: "1", files: SITE.files, scriptHashes: [] }),
 };
 
 function anApp(

@@ -1,11 +1,11 @@
 /** The manual's site under `/docs/`. It needs no key, and its policy allows no request to another origin. */
-import { readFile } from "node:fs/promises";
-import { extname, join } from "node:path";
+import { extname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { gunzip } from "node:zlib";
+import { gzip } from "node:zlib";
 import type { FastifyReply, FastifyRequest } from "fastify";
 
+import { readSiteFile } from "../../manual/site-blocks.ts";
 import { OWN_SITE, readManifest, type Site, type SiteManifest } from "../../manual/site.ts";
 import type { TrustedProxies } from "../trusted-proxies.ts";
 import type { HttpApp } from "./app.ts";
@@ -46,8 +46,11 @@ export function manual(app: HttpApp, proxies?: TrustedProxies, site: Site = OWN_
     if (typeof state === "string") return sendNotice(reply, NOTICES[state]);
     const path = request.params["*"];
     const names = [path, `${path}.html`, `${path}index.html`];
-    const found = names.find((name) => state.files.includes(name));
-    const file = found ?? "404.html";
+    const placeOf = (name: string) => state.files.filter((file) => file.name === name);
+    const [found] = names.flatMap(placeOf);
+    const place = found ?? placeOf("404.html")[0];
+    if (place === undefined) return sendNotice(reply, NOTICES.missing);
+    const file = place.name;
     const tag = `W/"${state.digest}"`;
     void reply.code(found === undefined ? 404 : 200).headers({
       "content-type": CONTENT_TYPES[extname(file)] ?? "text/plain; charset=utf-8",
@@ -59,7 +62,7 @@ export function manual(app: HttpApp, proxies?: TrustedProxies, site: Site = OWN_
     if (found !== undefined && request.headers["if-none-match"] === tag)
       return reply.code(304).send();
     const prefix = /\.(html|js)$/.test(file) ? forwardedPrefix(request, proxies) : undefined;
-    return sendFile(request, reply, await readFile(join(site.directory, `${file}.gz`)), prefix);
+    return sendFile(request, reply, await readSiteFile(site.directory, place), prefix);
   });
 }
 
@@ -88,12 +91,13 @@ function buildOnDemand(app: HttpApp, { directory, build }: Site): () => Promise<
 async function sendFile(
   request: FastifyRequest,
   reply: FastifyReply,
-  compressed: Buffer,
+  plain: Buffer,
   prefix: string | undefined,
 ): Promise<FastifyReply> {
   if (prefix === undefined && request.headers["accept-encoding"]?.includes("gzip"))
-    return reply.header("content-encoding", "gzip").send(compressed);
-  const plain = await promisify(gunzip)(compressed);
+    return reply
+      .header("content-encoding", "gzip")
+      .send(await promisify(gzip)(plain, { level: 1 }));
   if (prefix === undefined) return reply.send(plain);
   // The generator writes absolute paths.
   return reply.send(String(plain).replaceAll('"/docs/', `"${prefix}/docs/`));
