@@ -12,8 +12,6 @@ describe("the Python SDK", () => {
   it("has the version of the npm packages", () => {
     for (const file of ["pyproject.toml", "python/src/batonq/__init__.py"])
       assert.equal(/^_*version_* = "(.*)"$/m.exec(read(file))?.[1], manifest.version, file);
-    for (const file of ["server", "tasks"].map((name) => `python/wheels/${name}/pyproject.toml`))
-      assert.ok(read(file).includes(`version = "${manifest.version}+local"`), file);
   });
 
   it("creates the same outbox", () => {

@@ -15,12 +15,12 @@ def packages() -> dict[str, dict]:
 
 
 def closure(roots: Iterable[str], without: Iterable[str] = ()) -> list[str]:
-    """These packages, and all that they need at run time on this machine."""
-    found, own = list(roots), machine.for_npm()
+    """These packages, and all that they need at run time on the wheel's platform."""
+    found, target = list(roots), machine.target()
     for path in found:
         for needed in (_resolve(path, name) for name in _dependencies(packages()[path])):
             package = packages().get(needed)
-            fits = package and all(value in package.get(key, value) for key, value in own.items())
+            fits = package and target.fits(package)
             if fits and not package.get("link") and needed not in (*found, *without):
                 found.append(needed)
     return found

@@ -1,29 +1,34 @@
-"""The platform of this machine, in the terms of npm and of wheels."""
+"""Platforms, in the terms of npm."""
 
 import platform
-import re
 import sys
-from collections.abc import Iterable
-from pathlib import Path
+from typing import NamedTuple
 
-# The oldest manylinux whose libstdc++ is new enough for Node.
-_GLIBC_MINOR_MIN = 28
+from .source import RELEASE
 
 
-def for_npm() -> dict[str, str]:
-    cpu = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine())
-    if cpu is None or platform.libc_ver()[0] != "glibc":
+class Platform(NamedTuple):
+    os: str
+    cpu: str
+
+    def __str__(self) -> str:
+        return f"{self.os}-{self.cpu}"
+
+    def fits(self, package: dict) -> bool:
+        """Whether npm would install this entry of a lock file."""
+        own = {"os": self.os, "cpu": self.cpu, "libc": "glibc"}
+        return all(value in package.get(key, value) for key, value in own.items())
+
+
+def host() -> Platform:
+    cpu = {"x86_64": "x64", "aarch64": "arm64", "arm64": "arm64"}.get(platform.machine())
+    if cpu is None or (sys.platform != "darwin" and platform.libc_ver()[0] != "glibc"):
         sys.exit(
-            "Baton's server wheel needs Linux with glibc, on x86-64 or ARM64. Install batonq "
-            "without this extra, and the command baton with npm: see docs/install.md."
+            "Baton's server wheel needs macOS, or Linux with glibc, on x86-64 or ARM64. Install "
+            "batonq without this extra, and the command baton with npm: see docs/install.md."
         )
-    return {"os": "linux", "cpu": cpu, "libc": "glibc"}
+    return Platform(sys.platform, cpu)
 
 
-def tag(files: Iterable[Path]) -> str:
-    """By the newest version of glibc that a program or library names (PEP 600)."""
-    minors = [_GLIBC_MINOR_MIN]
-    for content in map(Path.read_bytes, files):
-        if content.startswith(b"\x7fELF"):
-            minors += map(int, re.findall(rb"GLIBC_2\.(\d+)", content))
-    return f"manylinux_2_{max(minors)}_{platform.machine()}"
+def target() -> Platform:
+    return Platform(*RELEASE.split("-")) if RELEASE else host()

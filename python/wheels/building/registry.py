@@ -17,6 +17,8 @@ _TARBALL_BYTES_MAX = 256 * 1024 * 1024
 def fetch(name: str, pin: dict, folder: Path) -> Path:
     """Unpacks it as `folder`. `pin` has the `version` and `integrity` of a lock file."""
     what = f"{name}@{pin['version']}"
+    if "integrity" not in pin:
+        sys.exit(f"package-lock.json has no integrity for {what}. Add it from `npm view`.")
     try:
         request = _request(f"{name}/-/{name.rpartition('/')[2]}-{pin['version']}.tgz")
         with urlopen(request, timeout=_SILENCE_SECONDS_MAX) as response:

@@ -1,4 +1,4 @@
-"""Where pip finds the platform wheels. No answer can lead to a package of that name on PyPI."""
+"""Where pip finds the platform wheels. Only a release can lead to those names on PyPI."""
 
 import os
 import re
@@ -6,14 +6,20 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).parents[3]
+# `npm run release` sets it to a platform such as `darwin-arm64`, and has compiled the clone.
+RELEASE = os.environ.get("BATONQ_RELEASE")
+
+
+def platform_version(version: str) -> str:
+    """PyPI refuses a local label, so no package there can take the place of a user's own build."""
+    return version if RELEASE else f"{version}+local"
 
 
 def requirement(name: str, version: str) -> str:
     """Of `batonq-{name}`, from the same sources as this build."""
     folder = f"python/wheels/{name}"
-    if os.environ.get("BATONQ_FIND_LINKS") or not (ROOT / folder).exists():
-        # PyPI refuses versions with a local label.
-        return f"batonq-{name}=={version}+local"
+    if RELEASE or os.environ.get("BATONQ_FIND_LINKS") or not (ROOT / folder).exists():
+        return f"batonq-{name}=={platform_version(version)}"
     if url := _git_url():
         return f"batonq-{name} @ {url}#subdirectory={folder}"
     return f"batonq-{name} @ {(ROOT / folder).as_uri()}"

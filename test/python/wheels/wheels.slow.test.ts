@@ -8,10 +8,10 @@ import path from "node:path";
 import { after, before, describe, it } from "node:test";
 
 import { mustRun } from "../../../scripts/gates/run-tool.ts";
-import { buildWheels } from "../../../scripts/release/wheels.ts";
 import { BUILT_SITE, ensureSite } from "../../../scripts/site/ensure-site.ts";
 import { lacksPython, pythonEnvironment } from "../../python-environment.ts";
 import { until } from "../../until.ts";
+import { buildWheels } from "./build-from-git.ts";
 
 const ROOT = path.join(import.meta.dirname, "../../..");
 const PIXEL = "R0lGODlhAQABAIAAAAAAAP///yH5BAEAAAAALAAAAAABAAEAAAIBRAA7";
