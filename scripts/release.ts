@@ -1,110 +1,98 @@
-/**
- * `npm run release -- --dry-run`: packs the packages, checks them, and uses them in empty projects, installed from
- * the tarballs and from a git URL.
- * `npm run release`: runs `.ci/run --all` and the dry run, then publishes exactly what was tested. Only from a clean tree whose
- * tag is the version. It also builds the Python wheels of this platform into dist/wheels.
- */
+/** `npm run release`: builds and tests the npm packages, the wheels and the image, then publishes them. See CONTRIBUTING.md#release-it. */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { chmod, mkdir, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
 import { Command, Option } from "commander";
 
+import { publishedManifestOf } from "./build/manifests.ts";
 import { PACKAGES } from "./build/root-package.ts";
-import { mustRun } from "./gates/run-tool.ts";
+import { mustRun, runTool } from "./gates/run-tool.ts";
+import { readRelease, sealRelease, type Release } from "./release/artifacts.ts";
+import { buildArtifacts, dryRun } from "./release/build-artifacts.ts";
 import { publishProblem } from "./release/publish-problem.ts";
-import { tryGitUrl, tryTarballs } from "./release/try-installs.ts";
-import { buildWheels } from "./release/wheels.ts";
-import { ensureSite } from "./site/ensure-site.ts";
-import { copyWorkingTree } from "./working-copy.ts";
+import {
+  destinationsOf,
+  githubRepository,
+  type Destinations,
+} from "./release/publish/destinations.ts";
+import { publish } from "./release/publish/publish.ts";
+import { withoutSecrets } from "./release/publish/secrets.ts";
 
-const STEP_MS_MAX = 5 * 60_000;
+interface Flags extends Partial<Destinations> {
+  readonly dryRun?: true;
+  readonly packOnly?: true;
+  readonly only?: string;
+  readonly buildOnly?: true;
+  readonly skipCi?: true;
+  readonly imageOption?: readonly string[];
+}
+
+const INSTALLS = ["tarballs", "git-url"];
 
 const root = dirname(import.meta.dirname);
-const flags = new Command("npm run release --")
-  .option("--dry-run", "publish nothing")
+const folder = join(root, "dist/release");
+const command = new Command("npm run release --")
+  .option("--dry-run", "only test the installs from tarballs and from git")
   .option("--pack-only", "a dry run that only packs and checks the tarballs")
-  .addOption(
-    new Option("--only <install>", "a dry run of one way to install").choices([
-      "tarballs",
-      "git-url",
-    ]),
-  )
-  .parse()
-  .opts<{ readonly dryRun?: true; readonly packOnly?: true; readonly only?: string }>();
-const isDryRun = flags.dryRun ?? flags.packOnly ?? flags.only !== undefined;
-const released = versionOf("server");
+  .addOption(new Option("--only <install>", "a dry run of one way to install").choices(INSTALLS))
+  .option("--build-only", "build and test everything into dist/release, and publish nothing")
+  .option("--skip-ci", "this commit has already passed .ci/run --all")
+  .option("--image-option <option...>", "for podman build, as in --image-option=--network=host")
+  .option("--npm-registry <url>", "in place of the registry that npm is set up to use")
+  .option("--pypi-upload <url>", "in place of PyPI's upload API")
+  .option("--pypi-index <url>", "in place of PyPI's simple index")
+  .option("--image <repository>", "in place of ghcr.io and the name of the origin on GitHub")
+  .parse();
+const flags = command.opts<Flags>();
 
-// The checks take long enough for the tree to change meanwhile.
-const problem = isDryRun
-  ? undefined
-  : ((await problemOfClone()) ?? problemOfChecks() ?? (await problemOfClone()));
-if (problem !== undefined) {
-  console.error(`Cannot publish: ${problem}`);
-  process.exit(1);
-}
-// In the working tree, where the later tests of a run find it.
-await ensureSite();
-// Packing changes manifests and writes dist, which must not happen below others who read the working tree.
-const copy = copyWorkingTree(root);
-const folder = await mkdtemp(join(tmpdir(), "baton-release-"));
-try {
-  const tarballs: string[] = [];
-  if (flags.only !== "git-url") for (const name of PACKAGES) tarballs.push(await pack(name));
-  if (flags.packOnly !== true) {
-    await chmod(folder, 0o755);
-    if (flags.only !== "git-url") await tryTarballs(folder, tarballs);
-    if (flags.only !== "tarballs") await tryGitUrl(folder, copy);
-  }
-  if (!isDryRun) {
-    await buildWheels(root, join(root, "dist/wheels"));
-    for (const tarball of tarballs) {
-      await run(["npm", "publish", tarball, "--access=public"], root);
-      console.log(`published ${tarball}`);
-    }
-  }
-} finally {
-  await rm(copy, { recursive: true, force: true });
-  await rm(folder, { recursive: true, force: true });
+// Without the `--` before it, npm takes a flag for itself. A dry run or a private release would then be published for good.
+for (const name of command.options.map((option) => option.name())) {
+  if (process.env[`npm_config_${name.replaceAll("-", "_")}`] !== undefined)
+    command.error(`npm has taken --${name} for itself. Write: npm run release -- --${name}`);
 }
 
-async function problemOfClone(): Promise<string | undefined> {
-  return publishProblem({
-    versions: PACKAGES.map(versionOf),
-    changes: await run(["git", "status", "--porcelain"], root),
-    tags: (await run(["git", "tag", "--points-at", "HEAD"], root)).split("\n"),
+if (flags.packOnly) await dryRun(root, []);
+else if (flags.only !== undefined) await dryRun(root, [flags.only]);
+else if (flags.dryRun) await dryRun(root, INSTALLS);
+else {
+  await release().catch((error: unknown) => {
+    const reason = error instanceof Error ? error.message : String(error);
+    console.error(`Cannot publish: ${withoutSecrets(reason, process.env)}`);
+    process.exitCode = 1;
   });
 }
 
-function problemOfChecks(): string | undefined {
-  const { status } = spawnSync("bash", [".ci/run", "--all"], { cwd: root, stdio: "inherit" });
-  return status === 0 ? undefined : ".ci/run --all has failed.";
+async function release(): Promise<void> {
+  const commit = await releasedCommit();
+  const origin = await runTool(root, ["git", "remote", "get-url", "origin"]);
+  const repository = githubRepository(origin.output.trim());
+  const destinations = flags.buildOnly ? undefined : destinationsOf(flags, repository);
+  const built = readRelease(folder, commit) ?? (await build(commit, repository));
+  console.log(`dist/release has the tested artifacts of ${built.version}`);
+  if (destinations !== undefined)
+    await publish(built, destinations, { cwd: folder, env: process.env });
 }
 
-/** Packs and checks one package. @returns the path of its tarball */
-async function pack(name: string): Promise<string> {
-  const destination = join(folder, "packed");
-  await mkdir(destination, { recursive: true });
-  await run(
-    ["npm", "pack", `--workspace=packages/${name}`, `--pack-destination=${destination}`],
-    copy,
-  );
-  const tarball = join(destination, `baton-${name}-${released}.tgz`);
-  await run(["publint", "--strict", tarball], root);
-  const profile = name === "tasks" ? "esm-only" : "strict";
-  await run(["attw", `--profile=${profile}`, "--format=ascii", tarball], root);
-  console.log(`packed @baton/${name} ${released}`);
-  return tarball;
+async function build(commit: string, repository: string | undefined): Promise<Release> {
+  if (!flags.skipCi) {
+    const { status } = spawnSync("bash", [".ci/run", "--all"], { cwd: root, stdio: "inherit" });
+    if (status !== 0) throw new Error(".ci/run --all has failed.");
+  }
+  const { version } = publishedManifestOf(root, "server");
+  const imageOptions = flags.imageOption ?? [];
+  await buildArtifacts(root, folder, { version, commit, repository, imageOptions });
+  // All that takes long enough for the tree to change meanwhile.
+  if ((await releasedCommit()) !== commit) throw new Error("The commit changed during the build.");
+  return sealRelease(folder, { version, commit });
 }
 
-function run(command: readonly [string, ...string[]], directory: string): Promise<string> {
-  return mustRun(root, command, { directory, timeoutMs: STEP_MS_MAX });
-}
-
-function versionOf(name: string): string {
-  const text = readFileSync(join(root, "packages", name, "package.json"), "utf8");
-  const { version }: { readonly version: string } = JSON.parse(text);
-  return version;
+/** @throws Error unless the clone may be released */
+async function releasedCommit(): Promise<string> {
+  const problem = publishProblem({
+    versions: PACKAGES.map((name) => publishedManifestOf(root, name).version),
+    changes: await mustRun(root, ["git", "status", "--porcelain"]),
+    tags: (await mustRun(root, ["git", "tag", "--points-at", "HEAD"])).split("\n"),
+  });
+  if (problem !== undefined) throw new Error(problem);
+  return mustRun(root, ["git", "rev-parse", "HEAD"]);
 }

@@ -105,7 +105,8 @@ function pins(): readonly string[] {
   return readFileSync(PINS, "utf8").match(/^\w.*/gm) ?? [];
 }
 
-function pinnedDependencies(): readonly string[] {
+/** Of the SDK. */
+export function pinnedDependencies(): readonly string[] {
   const project = readFileSync(path.join(ROOT, "pyproject.toml"), "utf8");
   const names = /^dependencies = \[[^\]]*/m.exec(project)?.[0].match(/(?<=")[\w-]+/g) ?? [];
   return pins().filter((pin) => names.some((name) => pin.startsWith(`${name}==`)));

@@ -10,6 +10,8 @@ export interface Project {
   readonly env: NodeJS.ProcessEnv;
   readonly uid?: number;
   readonly gid?: number;
+  /** Of each program, in milliseconds. */
+  readonly timeout?: number;
 }
 
 /** An install from git builds all packages, on a machine that other tests may share. */
@@ -78,8 +80,8 @@ export async function run(
 ): Promise<string> {
   try {
     const { stdout } = await promisify(execFile)(program, words, {
-      ...project,
       timeout: RUN_MS_MAX,
+      ...project,
     });
     return stdout.trim();
   } catch (error) {

@@ -14,6 +14,7 @@ describe("publishProblem", () => {
     "uncommitted changes": [{ changes: " M README.md" }, /README\.md/],
     "a commit without a tag": [{ tags: [""] }, /no tag v1\.2\.0/],
     "the tag of another version": [{ tags: ["v1.1.0"] }, /no tag v1\.2\.0/],
+    "a prerelease that is none for pip": [{ versions: ["1.2.0-1"] }, /do not agree/],
     "packages of different versions": [{ versions: ["1.2.0", "1.1.0"] }, /1\.2\.0, 1\.1\.0/],
   } as const;
   for (const [what, [facts, message]] of Object.entries(refused)) {

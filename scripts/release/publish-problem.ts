@@ -14,6 +14,10 @@ export function publishProblem({ versions, changes, tags }: PublishFacts): strin
   if (versions.some((other) => other !== version)) {
     return `The packages have different versions: ${versions.join(", ")}. Give all the same one.`;
   }
+  // pip would read 1.0.0-1 as a stable version after 1.0.0.
+  if (!/^\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?$/.test(version)) {
+    return `npm and pip do not agree on the version ${version}. Use a form such as 1.2.0 or 1.2.0-rc.1.`;
+  }
   if (changes !== "") return `Commit or remove these changes first:\n${changes}`;
   if (tags.includes(`v${version}`)) return undefined;
   return `The current commit has no tag v${version}. Tag it, or check out the commit that has it.`;

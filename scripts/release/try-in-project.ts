@@ -136,7 +136,7 @@ export async function tryBundles(connected: Project): Promise<void> {
   await mustRun(ROOT, ["esbuild", ...hook], { directory: connected.cwd });
 }
 
-async function checkDashboard(url: string): Promise<void> {
+export async function checkDashboard(url: string): Promise<void> {
   const page = await fetch(`${url}/ui/`);
   const script = /<script[^>]* src="([^"]+)"/.exec(await page.text())?.[1];
   assert(script !== undefined, "the dashboard is not built");
@@ -157,7 +157,9 @@ async function checkManual(project: Project, url: string): Promise<void> {
 }
 
 /** Where `baton dev` says that it listens. */
-function addressesOf(output: NodeJS.ReadableStream): Promise<{ url: string; address: string }> {
+export function addressesOf(
+  output: NodeJS.ReadableStream,
+): Promise<{ url: string; address: string }> {
   let said = "";
   // The stream is read on after the lines were found: a full pipe would halt the program.
   return new Promise((resolve, reject) => {

@@ -1,25 +1,31 @@
-import { execFile, execFileSync } from "node:child_process";
-import { mkdtempDisposableSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { globSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 
 import { pythonEnvironment } from "../../test/python-environment.ts";
+import { run, type Project } from "./project.ts";
 
-const BUILD_MS_MAX = 25 * 60_000;
+const PLATFORMS = ["linux-x64", "linux-arm64", "darwin-arm64", "darwin-x64"];
 
-/** Builds the three Python wheels from a repository's last commit, as a user without Node does. */
-export async function buildWheels(repository: string, destination: string): Promise<void> {
-  using programs = mkdtempDisposableSync(join(tmpdir(), "baton-path-"));
-  for (const name of ["git", "sh"]) {
-    const program = execFileSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" });
-    symlinkSync(program.trim(), join(programs.path, name));
+/** A Python with the tools of a release. They are pinned, because a newer hatchling can write metadata that PyPI does not know yet. */
+export function releasePython(): string {
+  return pythonEnvironment({ packages: ["hatchling==1.27.0", "twine==6.2.0"] });
+}
+
+/** Builds the wheels for PyPI, for all platforms. @param copy of the working tree, with its packages compiled */
+export async function buildWheels(copy: Project, output: string): Promise<void> {
+  const python = releasePython();
+  const build = (place: string, platform: string): Promise<string> =>
+    run(
+      { cwd: join(copy.cwd, place), env: { ...copy.env, BATONQ_RELEASE: platform } },
+      python,
+      ...["-m", "hatchling", "build", "--target=wheel", `--directory=${output}`],
+    );
+  await build(".", "any");
+  for (const platform of PLATFORMS) {
+    for (const name of ["server", "tasks"]) await build(`python/wheels/${name}`, platform);
+    console.log(`built the wheels for ${platform}`);
   }
-  const url = `git+file://${repository}`;
-  const sources = ["server", "tasks"].map((name) => `${url}#subdirectory=python/wheels/${name}`);
-  await promisify(execFile)(
-    pythonEnvironment(),
-    ["-m", "pip", "wheel", "--no-deps", `--wheel-dir=${destination}`, url, ...sources],
-    { env: { ...process.env, PATH: programs.path, BATONQ_FIND_LINKS: "1" }, timeout: BUILD_MS_MAX },
-  );
+  const wheels = globSync("*.whl", { cwd: output }).map((name) => join(output, name));
+  await run(copy, python, "-m", "twine", "check", "--strict", ...wheels);
+  await run(copy, python, "python/wheels/pypi_rules.py", ...wheels);
 }
