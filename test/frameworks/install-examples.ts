@@ -1,10 +1,11 @@
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
 import { LIGHT_PACKAGE } from "../../scripts/build/light-package.ts";
 import { PACKAGES } from "../../scripts/build/root-package.ts";
-import { publishedManifest } from "../../scripts/pack-manifest.mjs";
 import { emptyProject, run, type Project } from "../../scripts/release/project.ts";
+import { packBuilt } from "../../scripts/release/tarballs.ts";
+import { ensureSite } from "../../scripts/site/ensure-site.ts";
 import { copyWorkingTree } from "../../scripts/working-copy.ts";
 
 const ROOT = path.resolve(import.meta.dirname, "../..");
@@ -30,6 +31,8 @@ export async function packInto(
   project: Project,
   target: "server" | "light" = "server",
 ): Promise<readonly string[]> {
+  // It counts for the size of the light install.
+  if (target === "light") await ensureSite();
   const copy = copyWorkingTree(ROOT);
   try {
     const build = ["--conditions=source", "scripts/build.ts", target, "--no-site"];
@@ -38,12 +41,7 @@ export async function packInto(
       target === "light"
         ? ["packages/sdk", LIGHT_PACKAGE]
         : PACKAGES.map((name) => `packages/${name}`);
-    const folders = places.map((place) => path.join(copy, place));
-    // Without their scripts, packing does not build them again.
-    for (const file of folders.map((folder) => path.join(folder, "package.json")))
-      writeFileSync(file, publishedManifest(readFileSync(file, "utf8")));
-    const packed = await run(project, "npm", "pack", "--loglevel=error", ...folders);
-    return packed.split("\n").map((name) => path.join(project.cwd, name));
+    return await packBuilt({ ...project, cwd: copy }, places, project.cwd);
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }

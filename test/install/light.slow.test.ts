@@ -12,8 +12,8 @@ import { suiteCleanup } from "../../packages/server/test/suite.ts";
 import { emptyProject, run, type Project } from "../../scripts/release/project.ts";
 import { packInto } from "../frameworks/install-examples.ts";
 
-/** The size in the manual, with room for updates of dependencies. */
-const MEBIBYTES_MAX = 55;
+/** On disk, with the SDK and the manual's site. */
+const MEBIBYTES_MAX = 50;
 const ROOT = path.join(import.meta.dirname, "../..");
 const MANAGERS = [
   { manager: "npm", add: "install", again: ["ci"] },
@@ -55,8 +55,9 @@ describe("the light install", () => {
         await run(project, manager, ...again);
       });
 
-      it("is small, also when installed from the lock file", async () => {
-        const size = await run(project, "du", "-sm", "--exclude=site", "node_modules");
+      it("is small, also when installed from the lock file", async (t) => {
+        const size = await run(project, "du", "-sm", "node_modules");
+        t.diagnostic(size);
 
         assert(Number.parseInt(size) <= MEBIBYTES_MAX, size);
       });
