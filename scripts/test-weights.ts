@@ -8,6 +8,7 @@ export const GATES_SECONDS = 400;
 
 /** Files that take longer. Each gets a process of its own. An exclusive one counts for all cores. */
 export const SECONDS: Readonly<Record<string, number>> = {
+  "test/install/release/release.slow.test.ts": 1200,
   "test/deploy/image.slow.test.ts": 900,
   "packages/server/test/combinations/combinations.ci.test.ts": 800,
   "test/torture/kill.ci.test.ts": 600,
@@ -21,6 +22,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/install/git-url.slow.test.ts": 350,
   "packages/dashboard/test/screens.slow.test.ts": 330,
   "test/python/wheels/wheels.slow.test.ts": 300,
+  "test/install/light.slow.test.ts": 300,
   "test/torture/workflows.slow.test.ts": 300,
   "test/install/tarballs.ci.test.ts": 300,
   "packages/server/test/text/awkward-text.slow.test.ts": 260,

@@ -15,7 +15,7 @@ const MIGRATIONS = "packages/server/migrations/*";
 /** How Baton is built. */
 const PACKAGING = [
   "packages/*/tsconfig.build.json",
-  "scripts/build/{dashboard,embedded-bundle,root-package,vendor}.ts",
+  "scripts/build/{dashboard,embedded-bundle,notices,root-package,vendor}.ts",
   "{scripts/site/ensure-site.ts,site/package*.json}",
   "scripts/{build.ts,baton.mjs,pack-manifest.mjs,prepare-*.mjs}",
 ];
@@ -267,7 +267,16 @@ export const SUITES: readonly Suite[] = [
       "{pyproject.toml,python/wheels/**,docs/embedding.md}",
       "packages/{sdk,tasks,server}/package.json",
       "packages/tasks/src/require-library.ts",
-      "scripts/release/wheels.ts",
+      "test/python/wheels/build-from-git.ts",
+    ],
+  },
+  {
+    name: "release",
+    tests: ["test/install/release/*.slow.test.ts"],
+    inputs: [
+      "scripts/{release.ts,notices.ts,release/**,build/**}",
+      "{pyproject.toml,python/wheels/**,deploy/Dockerfile*,test/install/release/**}",
+      "node_modules/{sharp,@duckdb/node-api,@embedded-postgres/*}",
     ],
   },
   {

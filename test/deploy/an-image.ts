@@ -32,19 +32,27 @@ export function lacksImageTools(): string | false {
 export async function buildImage(podman: Podman): Promise<void> {
   // The image then takes it from the context, and the run builds it only once.
   await ensureSite();
-  const variables = "ENV=PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-  await podman.cli("import", "--change", variables, await baseArchive(), BASE_IMAGE);
+  const options = await prepareImageBuild(podman);
   await podman.cli(
     "build",
     `--file=${ROOT}/deploy/Dockerfile`,
-    `--build-arg=BASE_IMAGE=${BASE_IMAGE}`,
     "--tag=baton",
-    "--pull=never",
     "--layers=false",
-    "--network=host",
-    ...(await registryMounts(podman.directory)),
+    ...options,
     ROOT,
   );
+}
+
+/** Builds {@link BASE_IMAGE}. @returns the options with which `podman build` uses it */
+export async function prepareImageBuild(podman: Podman): Promise<readonly string[]> {
+  const variables = "ENV=PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+  await podman.cli("import", "--change", variables, await baseArchive(), BASE_IMAGE);
+  return [
+    `--build-arg=BASE_IMAGE=${BASE_IMAGE}`,
+    "--pull=never",
+    "--network=host",
+    ...(await registryMounts(podman.directory)),
+  ];
 }
 
 /** Made once for each version of Node. */
