@@ -46,6 +46,21 @@ describe("defaultDataDirectory", () => {
 });
 
 describe("openDataDirectory", () => {
+  for (const [fault, name] of [
+    ["has a comma", "Acme, Inc"],
+    ["is long", "long".repeat(30)],
+  ] as const)
+    it(`has one socket elsewhere, whatever TMPDIR is, if its path ${fault}`, POSIX, async (t) => {
+      const base = await aBase(t);
+      const directory = path.join(base, name);
+      const { socketDirectory } = await openDataDirectory(directory);
+      t.after(() => rm(socketDirectory, { recursive: true, force: true }));
+      t.mock.method(os, "tmpdir", () => base);
+
+      assert(!socketDirectory.includes(name));
+      assert.equal((await openDataDirectory(directory)).socketDirectory, socketDirectory);
+    });
+
   it("makes all that is missing, closed to other users' eyes", POSIX, async (t) => {
     const directory = path.join(await aBase(t), "made/here");
 

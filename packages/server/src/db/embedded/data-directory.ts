@@ -7,7 +7,7 @@
  *   baton.json      the superuser's password; readable by its owner only
  *   baton.conf      Baton's settings for PostgreSQL, written at each start
  *   postgres/       PostgreSQL's own data, owned by the account that runs it
- *   socket/         its unix socket; a link, where the path is too long for one
+ *   socket/         its unix socket; a link, where the path is too long for one or has a comma
  *   loopback.pem    on Windows, its certificate and key
  *   postgres.log    what it says
  * ```

@@ -11,7 +11,7 @@ import type { Account } from "./account.ts";
 const SOCKET_FILE = ".s.PGSQL.5432";
 
 /**
- * Finds or makes the directory of the socket: `socket` in the data directory, or, where that path is too long for a
+ * Finds or makes the directory of the socket: `socket` in the data directory, or, where that path cannot hold a
  * socket, a directory below /tmp that `socket` links to. Private, because every user who may enter may try passwords.
  *
  * @param directory the data directory, absolute
@@ -23,7 +23,7 @@ export async function socketDirectoryOf(
   platform: Platform,
 ): Promise<string> {
   const inside = path.join(directory, "socket");
-  if (!isShortEnough(inside, platform)) return linkedDirectory(inside, account, platform);
+  if (!canHoldSocket(inside, platform)) return linkedDirectory(inside, account, platform);
   await mkdir(inside, { recursive: true, mode: 0o700 });
   await giveTo(inside, account);
   return inside;
@@ -34,20 +34,22 @@ async function linkedDirectory(
   account: Account | undefined,
   platform: Platform,
 ): Promise<string> {
-  const parent = isShortEnough(path.join(os.tmpdir(), "baton-01234567-abcdef"), platform)
+  const parent = canHoldSocket(path.join(os.tmpdir(), "baton-01234567-abcdef"), platform)
     ? os.tmpdir()
     : "/tmp";
   // Names the place, so that a copy of the data directory does not share the socket of the original.
   const place = createHash("sha256").update(link).digest("hex").slice(0, 8);
-  const prefix = path.join(parent, `baton-${place}-`);
+  const prefix = `baton-${place}-`;
 
   if (await exists(link)) {
     const present = await readlink(link).catch(() => "");
-    if (present.startsWith(prefix) && (await isPrivate(present, account))) return present;
+    // In any parent: a process with another TMPDIR must find the server that runs, or would stop it as hung.
+    if (path.basename(present).startsWith(prefix) && (await isPrivate(present, account)))
+      return present;
     await rm(link, { recursive: true, force: true });
   }
   // A random name, so that nobody can have made it first.
-  const made = await mkdtemp(prefix);
+  const made = await mkdtemp(path.join(parent, prefix));
   await giveTo(made, account);
   await symlink(made, link).catch(async (error: unknown) => {
     await rm(made, { recursive: true });
@@ -57,7 +59,9 @@ async function linkedDirectory(
   return readlink(link);
 }
 
-function isShortEnough(directory: string, platform: Platform): boolean {
+function canHoldSocket(directory: string, platform: Platform): boolean {
+  // PostgreSQL and libpq would read it as a list of directories.
+  if (platform.hasUnixSockets && directory.includes(",")) return false;
   return Buffer.byteLength(path.join(directory, SOCKET_FILE)) <= platform.socketPathBytesMax;
 }
 
