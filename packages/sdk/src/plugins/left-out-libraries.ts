@@ -10,12 +10,14 @@ export const LEFT_OUT_FILE = "left-out.json";
  *
  * @param feature the subject of the message, such as "Kafka"
  * @param packageUrl the folder of the package that imports them
+ * @param flags of the install command
  * @returns a message that ends with the install command; undefined if all are usable, or none was left out
  */
 export function leftOutProblem(
   feature: string,
   names: readonly string[],
   packageUrl: URL,
+  flags: readonly string[] = [],
 ): string | undefined {
   const file = new URL(LEFT_OUT_FILE, packageUrl);
   const lacking = names.flatMap((name) => {
@@ -30,7 +32,7 @@ export function leftOutProblem(
   const install = file.pathname.includes("/.pnpm/") ? "pnpm add" : "npm install";
   return (
     `${feature} needs ${lacking.map(({ label }) => label).join(", ")}, which the light install leaves out. ` +
-    `Run this, then restart: ${install} ${lacking.map(({ spec }) => spec).join(" ")}`
+    `Run this, then restart: ${install} ${[...lacking.map(({ spec }) => spec), ...flags].join(" ")}`
   );
 }
 

@@ -87,7 +87,9 @@ export function surroundings(environment?: Readonly<Record<string, string>>) {
 function installedDirectory(): string {
   const name = PLATFORM.postgresPackage;
   const feature = "Without a database URL, Baton";
-  const problem = leftOutProblem(feature, [name], new URL("../../..", import.meta.url));
+  // As an ordinary dependency, it would fail the application's install on every other platform.
+  const flags = ["--save-optional"];
+  const problem = leftOutProblem(feature, [name], new URL("../../..", import.meta.url), flags);
   if (problem !== undefined)
     throw new AppError("postgres_start_failed", problem, { package: name });
   try {
