@@ -2,7 +2,9 @@
  * A door for workers that this server starts itself: a socket in a folder that only its own account can open. So it needs no
  * certificates and no key, whatever the public doors ask for.
  */
-import { access, constants, mkdtemp, rm } from "node:fs/promises";
+import assert from "node:assert/strict";
+import { access, constants, mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import path from "node:path";
 import { addressOfSocket, PLATFORM, socketFile } from "@baton/sdk/internal";
 import { Server } from "@grpc/grpc-js";
@@ -54,6 +56,8 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
   };
   try {
     if (!PLATFORM.hasFileModes) await restrictAccessList(directory);
+    // In a shared TEMP, another user could have made the port file first, and would own it.
+    assert.deepEqual(await readdir(directory), [], `Another program has written to ${directory}`);
     await bind(server, address, undefined, closing.signal);
   } catch (error) {
     await close();
@@ -63,12 +67,12 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
 }
 
 /**
- * Where the door's folder can be made.
+ * Where the door's folder can be made. A service account of Windows may have no profile, and only TEMP.
  *
  * @throws AppError invalid_config
  */
 export async function socketFolder(
-  candidates: readonly string[] = PLATFORM.socketFolders(),
+  candidates: readonly string[] = [...new Set([...PLATFORM.socketFolders(), tmpdir()])],
 ): Promise<string> {
   for (const folder of candidates) {
     if (Buffer.byteLength(`${folder}/baton-012345/system`) > PLATFORM.socketPathBytesMax) continue;
@@ -84,7 +88,7 @@ export async function socketFolder(
   throw new AppError(
     "invalid_config",
     `Workflow steps with script, jq or http cannot run: the system worker needs a socket, and ${candidates.join(" and ")} ` +
-      "cannot be written. Set TMPDIR to a writable folder, or BATON_SYSTEM_WORKER=off.",
+      `cannot be written. Set ${PLATFORM.hasUnixSockets ? "TMPDIR" : "TEMP"} to a writable folder, or BATON_SYSTEM_WORKER=off.`,
   );
 }
 
