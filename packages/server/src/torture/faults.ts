@@ -1,6 +1,8 @@
 /** What is done to a system under torture: from a seed alone. */
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
 import type { DatabaseVictim } from "./database-victim.ts";
 import { randomOf, shuffled } from "./random.ts";
 import type { TcpProxy } from "./tcp-proxy.ts";
@@ -112,6 +114,7 @@ function processFaults(victims: Victims, what: string, names: readonly string[])
 }
 
 function haltFaults(whom: string, halt: (index: number) => Promise<End>): Kinds {
+  if (!PLATFORM.hasSignals) return [];
   return [
     [
       `halt ${whom} briefly`,

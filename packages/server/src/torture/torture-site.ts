@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { PLATFORM } from "@baton/sdk/internal";
+
 import { pidInBackground, stopInBackground } from "../cli/cluster/background-process.ts";
 import { addressOf, onFreePorts, usualPlan } from "../cli/cluster/cluster-plan.ts";
 import { startCluster, stopCluster } from "../cli/cluster/local-cluster.ts";
@@ -145,7 +147,10 @@ async function open({
     },
     address: proxied,
     halts,
-    impossible: database === undefined ? [] : impossibleAt(database),
+    impossible: [
+      ...(PLATFORM.hasSignals ? [] : ["halting and draining workers, as Windows has no signals"]),
+      ...(database === undefined ? [] : impossibleAt(database)),
+    ],
     logs: path.join(directory, "logs"),
   };
 }

@@ -33,12 +33,6 @@ export interface BackgroundProcess {
 
 const LOG_TAIL_CHARACTERS = 2_000;
 
-/** Without signals, such a process could only be killed. @throws CliError start_failed */
-export function requireSignals(what: string): void {
-  if (!PLATFORM.hasSignals)
-    throw new CliError("start_failed", `${what} needs Linux or macOS. On Windows, use WSL.`);
-}
-
 /** Starts a program in a session of its own. Its output is appended to `NAME.log`. */
 export async function startInBackground(
   directory: string,
@@ -77,25 +71,27 @@ export async function startInBackground(
 export async function pidInBackground(
   directory: string,
   name: string,
+  platform = PLATFORM,
 ): Promise<number | undefined> {
   const text = await readFile(pidFileOf(directory, name), "utf8").catch(() => "");
   const pid = Number.parseInt(text, 10);
   if (!(pid > 1) || !(await isAlive(pid))) return undefined;
-  const words = await commandLine(pid);
+  const words = await commandLine(pid, platform);
   return words.some((word) => word.includes(name)) ? pid : undefined;
 }
 
-/** Asks a process to stop, and kills it when it takes too long. @returns whether it ran */
+/** Asks a process to stop, and kills it when it takes too long; without signals, at once. @returns whether it ran */
 export async function stopInBackground(
   directory: string,
   name: string,
   waitMsMax: number,
+  platform = PLATFORM,
 ): Promise<boolean> {
-  const pid = await pidInBackground(directory, name);
+  const pid = await pidInBackground(directory, name, platform);
   if (pid !== undefined) {
     process.kill(pid, "SIGTERM");
     // One that was halted acts on a signal only when it continues.
-    process.kill(pid, "SIGCONT");
+    if (platform.hasSignals) process.kill(pid, "SIGCONT");
     if (!(await waitUntilGone(pid, { deadlineMs: waitMsMax }))) process.kill(pid, "SIGKILL");
   }
   await rm(pidFileOf(directory, name), { force: true });

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "@baton/sdk";
 
 import { requireFreePorts } from "../../api/ports.ts";
+import { socketUrlOf } from "../../db/embedded/answering.ts";
 import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
 import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
 import { CliError } from "../failure.ts";
@@ -16,7 +17,6 @@ import { countText } from "../output/count-text.ts";
 import {
   logFileOf,
   pidInBackground,
-  requireSignals,
   startInBackground,
   stopInBackground,
   type BackgroundProcess,
@@ -75,7 +75,6 @@ export async function readPlan(directory: string): Promise<ClusterPlan | undefin
 export async function startCluster(
   options: StartClusterOptions,
 ): Promise<readonly ClusterProcess[]> {
-  requireSignals("A local cluster");
   const { directory, plan, onStep } = options;
   await mkdir(path.join(directory, "logs"), { recursive: true });
   await writeFile(planFileOf(directory), `${JSON.stringify(plan, undefined, 2)}\n`);
@@ -137,12 +136,8 @@ async function startDatabase({
   onStep("starting PostgreSQL");
   const postgres = await startEmbeddedPostgres({ dataDirectory: path.join(directory, "data") });
   const { connection, pid, logFile } = postgres;
-  const url = new URL(`postgres://localhost/${connection.database}`);
-  url.username = connection.user ?? "";
-  url.password = typeof connection.password === "string" ? connection.password : "";
-  url.searchParams.set("host", connection.host ?? "");
   return {
-    url: url.href,
+    url: socketUrlOf(connection),
     processes: [{ name: "postgres", pid, places: [], logFile, isOld: postgres.isAdopted }],
   };
 }

@@ -1,7 +1,7 @@
 import { createClient } from "@baton/sdk";
+import { PLATFORM } from "@baton/sdk/internal";
 import { Command } from "commander";
 
-import { requireSignals } from "../cluster/background-process.ts";
 import { EXIT } from "../exit-codes.ts";
 import { usageError } from "../failure.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
@@ -48,7 +48,11 @@ export function createCommand(): Command {
         if (process.env["BATON_PROFILE"] === "production") {
           throw usageError("Cannot inject faults: BATON_PROFILE is production.");
         }
-        requireSignals("Fault injection");
+        if (address === undefined && !PLATFORM.hasSignals) {
+          throw usageError(
+            "Cannot inject faults into a database on Windows. Use WSL, or give --address.",
+          );
+        }
         note(`Seed ${seed}. Starting ${address === undefined ? "a cluster" : "workers"} …`);
         const site = await openTortureSite(address);
         for (const what of site.impossible) note(`skipped: ${what}`);

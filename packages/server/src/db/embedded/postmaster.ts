@@ -9,7 +9,7 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
-import { PLATFORM, type Platform } from "@baton/sdk/internal";
+import { PLATFORM, windowsProgram, type Platform } from "@baton/sdk/internal";
 
 import { errorCode } from "../error-code.ts";
 import { programOf, surroundings } from "./binaries.ts";
@@ -17,6 +17,7 @@ import { isPortOpen } from "./loopback-port.ts";
 
 const POLL_MS = 20;
 const BACKGROUND_POLL_MS = 250;
+const POWERSHELL_MS_MAX = 60_000;
 
 /**
  * Reads the pid of the server that runs on a PostgreSQL data directory.
@@ -152,7 +153,7 @@ async function pidOfFile(pgdata: string): Promise<number | undefined> {
  * Whether a process is the PostgreSQL server of this data directory, told by its command line. Its executable and
  * working directory would say the same, but root in a container may not look at those of another account.
  *
- * Windows tells no command lines. There the file counts while its port is open, since a stranger hardly gets both of its numbers.
+ * Windows tells command lines only through PowerShell, which is slow. There the file counts while its port is open, since a stranger hardly gets both of its numbers.
  */
 async function isPostmasterOf(pid: number, pgdata: string, platform: Platform): Promise<boolean> {
   if (!(await isAlive(pid))) return false;
@@ -186,6 +187,16 @@ export async function childrenOf(pid: number): Promise<readonly number[]> {
 export async function commandLine(pid: number, platform = PLATFORM): Promise<readonly string[]> {
   if (platform.hasProcessFiles) {
     return (await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "")).split("\0");
+  }
+  if (!platform.hasSignals) {
+    // A failure must not look as if the process had ended.
+    const query = `(Get-CimInstance Win32_Process -Filter 'ProcessId=${pid}' -ErrorAction Stop).CommandLine`;
+    const { stdout } = await promisify(execFile)(
+      windowsProgram("WindowsPowerShell/v1.0/powershell"),
+      ["-NoProfile", "-NonInteractive", "-Command", query],
+      { windowsHide: true, timeout: POWERSHELL_MS_MAX },
+    );
+    return stdout.trim().split(" ");
   }
   // In another locale, it escapes letters outside ASCII, and a running server would not be recognised.
   const env = { LC_ALL: "en_US.UTF-8" };
