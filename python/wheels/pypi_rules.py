@@ -1,4 +1,4 @@
-"""Checks wheels for what PyPI refuses and `twine check` lets pass, before the first is uploaded."""
+"""Checks wheels for what fails on PyPI and `twine check` lets pass, before any upload."""
 
 import csv
 import re
@@ -32,6 +32,8 @@ def problems(file: Path) -> Iterator[str]:
     for needed in metadata.requires_dist or ():
         if needed.url or "+" in str(needed.specifier):
             yield f"it needs a {needed.name} that is not from PyPI"
+    for link in re.findall(r"\]\((?!https?:|#)([^)]+)\)", metadata.description or ""):
+        yield f"its description has the relative link {link}"
     for notice in metadata.license_files or ():
         if f"{info}/licenses/{notice}" not in names:
             yield f"it lacks {notice}"
@@ -39,5 +41,5 @@ def problems(file: Path) -> Iterator[str]:
 
 if __name__ == "__main__":
     files = map(Path, sys.argv[1:])
-    lines = [f"PyPI would refuse {file.name}: {it}." for file in files for it in problems(file)]
+    lines = [f"{file.name} is not fit for PyPI: {it}." for file in files for it in problems(file)]
     sys.exit("\n".join(lines) or None)

@@ -99,13 +99,13 @@ describe("publishing", { skip: lacksRegistries() }, () => {
   });
 
   it("knows beforehand what PyPI refuses", async (t) => {
-    const lines = "Requires-Dist: a @ file:///a\nLicense-File: NOTICE";
+    const lines = "Requires-Dist: a @ file:///a\nLicense-File: NOTICE\n\n[guide](../a.md)";
     const wheel = writeWheel(aDirectory(t), "1+local", "macosx_13_5_arm64", lines);
     const clone = { cwd: path.join(import.meta.dirname, "../../.."), env: process.env };
 
     await assert.rejects(
       run(clone, releasePython(), "python/wheels/pypi_rules.py", wheel),
-      /version 1\+local.*platform tag.*RECORD.*not from PyPI.*lacks NOTICE/s,
+      /version 1\+local.*platform tag.*RECORD.*not from PyPI.*relative link.*lacks NOTICE/s,
     );
   });
 });
