@@ -15,6 +15,7 @@ import {
   githubRepository,
   type Destinations,
 } from "./release/publish/destinations.ts";
+import { checkNpmSettings } from "./release/publish/npm-settings.ts";
 import { publish } from "./release/publish/publish.ts";
 import { withoutSecrets } from "./release/publish/secrets.ts";
 
@@ -38,7 +39,7 @@ const command = new Command("npm run release --")
   .option("--build-only", "build and test everything into dist/release, and publish nothing")
   .option("--skip-ci", "this commit has already passed .ci/run --all")
   .option("--image-option <option...>", "for podman build, as in --image-option=--network=host")
-  .option("--npm-registry <url>", "in place of the registry that npm is set up to use")
+  .option("--npm-registry <url>", "in place of npm's public registry")
   .option("--pypi-upload <url>", "in place of PyPI's upload API")
   .option("--pypi-index <url>", "in place of PyPI's simple index")
   .option("--image <repository>", "in place of ghcr.io and the name of the origin on GitHub")
@@ -67,6 +68,8 @@ async function release(): Promise<void> {
   const origin = await runTool(root, ["git", "remote", "get-url", "origin"]);
   const repository = githubRepository(origin.output.trim());
   const destinations = flags.buildOnly ? undefined : destinationsOf(flags, repository);
+  if (destinations !== undefined)
+    await checkNpmSettings(destinations, { cwd: root, env: process.env });
   const built = readRelease(folder, commit) ?? (await build(commit, repository));
   console.log(`dist/release has the tested artifacts of ${built.version}`);
   if (destinations !== undefined)

@@ -1,6 +1,6 @@
 /** Where a release goes. */
 export interface Destinations {
-  /** Absent: as npm is set up. */
+  /** Absent: the public one. */
   readonly npmRegistry?: string;
   readonly pypiUpload: string;
   readonly pypiIndex: string;
@@ -8,7 +8,7 @@ export interface Destinations {
   readonly image: string;
 }
 
-const FLAGS = "--npm-registry, --pypi-upload, --pypi-index and --image";
+export const FLAGS = "--npm-registry, --pypi-upload, --pypi-index and --image";
 
 /** @returns `owner/name`, if that is the URL of a repository on GitHub */
 export function githubRepository(origin: string): string | undefined {
