@@ -22,13 +22,27 @@ async function aServerProcess(t: TestContext, database: pg.ClientConfig, env = {
   return { ...server, status, address: `127.0.0.1:${grpc}` };
 }
 
-async function aServerWhoseMigrationWaits(t: TestContext) {
+/** On its own loopback address, where the usual ports are free. */
+async function aServerAtPort(t: TestContext, database: pg.ClientConfig) {
+  const [BATON_HOST, PORT] = ["127.0.0.84", String(await freePorts(1))];
+  const server = startCli(t, ["server"], {
+    env: { DATABASE_URL: databaseUrl(database), BATON_METRICS_PORT: "off", BATON_HOST, PORT },
+  });
+  const address = `http://${BATON_HOST}:${PORT}`;
+  return {
+    ...server,
+    address,
+    status: async (path: string) => (await fetch(address + path)).status,
+  };
+}
+
+async function aServerWhoseMigrationWaits(t: TestContext, start = aServerProcess) {
   const holder = new pg.Client(await aDatabaseConnection(t));
   const { host, port, user, password, database } = holder;
   await holder.on("error", () => undefined).connect();
   t.after(() => holder.end());
   await holder.query("begin; lock baton.migration");
-  const server = await aServerProcess(t, { host, port, user, password, database });
+  const server = await start(t, { host, port, user, password, database });
   await untilLockWaits({ host, port, user, password, database }, { table: "baton.migration" });
   return { server, release: () => holder.query("commit") };
 }
@@ -44,15 +58,19 @@ describe("a server whose migration waits", () => {
     assert.deepEqual(await Promise.all(paths.map(server.status)), [200, 200, 200]);
   });
 
-  it("serves a request that has waited for it", async (t) => {
-    const { server, release } = await aServerWhoseMigrationWaits(t);
-    const early = server.status("/api/v1/jobs");
-    assert.equal(await server.status("/ready"), 503);
+  for (const [port, start] of Object.entries({
+    "its HTTP port": aServerProcess,
+    PORT: aServerAtPort,
+  }))
+    it(`serves a request that has waited for it at ${port}`, async (t) => {
+      const { server, release } = await aServerWhoseMigrationWaits(t, start);
+      const early = server.status("/api/v1/jobs");
+      assert.equal(await server.status("/ready"), 503);
 
-    await release();
+      await release();
 
-    assert.equal(await early, 200);
-  });
+      assert.equal(await early, 200);
+    });
 
   it("stops on SIGTERM", async (t) => {
     const { server } = await aServerWhoseMigrationWaits(t);

@@ -5,6 +5,8 @@ import { createServer } from "node:net";
 import { AppError } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 
+export const METRICS_PORT_DEFAULT = 9_090;
+
 /** @throws AppError address_in_use */
 export async function requireFreePorts({
   host,

@@ -1,15 +1,13 @@
 import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
 import type { Logger } from "pino";
 
-import { asAddressInUse } from "../api/ports.ts";
+import { asAddressInUse, METRICS_PORT_DEFAULT } from "../api/ports.ts";
 import type { Config } from "../config/config.ts";
 import type { Database } from "../db/db.ts";
 import { ClusterFigures, type ClusterFiguresOptions } from "./cluster-figures.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import type { MetricSources } from "./metric-table.ts";
 import { ProcessMeasure } from "./process-measure.ts";
-
-const PORT_DEFAULT = 9_090;
 
 export interface StartMetricsOptions {
   readonly config: Pick<Config, "metricsHost" | "metricsPort" | "metricsPrefix" | "compatibility">;
@@ -32,7 +30,7 @@ export async function startMetrics({
   const { metricsHost: host, metricsPort, metricsPrefix, compatibility } = config;
   const prefixes = [metricsPrefix, compatibility.secondMetricsPrefix ?? []].flat();
   if (metricsPort === "off") return undefined;
-  const port = metricsPort ?? PORT_DEFAULT;
+  const port = metricsPort ?? METRICS_PORT_DEFAULT;
   const now = (): number => performance.now();
   const onError = (error: unknown): void =>
     logger.warn({ err: error }, "metrics could not be read");

@@ -4,7 +4,7 @@ import type { RequestListener, ServerResponse } from "node:http";
 
 import { AppError } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
-import { asAddressInUse } from "../ports.ts";
+import { asAddressInUse, METRICS_PORT_DEFAULT } from "../ports.ts";
 import type { ServerTls } from "../server-tls.ts";
 import { conductorHealth, PLAIN_TEXT } from "./health.ts";
 import { createNodeServer } from "./node-server.ts";
@@ -20,9 +20,24 @@ export type FreePort = (api?: RequestListener) => void;
 
 /** @throws AppError address_in_use */
 export async function listenDuringStartup(
-  { host, httpPort }: Pick<Config, "host" | "httpPort">,
+  { host, httpPort, metricsPort, compatibility, platformPort = httpPort }: Config,
   tls: ServerTls | undefined,
 ): Promise<FreePort> {
+  const freeOwn = await listenAt(host, httpPort, tls);
+  // The others are opened before this listener ends.
+  if (
+    [httpPort, metricsPort ?? METRICS_PORT_DEFAULT, compatibility.grpcPort].includes(platformPort)
+  )
+    return freeOwn;
+  // Platforms kill a process that leaves PORT closed. If another program has taken it, the API warns later.
+  const freePlatform = await listenAt(host, platformPort, tls).catch(() => undefined);
+  return (api) => {
+    freeOwn(api);
+    freePlatform?.(api);
+  };
+}
+
+async function listenAt(host: string, port: number, tls: ServerTls | undefined): Promise<FreePort> {
   const held = new Map<ServerResponse, NodeJS.Timeout>();
   const server = createNodeServer((request, response) => {
     const [path = ""] = (request.url ?? "").split("?", 1);
@@ -38,8 +53,8 @@ export async function listenDuringStartup(
   server.on("upgrade", (_, socket) => refuseTunnel(socket, 503));
   // On a shared port, an answer in HTTP/1.1 would make gRPC clients give up.
   server.on("clientError", (_, socket) => socket.destroy());
-  await once(server.listen({ host, port: httpPort }), "listening").catch((error: unknown) => {
-    throw asAddressInUse(error, "HTTP", host, httpPort, "BATON_HTTP_PORT");
+  await once(server.listen({ host, port }), "listening").catch((error: unknown) => {
+    throw asAddressInUse(error, "HTTP", host, port, "BATON_HTTP_PORT");
   });
   return (api) => {
     server.close();
