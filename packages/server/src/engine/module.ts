@@ -117,7 +117,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
       refresh_quotas: unlessIdle(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
     },
     due: enginePasses(core, dispatch),
-    risks: engineRisks(lanes, parts.loopReports),
+    risks: engineRisks(lanes, workers, parts.loopReports),
     prune: pruneJobs,
     retire,
     drain: () => {

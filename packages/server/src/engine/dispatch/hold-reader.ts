@@ -8,7 +8,6 @@ import {
   type LaneFacts,
   type LimitFacts,
 } from "../domain/holds.ts";
-import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
 import { queueOf } from "../domain/new-job.ts";
 import { SUSPECT_CRASHES } from "../domain/suspects.ts";
@@ -17,7 +16,7 @@ import { ANYWHERE, hasLabels, readWants, wantsText } from "../domain/wants.ts";
 import type { TimeNeed } from "../domain/workers/time-fit.ts";
 import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";
 import { suspectCrashes } from "../store/jobs/suspect.ts";
-import { jobTimeouts } from "../store/jobs/time-fit.ts";
+import { jobNeeds } from "../store/jobs/time-fit.ts";
 import type { LaneName } from "../store/lane.ts";
 import { laneKey } from "../transactions/make-lanes.ts";
 import type { Lane } from "./lane.ts";
@@ -189,16 +188,10 @@ export class HoldReader {
     facts: ReadonlyMap<string, LaneFacts>,
   ): Promise<ReadonlyMap<string, TimeNeed>> {
     const { db, workers, onError } = this.#options;
-    const needs = new Map<string, TimeNeed>();
     const ids = jobs.filter((job) => facts.get(laneKey(job))?.times).map(({ id }) => id);
-    if (ids.length === 0) return needs;
-    const rows = await jobTimeouts(db, ids).catch(onError);
-    for (const { id, task, timeout_ms: ownMs, next_step: step } of rows ?? []) {
-      if (step !== null) needs.set(id, { timeoutMs: step.timeoutMs, step: step.name });
-      else if (!task.startsWith(FUNCTION_TASK_PREFIX))
-        needs.set(id, { timeoutMs: ownMs ?? workers.usualTimeoutMs({ namespaceId, task }) });
-    }
-    return needs;
+    if (ids.length === 0) return new Map();
+    const needs = jobNeeds(db, ids, (task) => workers.usualTimeoutMs({ namespaceId, task }));
+    return (await needs.catch(onError)) ?? new Map();
   }
 
   async #factsOf(

@@ -18,6 +18,9 @@ export interface LaneHead {
   readonly queue: string;
   readonly task: string;
   readonly wants: string;
+  readonly jobId: string;
+  /** Whether its task has had a worker with a deadline. */
+  readonly hasDeadlines: boolean;
   readonly since: Date;
   readonly waitedMs: number;
   /** Whether it may have spent that time at a limit, or in an attempt. */
@@ -43,16 +46,18 @@ export function laneHeads(db: Db, query: RiskQuery): Promise<readonly LaneHead[]
          and (select true from baton.job where ${isQueued} order by - job.priority, job.queue_position limit 1)
     )
     select id, namespace_id as "namespaceId", ${namespaceName}, queue, task, wants, since, coalesce(workers, '[]') as workers,
+           job_id as "jobId",
+           (namespace_id, task) in (select worker.namespace_id, unnest(tasks) from baton.worker where ends_at is not null) as "hasDeadlines",
            date_part('epoch', baton.clock() - since) * 1000 as "waitedMs", is_limited or attempt > 0 as "mayBeReleased",
            exists (select from json_each_text(nullif(wants, '')::json -> 'requires') as label, baton.worker
                     where starts_with(label.key, ${CODE_LABEL_PREFIX}::text) and worker.labels ->> label.key = label.value
                       and worker.namespace_id = lane.namespace_id and ${isOpen}) as "hasVersion"
       from lane
      cross join lateral (
-             select since, attempt
+             select since, attempt, job_id
                from generate_series(${PRIORITY_MIN}::integer, ${PRIORITY_MAX}::integer) as level(priority)
               cross join lateral (
-                      select greatest(job.due_at, job.created_at) as since, job.attempt from baton.job
+                      select greatest(job.due_at, job.created_at) as since, job.attempt, job.id as job_id from baton.job
                        where ${isQueued} and - job.priority = - level.priority
                        order by job.queue_position
                        limit 1) as first

@@ -12,13 +12,18 @@ import { setAsideCounts } from "../../store/set-aside.ts";
 import { undeliveredRecent } from "../../store/undelivered.ts";
 import type { Lanes } from "../lanes.ts";
 import type { LoopReports } from "../loops/loop-reports.ts";
+import type { Workers } from "../workers/workers.ts";
 import { incidentSource } from "./incident-source.ts";
 import { BLOCKED_KEYS, DEAD_JOBS, waitingJobs } from "./job-risks.ts";
 import type { RiskSource } from "./risk-reader.ts";
 
-export function engineRisks(lanes: Lanes, loopReports: LoopReports): readonly RiskSource[] {
+export function engineRisks(
+  lanes: Lanes,
+  workers: Workers,
+  loopReports: LoopReports,
+): readonly RiskSource[] {
   return [
-    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes), OF_JOBS, POLLED, PAUSES],
+    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes, workers), OF_JOBS, POLLED, PAUSES],
     ...[
       INCIDENTS,
       DECLARATIONS,

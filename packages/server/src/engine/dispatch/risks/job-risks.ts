@@ -13,11 +13,14 @@ import { BEHIND_MS_MIN } from "../../domain/risks.ts";
 import type { ErrorGroupView } from "../../domain/views/job-statistics.ts";
 import { hasLabels, readWants, TEMPLATES_LABEL } from "../../domain/wants.ts";
 import { splitCodeVersions } from "../../domain/workers/code-versions.ts";
+import { missingTimeText } from "../../domain/workers/time-fit.ts";
 import { laneFacts } from "../../store/hold.ts";
 import { deadPlaces, errorGroups, GROUPED_JOBS_MAX } from "../../store/jobs/error-group.ts";
+import { jobNeeds } from "../../store/jobs/time-fit.ts";
 import { blockedKeys } from "../../store/limits/dead-turn.ts";
 import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-lane.ts";
 import type { Lanes } from "../lanes.ts";
+import type { Workers } from "../workers/workers.ts";
 import type { RiskSource } from "./risk-reader.ts";
 
 export const DEAD_JOBS: readonly RiskSource[] = [
@@ -112,15 +115,20 @@ export const BLOCKED_KEYS: RiskSource = {
     })),
 };
 
-export function waitingJobs(lanes: Lanes): RiskSource {
+export function waitingJobs(lanes: Lanes, workers: Workers): RiskSource {
   const isLate = ({ namespaceId, task, waitedMs }: LaneHead): boolean =>
     waitedMs > BEHIND_MS_MIN + (lanes.task(namespaceId, task)?.batch?.waitMs ?? 0);
   return {
     kinds: ["worker_missing", "queue_behind"],
     find: async (db, query) => {
       const heads = await laneHeads(db, query);
-      const missing = heads.filter(lacksWorker).slice(0, GROUPS_MAX);
-      const late = heads.filter((one) => ableWorkers(one).length > 0 && isLate(one));
+      const unfit = await neverFitting(db, heads, workers);
+      const missing = heads
+        .filter((one) => unfit.has(one.id) || lacksWorker(one))
+        .slice(0, GROUPS_MAX);
+      const late = heads.filter(
+        (one) => ableWorkers(one).length > 0 && isLate(one) && !unfit.has(one.id),
+      );
       const troubled = [...missing, ...(await withoutReleased(db, late.slice(0, GROUPS_MAX)))];
       if (troubled.length === 0) return [];
       const counts = await laneQueuedCounts(
@@ -134,12 +142,15 @@ export function waitingJobs(lanes: Lanes): RiskSource {
         // A task can have several lanes in one queue. The oldest comes first.
         const key = JSON.stringify([kind, namespace, task, queue]);
         const first = found.get(key);
+        const lack =
+          head.workers.length === 0 ? "takes them" : "has the labels and slots that they need";
+        const cause = unfit.has(id) ? `. ${unfit.get(id)}` : `, and no connected worker ${lack}.`;
         found.set(key, {
           kind,
           ...{ namespace, task, queue, since },
           name: `${task} in ${queue}`,
           ...(kind === "worker_missing" && {
-            message: `Jobs of the task ${task} wait in the queue ${queue} of the namespace ${namespace}, and no connected worker ${head.workers.length === 0 ? "takes them" : "has the labels and slots that they need"}.`,
+            message: `Jobs of the task ${task} wait in the queue ${queue} of the namespace ${namespace}${cause}`,
           }),
           ...first,
           blockedCount: (first?.blockedCount ?? 0) + (counts.get(id) ?? 0),
@@ -148,6 +159,31 @@ export function waitingJobs(lanes: Lanes): RiskSource {
       return [...found.values()];
     },
   };
+}
+
+/** The reasons, by lane. Such jobs would otherwise look like those that only wait for the next worker with a deadline. */
+async function neverFitting(
+  db: Db,
+  heads: readonly LaneHead[],
+  workers: Workers,
+): Promise<ReadonlyMap<number, string>> {
+  const reasons = new Map<number, string>();
+  const timed = heads.filter(({ hasDeadlines }) => hasDeadlines).slice(0, GROUPS_MAX);
+  for (const [namespaceId, own] of Map.groupBy(timed, (head) => head.namespaceId)) {
+    const rows = await laneFacts(db, namespaceId, own, false);
+    const needs = await jobNeeds(
+      db,
+      own.map(({ jobId }) => jobId),
+      (task) => workers.usualTimeoutMs({ namespaceId, task }),
+    );
+    for (const { id, jobId, task, queue } of own) {
+      const times = rows.find((row) => row.task === task && row.queue === queue)?.facts.times;
+      const need = needs.get(jobId);
+      const reason = need && times && missingTimeText(need, { ...times, leftMs: undefined });
+      if (reason !== undefined) reasons.set(id, reason);
+    }
+  }
+  return reasons;
 }
 
 function ableWorkers({ wants, workers }: LaneHead): LaneHead["workers"] {

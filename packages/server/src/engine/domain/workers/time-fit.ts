@@ -35,10 +35,13 @@ export function missingTimeText(
   const neededMs = (timeoutMs || Infinity) + (step === undefined ? 0 : REPLAY_MS);
   const subject = step === undefined ? "The job" : `The step ${JSON.stringify(step)}`;
   const need = `${subject} has ${timeoutMs === 0 ? "no timeout" : `a timeout of ${timeoutMs} ms`}`;
+  const byCall = step?.endsWith(".compensate")
+    ? " on the step that it undoes, compensate by a call"
+    : "";
   if (neededMs > longestMs)
     return (
       `${need}, and never fits: its workers have deadlines, which left them at most ${longestMs} ms. ` +
-      `Set a shorter ${step === undefined ? "attempt timeout" : "timeout"}, or start a worker with more time.`
+      `Set a shorter ${step === undefined ? "attempt timeout" : "timeout"}${byCall}, or start a worker with more time.`
     );
   if (neededMs <= leftMs) return undefined;
   return `${need}, and the connected workers reach their deadlines before that. It waits for the next worker.`;

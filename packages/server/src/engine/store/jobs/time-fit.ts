@@ -1,7 +1,8 @@
 /** Statements about the time that jobs need, for workers with a deadline. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { REPLAY_MS, type NextStep } from "../../domain/workers/time-fit.ts";
+import { FUNCTION_TASK_PREFIX } from "../../domain/job.ts";
+import { REPLAY_MS, type NextStep, type TimeNeed } from "../../domain/workers/time-fit.ts";
 
 /** What one worker has time for. */
 export interface TimeFit {
@@ -61,20 +62,27 @@ export async function nextStepForget(tx: Db, jobId: string): Promise<void> {
      where id = (select id from baton.job where id = ${jobId}::uuid and options ? 'nextStep' for no key update skip locked)`);
 }
 
-export function jobTimeouts(
+/** By job. A function that was not handed over has none. */
+export async function jobNeeds(
   db: Db,
   jobIds: readonly string[],
-): Promise<
-  readonly {
+  usualTimeoutMs: (task: string) => number,
+): Promise<ReadonlyMap<string, TimeNeed>> {
+  const rows = await db.query<{
     readonly id: string;
     readonly task: string;
     readonly timeout_ms: number | null;
     readonly next_step: NextStep | null;
-  }[]
-> {
-  return db.query(sql`
+  }>(sql`
     select job.id, lane.task, job.options->'attemptTimeoutMs' as timeout_ms, job.options->'nextStep' as next_step
       from baton.job
       join baton.lane on lane.id = job.lane_id
      where job.id = any(${jobIds}::uuid[])`);
+  const needs = new Map<string, TimeNeed>();
+  for (const { id, task, timeout_ms: ownMs, next_step: step } of rows) {
+    if (step !== null) needs.set(id, { timeoutMs: step.timeoutMs, step: step.name });
+    else if (!task.startsWith(FUNCTION_TASK_PREFIX))
+      needs.set(id, { timeoutMs: ownMs ?? usualTimeoutMs(task) });
+  }
+  return needs;
 }
